@@ -14,26 +14,26 @@ import (
 type certificatesPort struct{ *simulatedRun }
 
 func (p certificatesPort) Issue(ctx context.Context, cluster string, generation int) error {
-	c := p.clusters[cluster]
-	if p.topology.UsesCertManager() {
+	c := p.sim.clusters[cluster]
+	if p.sim.topology.UsesCertManager() {
 		return p.adoptIssuedCertificates(ctx, cluster)
 	}
 	return p.sendWrite(ctx, c, "certificates", func() error {
 		p.checkLockAndIntent(cluster, "certificates")
-		if err := p.ensureCAs(generation); err != nil {
+		if err := p.sim.ensureCAs(generation); err != nil {
 			return err
 		}
 		state := &regions.CertificatesState{
-			Trusted: string(p.ca.TrustBundle(generation)), Chains: map[string]string{},
+			Trusted: string(p.sim.ca.TrustBundle(generation)), Chains: map[string]string{},
 			Generation: generation,
 		}
-		declared, _ := p.topology.ClusterByName(cluster)
-		wanted := certificates.RequiredForCluster(p.topology, declared, p.profileCertificates())
-		if chains, ok := p.ca.CarryOverChains(generation, c.certificateChains(), wanted, p.now()); ok {
+		declared, _ := p.sim.topology.ClusterByName(cluster)
+		wanted := certificates.RequiredForCluster(p.sim.topology, declared, p.sim.profileCertificates())
+		if chains, ok := p.sim.ca.CarryOverChains(generation, c.certificateChains(), wanted, p.sim.now()); ok {
 			state.Chains, wanted = chains, nil
 		}
 		for _, want := range wanted {
-			pair, err := p.ca.Issuer(generation, p.now()).Issue(want, p.now(), rand.Reader)
+			pair, err := p.sim.ca.Issuer(generation, p.sim.now()).Issue(want, p.sim.now(), rand.Reader)
 			if err != nil {
 				return err
 			}
@@ -41,7 +41,7 @@ func (p certificatesPort) Issue(ctx context.Context, cluster string, generation 
 		}
 		c.certificates = state
 		c.recordChange()
-		p.checkClustersTrusted(cluster)
+		p.sim.checkClustersTrusted(cluster)
 		return nil
 	})
 }
@@ -79,18 +79,18 @@ func (f *Simulator) ensureCAs(generation int) (err error) {
 // Shown reports whether a replica presents its certificates. Without cert-manager, simulated replicas load new ones immediately.
 func (p certificatesPort) Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	presents := false
-	p.readLocked(func() {
-		pod := p.clusters[id.Cluster].pods[id.Pod()]
-		presents = pod != nil && pod.mountsSecret(regions.CertificatesName(p.topology.Metadata.Name)) && (pod.issuer == nil ||
+	p.sim.readLocked(func() {
+		pod := p.sim.clusters[id.Cluster].pods[id.Pod()]
+		presents = pod != nil && pod.mountsSecret(regions.CertificatesName(p.sim.topology.Metadata.Name)) && (pod.issuer == nil ||
 			pod.presentsCertificates(state))
 	})
-	return presents, p.sleepUnlocked(ctx, p.randomLatency())
+	return presents, p.sim.sleepUnlocked(ctx, p.randomLatency())
 }
 
 // checkHasCertificates checks that no replica starts before its cluster has certificates.
 func (c *fakeCluster) checkHasCertificates(op string) {
-	if c.topology.IssuesCertificates() && c.certificates == nil {
-		c.reportViolation("%s in %s, which has no replica certificates", op, c.name)
+	if c.sim.topology.IssuesCertificates() && c.certificates == nil {
+		c.sim.reportViolation("%s in %s, which has no replica certificates", op, c.name)
 	}
 }
 

@@ -67,17 +67,17 @@ func (p certificatesPort) HandOn(ctx context.Context, cluster string, state regi
 
 // EraseIssued forgets the issued certificates, which is all that the simulator models of these Secrets.
 func (p certificatesPort) EraseIssued(ctx context.Context, cluster, _ string) (string, error) {
-	return "", p.sendWrite(ctx, p.clusters[cluster], "erase", func() error {
+	return "", p.sendWrite(ctx, p.sim.clusters[cluster], "erase", func() error {
 		p.checkLockAndIntent(cluster, "erase")
-		p.clusters[cluster].issued = nil
+		p.sim.clusters[cluster].issued = nil
 		return nil
 	})
 }
 
 func (p certificatesPort) writeCertificates(ctx context.Context, cluster, op string, state regions.CertificatesState) error {
-	return p.sendWrite(ctx, p.clusters[cluster], op, func() error {
+	return p.sendWrite(ctx, p.sim.clusters[cluster], op, func() error {
 		p.checkLockAndIntent(cluster, op)
-		p.clusters[cluster].setCertificates(state)
+		p.sim.clusters[cluster].setCertificates(state)
 		return nil
 	})
 }
@@ -85,15 +85,15 @@ func (p certificatesPort) writeCertificates(ctx context.Context, cluster, op str
 // adoptIssuedCertificates handles replicas that mount cert-manager's Secrets directly.
 func (p certificatesPort) adoptIssuedCertificates(ctx context.Context, cluster string) error {
 	var states []regions.ClusterState
-	p.readLocked(func() {
-		for _, name := range p.clusterNames() {
+	p.sim.readLocked(func() {
+		for _, name := range p.sim.clusterNames() {
 			states = append(states, regions.ClusterState{
-				Cluster: name, Certificates: p.clusters[name].withIssuedCertificates(p.clusters[name].certificates),
+				Cluster: name, Certificates: p.sim.clusters[name].withIssuedCertificates(p.sim.clusters[name].certificates),
 			})
 		}
 	})
-	state := *certificates.ExternallyIssued(p.topology, cluster, states)
-	state.Generation = certificates.ExternalGeneration(p.topology, cluster, states)
+	state := *certificates.ExternallyIssued(p.sim.topology, cluster, states)
+	state.Generation = certificates.ExternalGeneration(p.sim.topology, cluster, states)
 	return p.writeCertificates(ctx, cluster, "certificates", state)
 }
 
@@ -106,11 +106,11 @@ func (c *fakeCluster) setCertificates(state regions.CertificatesState) {
 // syncSecretsToPods makes each kubelet update its pod's files after a random delay.
 func (c *fakeCluster) syncSecretsToPods(by string) {
 	for _, p := range c.sortedPods() {
-		p.runOnNodeAfter(p.randomDelay(secretSyncDelay), func() {
+		p.runOnNodeAfter(p.sim.randomDelay(secretSyncDelay), func() {
 			p.mountedFiles = p.secretContents()
-			if p.profileCertificates().Reload == nil { // the database reads its certificate at each handshake
+			if p.sim.profileCertificates().Reload == nil { // the database reads its certificate at each handshake
 				p.loadedFiles.chains = p.mountedFiles.chains
-				p.checkMutualTrust("a certificate update by " + by)
+				p.sim.checkMutualTrust("a certificate update by " + by)
 			}
 		})
 	}
@@ -121,7 +121,7 @@ func (p *fakePod) secretContents() certificateFiles {
 		return certificateFiles{}
 	}
 	out := certificateFiles{p.certificates.Trusted, p.certificates.Chains}
-	if p.issuer != nil && !regions.DistributesCertificates(p.topology) {
+	if p.issuer != nil && !regions.DistributesCertificates(p.sim.topology) {
 		out.chains = p.issued.Chains
 	}
 	return out
@@ -129,7 +129,7 @@ func (p *fakePod) secretContents() certificateFiles {
 
 func (p *fakePod) reloadCertificates(reason string) {
 	p.loadedFiles = p.mountedFiles
-	p.checkMutualTrust(reason)
+	p.sim.checkMutualTrust(reason)
 }
 
 // checkMutualTrust checks that every running replica accepts the certificate of every other, judging by the files that both have loaded.
@@ -160,11 +160,11 @@ func (f *Simulator) checkMutualTrust(changed string) {
 // Arrived reports whether the CA bundle has reached a pod.
 func (p certificatesPort) Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	arrived := false
-	p.readLocked(func() {
-		pod := p.clusters[id.Cluster].pods[id.Pod()]
+	p.sim.readLocked(func() {
+		pod := p.sim.clusters[id.Cluster].pods[id.Pod()]
 		arrived = pod != nil && pod.mountedFiles.trusted == state.Trusted
 	})
-	return arrived, p.sleepUnlocked(ctx, p.randomLatency())
+	return arrived, p.sim.sleepUnlocked(ctx, p.randomLatency())
 }
 
 func (p *fakePod) presentsCertificates(state regions.CertificatesState) bool {

@@ -41,7 +41,7 @@ func (f *testSimulator) recordConditions() *verifiedConditions {
 
 // podAndVolumeID includes the volume, because a pod that waited for a lost volume may start with another one.
 func (p *fakePod) podAndVolumeID() string {
-	if disk := p.dataVolumeOf(p.id); disk != nil {
+	if disk := p.sim.dataVolumeOf(p.id); disk != nil {
 		return p.uid + " " + disk.name
 	}
 	return p.uid

@@ -50,7 +50,7 @@ func (d *fakeCockroachDB) execCommand(id regions.ReplicaID, argv []string) rollo
 	switch {
 	case slices.Contains(argv, "bash"):
 		return d.genericDatabase.execCommand(id, argv)
-	case d.isInOutage():
+	case d.sim.isInOutage():
 		return d.noQuorumResult(id)
 	case d.partitioned[id], d.networkFaultOf(id) == planner.FaultDNS:
 		return rollout.ExecResult{Stderr: "ERROR: the database does not answer: context deadline exceeded", ExitCode: 1}
@@ -61,7 +61,7 @@ func (d *fakeCockroachDB) execCommand(id regions.ReplicaID, argv []string) rollo
 	case argv[1] == "init":
 		d.initialiseDatabase(id)
 		return rollout.ExecResult{Stdout: "Cluster successfully initialized"}
-	case !d.initialised && !d.noInitCommand:
+	case !d.initialised && !d.sim.noInitCommand:
 		return rollout.ExecResult{Stderr: "ERROR: node is not initialised", ExitCode: 1}
 	case argv[1] == "sql":
 		return d.runSQLCommand(id, argv)
@@ -73,12 +73,12 @@ func (d *fakeCockroachDB) execCommand(id regions.ReplicaID, argv []string) rollo
 
 // runSQLCommand simulates `cockroach sql`. Only the identity query may dial a host other than the replica's own.
 func (d *fakeCockroachDB) runSQLCommand(id regions.ReplicaID, argv []string) rollout.ExecResult {
-	to, reachable := d.network.commandTarget(id, argv)
+	to, reachable := d.sim.network.commandTarget(id, argv)
 	isIdentityQuery := strings.HasSuffix(argv[len(argv)-1], "crdb_internal.node_id()")
 	switch {
 	case !reachable, !isIdentityQuery && !d.dialsAdvertisedHost(id, argv), isIdentityQuery && d.members.byReplica(to) == nil:
 		return rollout.ExecResult{Stderr: "ERROR: cannot dial server.", ExitCode: 1}
-	case !d.isMajorityRunning():
+	case !d.sim.isMajorityRunning():
 		return d.noQuorumResult(id)
 	case d.defaultDBDropped && needsDefaultDB(argv):
 		return rollout.ExecResult{Stderr: "ERROR: database \"defaultdb\" does not exist\nSQLSTATE: 3D000", ExitCode: 1}
@@ -102,7 +102,7 @@ func (d *fakeCockroachDB) runNodeCommand(id regions.ReplicaID, argv []string) ro
 		return rollout.ExecResult{Stdout: d.nodeStatusOutput()}
 	case !known:
 		return rollout.ExecResult{Stderr: "ERROR: node does not exist", ExitCode: 1}
-	case !d.isMajorityRunning():
+	case !d.sim.isMajorityRunning():
 		return timeoutResult()
 	case argv[2] == "recommission":
 		return d.recommissionNodes(named)
@@ -112,7 +112,7 @@ func (d *fakeCockroachDB) runNodeCommand(id regions.ReplicaID, argv []string) ro
 
 // dialsAdvertisedHost reports whether a command dials the host that the running pod advertises. The pod may not know a newer name yet.
 func (d *fakeCockroachDB) dialsAdvertisedHost(id regions.ReplicaID, argv []string) bool {
-	return parseFirstHost(argv...) == d.network.advertisedHost(id)
+	return parseFirstHost(argv...) == d.sim.network.advertisedHost(id)
 }
 
 // noQuorumResult is a replica's response while most replicas are down: one that was serving still accepts the connection, one that
@@ -129,9 +129,9 @@ func (d *fakeCockroachDB) noQuorumResult(id regions.ReplicaID) rollout.ExecResul
 
 // nodeStatusOutput returns `node status --ranges` as of the last recomputation. A health check queries all clusters at once.
 func (d *fakeCockroachDB) nodeStatusOutput() string {
-	at := d.now().Truncate(metricsLag)
-	if d.opts.fixedDelays { // otherwise a short rollout.gateInterval would see metrics from before the restart
-		at = d.now()
+	at := d.sim.now().Truncate(metricsLag)
+	if d.sim.opts.fixedDelays { // otherwise a short rollout.gateInterval would see metrics from before the restart
+		at = d.sim.now()
 	}
 	if d.cachedStatus.text == "" || !d.cachedStatus.at.Equal(at) {
 		d.cachedStatus = nodeStatusReport{at, d.formatNodeStatus(at)}

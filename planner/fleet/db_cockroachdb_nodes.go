@@ -35,7 +35,7 @@ const (
 // assignNodeID gives an empty volume the next node ID.
 func (d *fakeCockroachDB) assignNodeID(p *fakePod) {
 	if p.dataVolume.member == nil {
-		e := &databaseMember{id: uint64(len(d.members) + 1), replica: p.id, started: true, changedAt: d.now()}
+		e := &databaseMember{id: uint64(len(d.members) + 1), replica: p.id, started: true, changedAt: d.sim.now()}
 		e.bindToVolume(p.dataVolume)
 		d.members = append(d.members, e)
 	}
@@ -44,10 +44,11 @@ func (d *fakeCockroachDB) assignNodeID(p *fakePod) {
 // startProcess crashes a new node that cannot reach the others or be reached by them: each checks the ID of the node that responds
 // (pkg/rpc, HeartbeatService.Ping).
 func (d *fakeCockroachDB) startProcess(p *fakePod) (waiting string) {
-	if _, unreachable := d.network.findUnreachablePeer(p.id, d.network.advertisedHost(p.id)); unreachable && p.dataVolume.member == nil {
+	if _, unreachable := d.sim.network.findUnreachablePeer(p.id, d.sim.network.advertisedHost(p.id)); unreachable &&
+		p.dataVolume.member == nil {
 		return reasonCrashLoop
 	}
-	command := d.network.startupConfigOf(p).Command
+	command := d.sim.network.startupConfigOf(p).Command
 	_, locality := command.FlagValue([]string{"--locality"})
 	if _, file := command.FlagValue([]string{"--locality-file"}); file && locality { // the flags are mutually exclusive
 		return reasonCrashLoop
@@ -58,8 +59,8 @@ func (d *fakeCockroachDB) startProcess(p *fakePod) (waiting string) {
 // finishStartup lets a decommissioning node participate without being ready (cockroachlabs.com, "Node Shutdown").
 func (d *fakeCockroachDB) finishStartup(p *fakePod) (ready bool) {
 	d.assignNodeID(p)
-	p.dataVolume.member.peerHost = d.network.advertisedHost(p.id)
-	d.checkPeersResolve(p.id, p.dataVolume.member.peerHost)
+	p.dataVolume.member.peerHost = d.sim.network.advertisedHost(p.id)
+	d.sim.checkPeersResolve(p.id, p.dataVolume.member.peerHost)
 	unready := p.dataVolume.member.decommissioning || d.isDraining(p.dataVolume.member)
 	if unready {
 		d.onReplicaUp(p.id)
@@ -71,7 +72,7 @@ func (d *fakeCockroachDB) finishStartup(p *fakePod) (ready bool) {
 func (d *fakeCockroachDB) checkVolumeDiscard(e *databaseMember) {
 	for id, m := range d.replicaStatuses {
 		if m.dataLost && id != e.replica && e.volume.isIntact() {
-			d.reportViolation("the volume of %s was discarded before the data of %s was fully re-replicated: an acknowledged write "+
+			d.sim.reportViolation("the volume of %s was discarded before the data of %s was fully re-replicated: an acknowledged write "+
 				"could be "+
 				"lost", e.replica, id)
 		}
@@ -80,9 +81,9 @@ func (d *fakeCockroachDB) checkVolumeDiscard(e *databaseMember) {
 
 // advanceDecommissions moves range replicas off decommissioning nodes, up to the current time.
 func (d *fakeCockroachDB) advanceDecommissions() {
-	elapsed := d.since(d.movedUntil)
-	d.movedUntil = d.now()
-	if d.stalled || !d.isMajorityRunning() {
+	elapsed := d.sim.since(d.movedUntil)
+	d.movedUntil = d.sim.now()
+	if d.stalled || !d.sim.isMajorityRunning() {
 		return
 	}
 	for _, e := range d.members {
@@ -95,7 +96,7 @@ func (d *fakeCockroachDB) advanceDecommissions() {
 func (d *fakeCockroachDB) rangeReplicaCount(e *databaseMember) int {
 	duration := d.moveDuration
 	if duration == 0 {
-		duration = d.opts.catchUpTime
+		duration = d.sim.opts.catchUpTime
 	}
 	if e.movedFor >= duration || d.isDraining(e) {
 		return 0
@@ -128,7 +129,7 @@ func (d *fakeCockroachDB) decommissionNodes(nodes databaseMembers) rollout.ExecR
 	nodes = nodes.currentMembers()
 	for _, e := range nodes {
 		if p := d.runningPodOf(e); p != nil && !e.decommissioning {
-			d.logf("%s is leaving", e.replica)
+			d.sim.logf("%s is leaving", e.replica)
 			p.markUnready()
 		}
 		e.decommissioning = true
@@ -157,7 +158,7 @@ func (d *fakeCockroachDB) recommissionNodes(nodes databaseMembers) rollout.ExecR
 		return rollout.ExecResult{Stderr: "ERROR: can only recommission a decommissioning node; found to be decommissioned", ExitCode: 1}
 	}
 	for _, e := range nodes {
-		d.logf("%s stays", e.replica)
+		d.sim.logf("%s stays", e.replica)
 		e.decommissioning, e.movedFor = false, 0
 		if p := d.runningPodOf(e); p != nil {
 			p.scheduleReadinessProbe()
@@ -186,9 +187,9 @@ func (d *fakeCockroachDB) formatMembership() string {
 		switch {
 		case live:
 			replicas = strconv.Itoa(d.rangeReplicaCount(e))
-		case e.removed, d.dropsAddresses && d.since(e.changedAt) > gossipTTL:
+		case e.removed, d.dropsAddresses && d.sim.since(e.changedAt) > gossipTTL:
 			address, replicas = "NULL", "NULL"
-		case d.since(e.changedAt) > gossipTTL:
+		case d.sim.since(e.changedAt) > gossipTTL:
 			replicas = "NULL"
 		}
 		if e.decommissioning {

@@ -13,12 +13,12 @@ import (
 
 // clusterNameMatches reports whether a command that has to repeat the node's --cluster-name does (cockroachlabs.com, "cockroach node").
 func (d *fakeCockroachDB) clusterNameMatches(id regions.ReplicaID, argv []string) bool {
-	p := d.clusters[id.Cluster].pods[id.Pod()]
+	p := d.sim.clusters[id.Cluster].pods[id.Pod()]
 	if p == nil || argv[1] != "init" && (argv[1] != "node" || argv[2] == "status") {
 		return true
 	}
 	flag := []string{"--cluster-name"}
-	own, _ := d.network.startupConfigOf(p).Command.FlagValue(flag)
+	own, _ := d.sim.network.startupConfigOf(p).Command.FlagValue(flag)
 	if strings.Contains(own, "$") {
 		own = "from-a-configmap"
 	}
@@ -57,7 +57,7 @@ func (d *fakeCockroachDB) decommissionWithPrechecks(nodes databaseMembers, argv 
 func (d *fakeCockroachDB) isDecommissionBlocked(nodes databaseMembers) bool {
 	stays := func(e *databaseMember) bool { return !e.decommissioning && !slices.Contains(nodes, e) }
 	inRegion := func(e *databaseMember) bool {
-		return stays(e) && d.topology.RegionOf(e.replica.Cluster) == d.requiredRegion
+		return stays(e) && d.sim.topology.RegionOf(e.replica.Cluster) == d.requiredRegion
 	}
 	staying, live := d.members.countCurrent(stays), d.members.countCurrent(func(e *databaseMember) bool {
 		return stays(e) &&

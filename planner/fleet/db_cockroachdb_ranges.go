@@ -18,7 +18,7 @@ const systemRangeVoters = 5
 func (d *fakeCockroachDB) canSpreadVoters() bool {
 	var layout regions.Layout
 	for _, e := range d.members.currentMembers() {
-		layout.Members = append(layout.Members, regions.Member{ID: e.replica, Region: d.topology.RegionOf(e.replica.Cluster)})
+		layout.Members = append(layout.Members, regions.Member{ID: e.replica, Region: d.sim.topology.RegionOf(e.replica.Cluster)})
 	}
 	return layout.CanSpreadVoters(systemRangeVoters) && layout.CanSpreadVoters(max(d.voters, defaultVoters))
 }
@@ -31,8 +31,8 @@ func (d *fakeCockroachDB) rangesToRebalance() int {
 		return rangeReplicasPerNode
 	}
 	if !d.rebalancedUntil.IsZero() && !d.stalled {
-		d.rebalancedFor += d.since(d.rebalancedUntil)
+		d.rebalancedFor += d.sim.since(d.rebalancedUntil)
 	}
-	d.rebalancedUntil = d.now()
+	d.rebalancedUntil = d.sim.now()
 	return d.rangeReplicaCount(&databaseMember{movedFor: d.rebalancedFor})
 }

@@ -144,8 +144,8 @@ func (d *fakeCockroachDB) dataVersion() string {
 // commonBinaryVersion returns "" if the replicas run different versions.
 func (d *fakeCockroachDB) commonBinaryVersion() string {
 	common := ""
-	for _, name := range d.clusterNamesWithRemoved() {
-		for _, p := range d.clusters[name].sortedPods() {
+	for _, name := range d.sim.clusterNamesWithRemoved() {
+		for _, p := range d.sim.clusters[name].sortedPods() {
 			version := strings.TrimPrefix(semver.MajorMinor(p.image[strings.LastIndex(p.image, ":")+1:]), "v")
 			if common != "" && version != common {
 				return ""

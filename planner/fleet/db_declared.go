@@ -52,15 +52,15 @@ func (f *Simulator) declaredDatabase() *fakeDeclared {
 }
 
 func (d *fakeDeclared) votes(e *databaseMember) bool {
-	return e.isVoter() && d.topology.IsVotingPool(e.replica.Pool)
+	return e.isVoter() && d.sim.topology.IsVotingPool(e.replica.Pool)
 }
 
 func (d *fakeDeclared) voterCount() int {
 	switch {
-	case d.topology.Spec.Survive.Model == regions.ModelNone:
+	case d.sim.topology.Spec.Survive.Model == regions.ModelNone:
 		return 0
 	case !d.initialised:
-		return len(d.topology.VotingReplicas())
+		return len(d.sim.topology.VotingReplicas())
 	}
 	return d.members.countCurrent(d.votes)
 }
@@ -79,12 +79,12 @@ func (d *fakeDeclared) hasLeader() bool { return d.leader != (regions.ReplicaID{
 func (d *fakeDeclared) isMember(e *databaseMember) bool { return slices.Contains(d.members, e) }
 
 func (d *fakeDeclared) isInSync(e *databaseMember) bool {
-	return !e.inSyncAt.IsZero() && !d.now().Before(e.inSyncAt)
+	return !e.inSyncAt.IsZero() && !d.sim.now().Before(e.inSyncAt)
 }
 
 // newMember returns a member that has not been added. With a startup state and no generations, a replica always gets the same ID.
 func (d *fakeDeclared) newMember(id regions.ReplicaID, generation string) *databaseMember {
-	e := &databaseMember{id: initialMemberID(id), replica: id, generation: generation, peerHost: d.network.advertisedHost(id)}
+	e := &databaseMember{id: initialMemberID(id), replica: id, generation: generation, peerHost: d.sim.network.advertisedHost(id)}
 	if cfg := d.profile.Members; !cfg.StartupState || cfg.HasGenerations() {
 		e.id ^= uint64(len(d.members)) << 32
 	}
@@ -92,7 +92,7 @@ func (d *fakeDeclared) newMember(id regions.ReplicaID, generation string) *datab
 }
 
 func (d *fakeDeclared) addMember(e *databaseMember) {
-	d.logf("member %d, %s, is added", e.id, e.replica)
+	d.sim.logf("member %d, %s, is added", e.id, e.replica)
 	if e.unlisted = false; !d.isMember(e) {
 		d.members = append(d.members, e)
 	}
@@ -104,12 +104,12 @@ func (d *fakeDeclared) addMember(e *databaseMember) {
 func (d *fakeDeclared) startProcess(p *fakePod) (waiting string) {
 	list, e := &p.memberList, p.dataVolume.member
 	switch {
-	case d.topology.HasDynamicMembership() && list.IsMissing():
+	case d.sim.topology.HasDynamicMembership() && list.IsMissing():
 		return reasonConfigError
 	case e != nil && (e.removed || !d.isMember(e) && !isAdmitted(list, p.id)): // until it is added, it needs the list of members
 		return reasonCrashLoop
 	case e != nil:
-	case !d.topology.HasDynamicMembership():
+	case !d.sim.topology.HasDynamicMembership():
 		d.joinUnchecked(p)
 	case !isAdmitted(list, p.id):
 		return reasonCrashLoop
@@ -137,7 +137,7 @@ func (d *fakeDeclared) joinUnchecked(p *fakePod) {
 		d.addMember(e)
 	}
 	e.bindToVolume(p.dataVolume)
-	e.inSyncAt = d.now()
+	e.inSyncAt = d.sim.now()
 }
 
 func (d *fakeDeclared) bootstrap(p *fakePod, list *regions.MemberList) {
@@ -151,11 +151,11 @@ func (d *fakeDeclared) bootstrap(p *fakePod, list *regions.MemberList) {
 	}
 	e := d.members.byReplica(p.id)
 	if e == nil || e.volume != nil {
-		d.reportViolation("%s bootstrapped with an empty volume, although it had been a member before", p.id)
+		d.sim.reportViolation("%s bootstrapped with an empty volume, although it had been a member before", p.id)
 		e = d.newMember(p.id, list.Generation)
 	}
 	e.bindToVolume(p.dataVolume)
-	e.inSyncAt = d.now()
+	e.inSyncAt = d.sim.now()
 }
 
 func (d *fakeDeclared) joinsByItself() bool {
@@ -189,7 +189,7 @@ func (d *fakeDeclared) finishStartup(p *fakePod) (ready bool) {
 		return false
 	}
 	if e.inSyncAt.IsZero() && d.hasLeader() {
-		e.inSyncAt = d.now().Add(d.randomDelay(d.opts.catchUpTime))
+		e.inSyncAt = d.sim.now().Add(d.sim.randomDelay(d.sim.opts.catchUpTime))
 	}
 	if e.inSyncAt.IsZero() || cfg.CaughtUp == nil && !d.isInSync(e) {
 		p.runOnNodeAfter(time.Second, p.scheduleReadinessProbe)
@@ -204,9 +204,9 @@ func (d *fakeDeclared) finishStartup(p *fakePod) (ready bool) {
 
 func (d *fakeDeclared) onReplicaUp(id regions.ReplicaID) {
 	d.genericDatabase.onReplicaUp(id)
-	if !d.initialised && d.noInitCommand && d.isMajorityUp() {
+	if !d.initialised && d.sim.noInitCommand && d.isMajorityUp() {
 		d.initialised, d.initCount = true, 1
-		d.logf("a majority serves")
+		d.sim.logf("a majority serves")
 	}
 	d.updateLeader()
 }
@@ -233,17 +233,17 @@ func (d *fakeDeclared) updateLeader() {
 		return
 	}
 	d.electing = true
-	d.runAfter(d.randomDelay(3*time.Second), func() {
+	d.sim.runAfter(d.sim.randomDelay(3*time.Second), func() {
 		if d.electing = false; !d.hasLeader() && d.isMajorityUp() {
 			voters := d.liveVoters()
-			d.setLeader(voters[d.rng.IntN(len(voters))].replica)
+			d.setLeader(voters[d.sim.rng.IntN(len(voters))].replica)
 		}
 	})
 }
 
 func (d *fakeDeclared) setLeader(id regions.ReplicaID) {
 	d.leader = id
-	d.logf("%s leads", id)
+	d.sim.logf("%s leads", id)
 }
 
 func (e *databaseMember) decimalID() string { return strconv.FormatUint(e.id, 10) }

@@ -41,7 +41,7 @@ func (d *fakeDeclared) affectedCluster(queried regions.ReplicaID, argv []string)
 
 // execCommand answers from the replica's own state where a real database could, and otherwise needs a leader.
 func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.ExecResult {
-	own := d.clusters[id.Cluster].pods[id.Pod()].dataVolume.member
+	own := d.sim.clusters[id.Cluster].pods[id.Pod()].dataVolume.member
 	switch verb := simulatedVerb(argv); {
 	case verb == "" && !d.canConnect(id, argv):
 		return timeoutResult()
@@ -68,7 +68,7 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 
 // reportIdentity prints the name of the replica that a connection to the command's host reaches.
 func (d *fakeDeclared) reportIdentity(from regions.ReplicaID, argv []string) rollout.ExecResult {
-	if to, reachable := d.network.commandTarget(from, argv); reachable {
+	if to, reachable := d.sim.network.commandTarget(from, argv); reachable {
 		return rollout.ExecResult{Stdout: to.String()}
 	}
 	return timeoutResult()
@@ -96,7 +96,7 @@ func (d *fakeDeclared) execWithQuorum(id regions.ReplicaID, verb string, args []
 
 // listMembers prints the columns of both the member list and the health table.
 func (d *fakeDeclared) listMembers() rollout.ExecResult {
-	rows, behind := []any{}, d.underReplicatingAt(d.now())
+	rows, behind := []any{}, d.underReplicatingAt(d.sim.now())
 	for _, e := range d.members.currentMembers() {
 		if e.unlisted {
 			continue
@@ -117,7 +117,7 @@ func (d *fakeDeclared) listMembers() rollout.ExecResult {
 }
 
 func (d *fakeDeclared) reportLeader(own *databaseMember) rollout.ExecResult {
-	d.leaderReports[own.replica] = leaderReport{isLeader: d.leader == own.replica, at: d.now()}
+	d.leaderReports[own.replica] = leaderReport{isLeader: d.leader == own.replica, at: d.sim.now()}
 	row := map[string]any{"id": own.decimalID(), "leader": ""}
 	if d.hasLeader() && !d.partitioned[own.replica] {
 		row["leader"] = d.members.byReplica(d.leader).decimalID()
@@ -133,7 +133,7 @@ func (d *fakeDeclared) transferLeadership(from regions.ReplicaID, named []string
 	if from != d.leader || len(candidates) == 0 {
 		return failedResult("not the leader, or no such follower")
 	}
-	d.setLeader(candidates[d.rng.IntN(len(candidates))].replica)
+	d.setLeader(candidates[d.sim.rng.IntN(len(candidates))].replica)
 	return rollout.ExecResult{}
 }
 
@@ -149,7 +149,7 @@ func (d *fakeDeclared) registerMember(id regions.ReplicaID) {
 
 // promoteMember gives a running replica its vote, and adds it first if it was not registered.
 func (d *fakeDeclared) promoteMember(id regions.ReplicaID) rollout.ExecResult {
-	disk := d.dataVolumeOf(id)
+	disk := d.sim.dataVolumeOf(id)
 	if disk == nil || disk.member == nil || disk.member.removed || d.runningPodOf(disk.member) == nil {
 		return failedResult(errNoQuorum + " with the new member")
 	}
@@ -158,7 +158,7 @@ func (d *fakeDeclared) promoteMember(id regions.ReplicaID) rollout.ExecResult {
 		return failedResult(errNoQuorum + " until the new member has caught up")
 	}
 	if !d.isInSync(e) {
-		d.reportViolation("%s was made a voter before it had caught up", id)
+		d.sim.reportViolation("%s was made a voter before it had caught up", id)
 	}
 	if e.learner = false; !d.isMember(e) {
 		d.checkNoOtherJoiner(e)
@@ -173,7 +173,7 @@ func (d *fakeDeclared) removeMember(e *databaseMember) {
 		return
 	}
 	d.checkRemoval(e)
-	if !d.isMemberLive(e) || d.clusters[e.replica.Cluster].apiUnreachable {
+	if !d.isMemberLive(e) || d.sim.clusters[e.replica.Cluster].apiUnreachable {
 		e.dataUnits = 0 // the database re-replicates the data of a lost member
 	}
 	d.removeFromMembership(e)
@@ -192,9 +192,9 @@ func (d *fakeDeclared) drainMember(verb string, e *databaseMember) rollout.ExecR
 		e.draining = false
 		return rollout.ExecResult{}
 	case !e.draining:
-		e.draining, e.drainedAt = true, d.now()
-	case e.dataUnits > 0 && d.since(e.drainedAt) >= drainInterval:
-		e.dataUnits, e.drainedAt = e.dataUnits-1, d.now()
+		e.draining, e.drainedAt = true, d.sim.now()
+	case e.dataUnits > 0 && d.sim.since(e.drainedAt) >= drainInterval:
+		e.dataUnits, e.drainedAt = e.dataUnits-1, d.sim.now()
 	}
 	if e.dataUnits > 0 && d.profile.Members.Drain.Remaining == nil {
 		return failedResult(errNoQuorum + " of new data copies yet")

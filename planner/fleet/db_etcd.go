@@ -47,7 +47,7 @@ const etcdClusterID = "8570459336700167655"
 // voterCount counts the voters, including initial members that have not started yet.
 func (d *fakeEtcd) voterCount() int {
 	if len(d.members) == 0 {
-		return len(d.topology.Replicas())
+		return len(d.sim.topology.Replicas())
 	}
 	return d.members.countCurrent((*databaseMember).isVoter)
 }
@@ -70,13 +70,13 @@ func (d *fakeEtcd) onReplicaDown(id regions.ReplicaID) {
 func (d *fakeEtcd) onReplicaUp(id regions.ReplicaID) {
 	d.genericDatabase.onReplicaUp(id)
 	intervals := d.replicaStatuses[id].underReplication
-	intervals[len(intervals)-1].to = d.now()
+	intervals[len(intervals)-1].to = d.sim.now()
 	d.checkPeerConnectivity()
 	d.publishClientURLs()
 	d.replicateLog()
 	if d.isMajorityUp() && !d.initialised {
 		d.initialised, d.initCount = true, 1
-		d.logf("a majority serves")
+		d.sim.logf("a majority serves")
 	}
 	if d.leader == (regions.ReplicaID{}) {
 		d.startElection()
@@ -89,10 +89,10 @@ func (d *fakeEtcd) startElection() {
 		return
 	}
 	d.electing = true
-	d.runAfter(d.randomDelay(3*time.Second), func() {
+	d.sim.runAfter(d.sim.randomDelay(3*time.Second), func() {
 		d.electing = false
 		if up := d.reachableReplicas(); len(up) > 0 && d.isMajorityUp() && d.leader == (regions.ReplicaID{}) {
-			d.setLeader(up[d.rng.IntN(len(up))])
+			d.setLeader(up[d.sim.rng.IntN(len(up))])
 		}
 	})
 }
@@ -101,7 +101,7 @@ func (d *fakeEtcd) setLeader(id regions.ReplicaID) {
 	d.leader = id
 	d.term++
 	d.replicateLog()
-	d.logf("%s leads", id)
+	d.sim.logf("%s leads", id)
 }
 
 // isolateReplica starts an election if the partitioned member was the leader.
@@ -122,16 +122,16 @@ func (d *fakeEtcd) checkDisruption(p *fakePod) {
 	reported, queried := d.leaderReports[p.id]
 	switch {
 	case !queried || reported.isLeader:
-		d.reportViolation("%s was taken down while it was the leader", p.id)
+		d.sim.reportViolation("%s was taken down while it was the leader", p.id)
 	case reported.at.Before(p.lastWritten.Add(-2 * time.Second)):
-		d.reportViolation("%s was taken down while it was the leader, %s after the leader check", p.id, p.lastWritten.Sub(reported.at))
+		d.sim.reportViolation("%s was taken down while it was the leader, %s after the leader check", p.id, p.lastWritten.Sub(reported.at))
 	}
 }
 
 // runsVersionBefore reports whether a member runs a release before the given one of its minor series, or an earlier series than all of
 // them.
 func runsVersionBefore(d *fakeEtcd, id regions.ReplicaID, releases ...string) bool {
-	p := d.clusters[id.Cluster].pods[id.Pod()]
+	p := d.sim.clusters[id.Cluster].pods[id.Pod()]
 	if p == nil {
 		return false
 	}
@@ -142,7 +142,7 @@ func runsVersionBefore(d *fakeEtcd, id regions.ReplicaID, releases ...string) bo
 }
 
 func (d *fakeEtcd) memberIDOf(id regions.ReplicaID) uint64 {
-	if disk := d.dataVolumeOf(id); disk != nil && disk.member != nil {
+	if disk := d.sim.dataVolumeOf(id); disk != nil && disk.member != nil {
 		return disk.member.id
 	}
 	return initialMemberID(id)

@@ -16,7 +16,7 @@ type etcdAlarms struct{ *fakeEtcd }
 // raiseCorruptAlarm raises the alarm for a member ID, or for 0 if the corrupt member is unknown. Every member then fails /readyz
 // (data_corruption), but keeps voting.
 func (d etcdAlarms) raiseCorruptAlarm(member uint64) {
-	d.logf("alarm %s for member %d", corruptAlarm, member)
+	d.sim.logf("alarm %s for member %d", corruptAlarm, member)
 	d.corrupt = append(d.corrupt, member)
 	for _, e := range d.members.currentMembers() {
 		if p := d.runningPodOf(e); p != nil {

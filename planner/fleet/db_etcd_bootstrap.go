@@ -13,7 +13,7 @@ import (
 // container still needs the ConfigMap.
 func (d *fakeEtcd) startProcess(p *fakePod) (waiting string) {
 	list, static := p.memberList, !strings.Contains(p.printedTemplate(),
-		regions.MemberListName(d.topology.Metadata.Name))
+		regions.MemberListName(d.sim.topology.Metadata.Name))
 	if static {
 		list = d.staticMemberList(p)
 	}
@@ -29,7 +29,7 @@ func (d *fakeEtcd) startProcess(p *fakePod) (waiting string) {
 		return reasonCrashLoop
 	case p.dataVolume.member != nil:
 		return d.genericDatabase.startProcess(p)
-	case urls[regions.MemberName(p.id)] != peerURL(d.listenPeerScheme(p.id), d.network.advertisedHost(p.id)):
+	case urls[regions.MemberName(p.id)] != peerURL(d.listenPeerScheme(p.id), d.sim.network.advertisedHost(p.id)):
 		return reasonCrashLoop // "couldn't find local name in the initial cluster configuration"
 	case list.Bootstraps():
 		return d.startAsNewCluster(p, list.BootstrapMembers())
@@ -40,8 +40,8 @@ func (d *fakeEtcd) startProcess(p *fakePod) (waiting string) {
 // staticMemberList returns the member list in the arguments of a statically configured cluster.
 func (d *fakeEtcd) staticMemberList(p *fakePod) regions.MemberList {
 	var entries []string
-	for _, r := range d.topology.Replicas() {
-		entries = append(entries, regions.MemberName(r.ID)+"="+peerURL(d.listenPeerScheme(p.id), d.network.advertisedHost(r.ID)))
+	for _, r := range d.sim.topology.Replicas() {
+		entries = append(entries, regions.MemberName(r.ID)+"="+peerURL(d.listenPeerScheme(p.id), d.sim.network.advertisedHost(r.ID)))
 	}
 	list := regions.BootstrapMemberList(entries)
 	list.ResourceVersion = "fixed"
@@ -65,7 +65,7 @@ func (d *fakeEtcd) startAsNewCluster(p *fakePod, initialMembers []regions.Replic
 	case same && d.isAnyMemberReachable():
 		return reasonCrashLoop // "member has already been bootstrapped"
 	case same && !member.removed:
-		d.reportViolation("%s votes under its previous member ID with an empty volume", p.id)
+		d.sim.reportViolation("%s votes under its previous member ID with an empty volume", p.id)
 	}
 	d.startSplitBrainMember(p, initialMembers)
 	return ""
@@ -75,11 +75,11 @@ func (d *fakeEtcd) startAsNewCluster(p *fakePod, initialMembers []regions.Replic
 func (d *fakeEtcd) startSplitBrainMember(p *fakePod, initialMembers []regions.ReplicaID) {
 	(&databaseMember{id: initialMemberID(p.id), replica: p.id, foreign: true}).bindToVolume(p.dataVolume)
 	foreign := slices.DeleteFunc(slices.Clone(initialMembers), func(id regions.ReplicaID) bool {
-		disk := d.dataVolumeOf(id)
+		disk := d.sim.dataVolumeOf(id)
 		return disk == nil || disk.member == nil || !disk.member.foreign
 	})
 	if len(foreign) > len(initialMembers)/2 {
-		d.reportViolation("%v bootstrapped a second database", foreign)
+		d.sim.reportViolation("%v bootstrapped a second database", foreign)
 	}
 }
 
@@ -91,7 +91,7 @@ func (d *fakeEtcd) bootstrapMembers(initialMembers []regions.ReplicaID, scheme s
 	d.members, d.initialMembers, d.destroyed, d.peerSchemes = nil, initialMembers, false, map[regions.ReplicaID]string{}
 	for _, id := range initialMembers {
 		d.members = append(d.members, &databaseMember{
-			id: initialMemberID(id), replica: id, initial: true, peerHost: d.network.advertisedHost(id), name: regions.MemberName(id),
+			id: initialMemberID(id), replica: id, initial: true, peerHost: d.sim.network.advertisedHost(id), name: regions.MemberName(id),
 		})
 		d.peerSchemes[id] = scheme
 	}
@@ -111,7 +111,7 @@ func (d *fakeEtcd) joinExistingCluster(p *fakePod, urls []string) (waiting strin
 	case member.started && member.learner:
 		return reasonCrashLoop // "tocommit is out of range": the leader remembers the learner's progress
 	case member.started:
-		d.reportViolation("%s votes under its previous member ID with an empty volume", p.id)
+		d.sim.reportViolation("%s votes under its previous member ID with an empty volume", p.id)
 	}
 	member.bindToVolume(p.dataVolume)
 	return ""
@@ -132,8 +132,8 @@ func (d *fakeEtcd) finishStartup(p *fakePod) (ready bool) {
 	case d.leader == (regions.ReplicaID{}):
 		p.scheduleReadinessProbe()
 	case !member.started:
-		d.logf("%s follows as a learner", p.id)
-		member.started, member.inSyncAt = true, d.now().Add(d.randomDelay(d.opts.catchUpTime))
+		d.sim.logf("%s follows as a learner", p.id)
+		member.started, member.inSyncAt = true, d.sim.now().Add(d.sim.randomDelay(d.sim.opts.catchUpTime))
 	}
 	return false
 }

@@ -73,7 +73,7 @@ func (f *Simulator) databaseOf(id regions.ReplicaID) fakeDatabase {
 func newEtcdDatabase(f *Simulator, id string) *fakeEtcd {
 	return &fakeEtcd{
 		genericDatabase: genericDatabase{&databaseState{
-			Simulator: f, id: id, initialised: true, initCount: 1, replicaStatuses: map[regions.ReplicaID]*replicaStatus{},
+			sim: f, id: id, initialised: true, initCount: 1, replicaStatuses: map[regions.ReplicaID]*replicaStatus{},
 			dnsRecords: f.database.dnsRecords,
 		}},
 		peerSchemes: map[regions.ReplicaID]string{},

@@ -21,7 +21,7 @@ func (d *fakeEtcd) execCommand(id regions.ReplicaID, argv []string) rollout.Exec
 	case slices.Contains(argv, "get"):
 		return d.runLinearizableRead(id)
 	}
-	if to, reachable := d.network.commandTarget(id, argv); reachable {
+	if to, reachable := d.sim.network.commandTarget(id, argv); reachable {
 		return d.runEtcdctl(to, argv)
 	}
 	return timeoutResult()
@@ -107,7 +107,7 @@ func (d *fakeEtcd) reportOwnStatus(id regions.ReplicaID) rollout.ExecResult {
 	if d.leaderReports == nil {
 		d.leaderReports = map[regions.ReplicaID]leaderReport{}
 	}
-	d.leaderReports[id] = leaderReport{isLeader: d.leader == id, at: d.now()}
+	d.leaderReports[id] = leaderReport{isLeader: d.leader == id, at: d.sim.now()}
 	result := jsonResult(d.endpointStatuses([]regions.ReplicaID{id}))
 	if d.onLeaderReport != nil {
 		d.onLeaderReport(id, d.leaderReports[id].isLeader)
@@ -118,7 +118,7 @@ func (d *fakeEtcd) reportOwnStatus(id regions.ReplicaID) rollout.ExecResult {
 // isWaitingForLeader reports whether a member serves no clients yet: it has just started and there is no leader, or it is not a member at
 // all.
 func (d *fakeEtcd) isWaitingForLeader(id regions.ReplicaID) bool {
-	if own := d.members.byReplica(id); own == nil || own.volume != d.dataVolumeOf(id) {
+	if own := d.members.byReplica(id); own == nil || own.volume != d.sim.dataVolumeOf(id) {
 		return true
 	}
 	m := d.replicaStatuses[id]
@@ -216,7 +216,7 @@ func (d *fakeEtcd) endpointStatuses(ids []regions.ReplicaID) []etcdEndpointStatu
 	return lists.Map(ids, func(id regions.ReplicaID) etcdEndpointStatus {
 		own := d.members.byReplica(id)
 		if own == nil {
-			own = &databaseMember{clientHost: d.network.advertisedHost(id)}
+			own = &databaseMember{clientHost: d.sim.network.advertisedHost(id)}
 		}
 		row := etcdEndpointStatus{Endpoint: clientURL(own)}
 		status := &row.Status

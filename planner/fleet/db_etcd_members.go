@@ -58,7 +58,7 @@ func (d *fakeEtcd) runMemberCommand(queried regions.ReplicaID, words []string) r
 func (d *fakeEtcd) countConnectedVoters(queried regions.ReplicaID) int {
 	own := d.members.byReplica(queried)
 	return d.members.countCurrent(func(e *databaseMember) bool {
-		return e == own || e.isVoter() && d.isMemberLive(e) && !d.partitioned[e.replica] && d.since(latestTime(e.changedAt,
+		return e == own || e.isVoter() && d.isMemberLive(e) && !d.partitioned[e.replica] && d.sim.since(latestTime(e.changedAt,
 			own.changedAt)) >= etcdHealthInterval
 	})
 }
@@ -88,17 +88,17 @@ func (d *fakeEtcd) addMember(queried regions.ReplicaID, name string, flags []str
 	case d.members.byReplica(id) != nil:
 		return etcdErrorResult("Peer URLs already exists")
 	case d.members.countCurrent(func(e *databaseMember) bool { return e.learner }) > 0:
-		d.reportViolation("%s was added while another member was still joining", id)
+		d.sim.reportViolation("%s was added while another member was still joining", id)
 		return etcdErrorResult("too many learner members in cluster")
 	}
 	if (etcdAlarms{d}).hasCorruptMember() {
-		d.reportViolation("%s was added while it could copy the data of a corrupt member", id)
+		d.sim.reportViolation("%s was added while it could copy the data of a corrupt member", id)
 	}
 	e := &databaseMember{id: initialMemberID(id) ^ uint64(len(d.members))<<32, replica: id, learner: slices.Contains(flags, "--learner")}
 	e.peerHost = parseFirstHost(flags...)
-	d.checkPeersResolve(id, e.peerHost)
+	d.sim.checkPeersResolve(id, e.peerHost)
 	d.members, d.peerSchemes[id] = append(d.members, e), scheme
-	d.logf("member %d, %s, is added", e.id, id)
+	d.sim.logf("member %d, %s, is added", e.id, id)
 	return rollout.ExecResult{Stdout: "Member " + e.hexID() + " added as learner to cluster " + d.id + "\n"}
 }
 
@@ -109,10 +109,10 @@ func (d *fakeEtcd) promoteLearner(e *databaseMember) rollout.ExecResult {
 		return etcdErrorResult("can only promote a learner member")
 	case d.members.countCurrent(func(m *databaseMember) bool { return m.isVoter() && m.started })+1 <= (d.voterCount()+1)/2:
 		return etcdErrorResult(errNotEnoughStarted)
-	case e.inSyncAt.IsZero() || d.now().Before(e.inSyncAt) || p == nil:
+	case e.inSyncAt.IsZero() || d.sim.now().Before(e.inSyncAt) || p == nil:
 		return etcdErrorResult("can only promote a learner member which is in sync with leader")
 	}
-	d.logf("%s votes", e.replica)
+	d.sim.logf("%s votes", e.replica)
 	e.learner = false
 	d.onReplicaUp(e.replica)
 	p.scheduleReadinessProbe()
@@ -131,13 +131,13 @@ func (d *fakeEtcd) removeMember(queried regions.ReplicaID, e *databaseMember) ro
 	case d.isMemberLive(e) && !d.partitioned[e.replica] && d.countConnectedVoters(queried)-1 <= rest/2:
 		return etcdErrorResult(errUnhealthyCluster)
 	case d.members.countCurrent(func(m *databaseMember) bool { return stays(m) && m.volume.isIntact() }) <= rest/2:
-		d.reportViolation("%s was removed while a majority of the other members had lost their data: an acknowledged write could be lost",
-			e.replica)
+		d.sim.reportViolation("%s was removed while a majority of the other members had lost their data: an acknowledged write could "+
+			"be lost", e.replica)
 	}
 	serving := len(d.corrupt) == 0 // during the alarm an election interrupts no writes
 	if reported, found := d.leaderReports[e.replica]; serving && d.leader == e.replica && (!found || reported.isLeader ||
-		d.since(reported.at) > 2*time.Second) {
-		d.reportViolation("%s was removed while it was the leader", e.replica)
+		d.sim.since(reported.at) > 2*time.Second) {
+		d.sim.reportViolation("%s was removed while it was the leader", e.replica)
 	}
 	d.removeFromMembership(e)
 	return rollout.ExecResult{Stdout: "Member " + e.hexID() + " removed from cluster " + d.id + "\n"}
@@ -146,7 +146,7 @@ func (d *fakeEtcd) removeMember(queried regions.ReplicaID, e *databaseMember) ro
 // checkVolumeDiscard checks that no current member's volume is discarded, because the others rely on the writes that it has acknowledged.
 func (d *fakeEtcd) checkVolumeDiscard(e *databaseMember) {
 	if !e.foreign {
-		d.reportViolation("the volume of %s was discarded while the replica was still member %d: an acknowledged write could be lost",
+		d.sim.reportViolation("the volume of %s was discarded while the replica was still member %d: an acknowledged write could be lost",
 			e.replica, e.id)
 	}
 }

@@ -10,10 +10,10 @@ import (
 )
 
 func (d *fakeEtcd) listenPeerScheme(id regions.ReplicaID) string {
-	p := d.clusters[id.Cluster].pods[id.Pod()]
+	p := d.sim.clusters[id.Cluster].pods[id.Pod()]
 	switch {
 	case p == nil:
-	case d.network.usesUserManifests() && strings.HasPrefix(d.network.startupConfigOf(p).flagOrEnv("--listen-peer-urls",
+	case d.sim.network.usesUserManifests() && strings.HasPrefix(d.sim.network.startupConfigOf(p).flagOrEnv("--listen-peer-urls",
 		"ETCD_LISTEN_PEER_URLS"), "https:"),
 		strings.Contains(p.printedTemplate(), "--listen-peer-urls=https:"):
 		return "https"
@@ -24,13 +24,13 @@ func (d *fakeEtcd) listenPeerScheme(id regions.ReplicaID) string {
 // acceptsClientTLS reports whether the command's TLS flags match the member. A member without certificates has none for its client, and a
 // member with certificates rejects a client without one.
 func (d *fakeEtcd) acceptsClientTLS(id regions.ReplicaID, argv []string) bool {
-	p := d.clusters[id.Cluster].pods[id.Pod()]
+	p := d.sim.clusters[id.Cluster].pods[id.Pod()]
 	usesTLS := slices.ContainsFunc(argv, func(arg string) bool { return strings.HasPrefix(arg, "--cacert=") })
-	if usesTLS && d.network.usesUserManifests() { // any Secret may hold them
-		return d.listenPeerScheme(id) == "https" || d.topology.Secure()
+	if usesTLS && d.sim.network.usesUserManifests() { // any Secret may hold them
+		return d.listenPeerScheme(id) == "https" || d.sim.topology.Secure()
 	}
 	if usesTLS {
-		return p != nil && p.mountsSecret(regions.CertificatesName(d.topology.Metadata.Name))
+		return p != nil && p.mountsSecret(regions.CertificatesName(d.sim.topology.Metadata.Name))
 	}
 	return d.listenPeerScheme(id) == "http"
 }
@@ -41,15 +41,15 @@ func (d *fakeEtcd) checkPeerConnectivity() {
 	var misregistered []string
 	for _, other := range d.upReplicas() {
 		e := d.members.byReplica(other)
-		if d.peerSchemes[other] != d.listenPeerScheme(other) || e != nil && e.peerHost != d.network.advertisedHost(other) {
+		if d.peerSchemes[other] != d.listenPeerScheme(other) || e != nil && e.peerHost != d.sim.network.advertisedHost(other) {
 			misregistered = append(misregistered, other.String())
 		}
 		if e != nil {
-			d.checkPeersResolve(other, e.peerHost)
+			d.sim.checkPeersResolve(other, e.peerHost)
 		}
 	}
 	if len(misregistered) > 1 {
-		d.reportViolation("%s cannot reach each other", strings.Join(misregistered, " and "))
+		d.sim.reportViolation("%s cannot reach each other", strings.Join(misregistered, " and "))
 	}
 }
 
@@ -61,7 +61,7 @@ func (d *fakeEtcd) updatePeerURL(e *databaseMember, flag string) rollout.ExecRes
 	}
 	d.peerSchemes[e.replica], _, _ = strings.Cut(address, "://")
 	e.peerHost = parseFirstHost(address)
-	d.logf("%s is looked for at %s", e.replica, address)
+	d.sim.logf("%s is looked for at %s", e.replica, address)
 	d.checkPeerConnectivity()
 	return rollout.ExecResult{Stdout: "Member " + e.hexID() + " updated in cluster " + d.id + "\n"}
 }
@@ -72,7 +72,7 @@ func clientURL(e *databaseMember) string { return "http://" + e.clientHost + ":2
 
 // publishAttributes publishes a starting member's name and client URL (etcdserver/server.go, publishV3).
 func (d *fakeEtcd) publishAttributes(p *fakePod) {
-	member, start := p.dataVolume.member, d.network.startupConfigOf(p)
+	member, start := p.dataVolume.member, d.sim.network.startupConfigOf(p)
 	member.name = cmp.Or(start.flagOrEnv("--name", "ETCD_NAME"), regions.MemberName(p.id))
 	if member.clientHost = parseFirstHost(start.flagOrEnv("--advertise-client-urls",
 		"ETCD_ADVERTISE_CLIENT_URLS")); !isLiteralHost(member.clientHost) {
@@ -85,7 +85,7 @@ func isLiteralHost(host string) bool { return host != "" && !strings.Contains(ho
 
 // hasFlagEnvConflict reports whether a flag is also set as an environment variable, which is fatal (pkg/flags/flag.go, verifyEnv).
 func (d *fakeEtcd) hasFlagEnvConflict(p *fakePod) bool {
-	start := d.network.startupConfigOf(p)
+	start := d.sim.network.startupConfigOf(p)
 	return slices.ContainsFunc(start.Command, func(word string) bool {
 		flag, _, _ := strings.Cut(word, "=")
 		name, isFlag := strings.CutPrefix(flag, "--")

@@ -40,7 +40,7 @@ type etcdQuotaEnforcer struct{ *fakeEtcd }
 // memberQuota returns the quota that a member was started with.
 func (d etcdQuotaEnforcer) memberQuota(id regions.ReplicaID) int64 {
 	quota := int64(defaultEtcdQuota)
-	if p := d.clusters[id.Cluster].pods[id.Pod()]; p != nil {
+	if p := d.sim.clusters[id.Cluster].pods[id.Pod()]; p != nil {
 		for _, setting := range []string{"--quota-backend-bytes=", "name:ETCD_QUOTA_BACKEND_BYTES value:"} {
 			for _, rest := range strings.Split(p.printedTemplate(), setting)[1:] {
 				digits := strings.TrimSuffix(rest, strings.TrimLeft(rest, "0123456789"))
@@ -57,7 +57,7 @@ func (d etcdQuotaEnforcer) memberQuota(id regions.ReplicaID) int64 {
 func (d etcdQuotaEnforcer) tryClientWrite() bool {
 	over := slices.ContainsFunc(d.reachableReplicas(), func(id regions.ReplicaID) bool { return d.backend.dbSize() >= d.memberQuota(id) })
 	if over && !slices.Contains(d.backend.alarms, noSpaceAlarm) {
-		d.logf("alarm %s", noSpaceAlarm)
+		d.sim.logf("alarm %s", noSpaceAlarm)
 		d.backend.alarms = append(d.backend.alarms, noSpaceAlarm)
 	}
 	return len(d.backend.alarms)+len(d.corrupt) == 0
@@ -69,11 +69,11 @@ func (d etcdQuotaEnforcer) disarmAlarms(id regions.ReplicaID) rollout.ExecResult
 		return timeoutResult()
 	}
 	if slices.ContainsFunc(d.backend.alarms, func(alarm string) bool { return alarm != noSpaceAlarm }) {
-		d.reportViolation("the alarms %v were disarmed", d.backend.alarms)
+		d.sim.reportViolation("the alarms %v were disarmed", d.backend.alarms)
 	}
 	alarms := etcdAlarms(d)
 	if alarms.hasCorruptMember() {
-		d.reportViolation("alarm %s was disarmed while the corrupt member was still in the cluster", corruptAlarm)
+		d.sim.reportViolation("alarm %s was disarmed while the corrupt member was still in the cluster", corruptAlarm)
 	}
 	if d.backend.onDisarm != nil {
 		d.backend.onDisarm()
@@ -83,7 +83,7 @@ func (d etcdQuotaEnforcer) disarmAlarms(id regions.ReplicaID) rollout.ExecResult
 	alarms.clearCorruptAlarms()
 	d.backend.disarmCount++
 	if !d.tryClientWrite() && forSpace {
-		d.reportViolation("the alarm was disarmed while a member was still out of space")
+		d.sim.reportViolation("the alarm was disarmed while a member was still out of space")
 	}
 	return cleared
 }

@@ -24,15 +24,15 @@ func (g genericDatabase) finishStartup(*fakePod) (ready bool) { return true }
 
 // recordStateChange records when the member on a replica's volume started or stopped.
 func (g genericDatabase) recordStateChange(id regions.ReplicaID) {
-	if disk := g.dataVolumeOf(id); disk != nil && disk.member != nil {
-		disk.member.changedAt = g.now()
+	if disk := g.sim.dataVolumeOf(id); disk != nil && disk.member != nil {
+		disk.member.changedAt = g.sim.now()
 	}
 }
 
 func (g genericDatabase) onReplicaUp(id regions.ReplicaID) {
 	m := g.replicaStatuses[id]
 	if m == nil {
-		m = &replicaStatus{underReplication: []timeInterval{{from: g.now()}}}
+		m = &replicaStatus{underReplication: []timeInterval{{from: g.sim.now()}}}
 		g.replicaStatuses[id] = m
 	}
 	if m.up {
@@ -40,19 +40,19 @@ func (g genericDatabase) onReplicaUp(id regions.ReplicaID) {
 	}
 	m.up = true
 	g.recordStateChange(id)
-	catchUp := 2*time.Second + g.randomDelay(g.opts.catchUpTime)
+	catchUp := 2*time.Second + g.sim.randomDelay(g.sim.opts.catchUpTime)
 	if m.dataLost {
-		catchUp += 10 * g.opts.catchUpTime // all data is re-replicated
-		g.runAfter(catchUp, func() { m.dataLost = m.dataLost && !m.up })
+		catchUp += 10 * g.sim.opts.catchUpTime // all data is re-replicated
+		g.sim.runAfter(catchUp, func() { m.dataLost = m.dataLost && !m.up })
 	}
-	m.underReplication[len(m.underReplication)-1].to = g.now().Add(catchUp)
+	m.underReplication[len(m.underReplication)-1].to = g.sim.now().Add(catchUp)
 }
 
 func (g genericDatabase) onReplicaDown(id regions.ReplicaID) {
 	if m := g.replicaStatuses[id]; m != nil && m.up {
 		m.up = false
 		g.recordStateChange(id)
-		m.underReplication = append(m.underReplication, timeInterval{from: g.now()})
+		m.underReplication = append(m.underReplication, timeInterval{from: g.sim.now()})
 	}
 }
 
@@ -83,11 +83,11 @@ func (g genericDatabase) affectedCluster(queried regions.ReplicaID, _ []string) 
 // voterCount omits replicas that have not joined yet, since they have no data.
 func (g genericDatabase) voterCount() int {
 	if !g.initialised {
-		return len(g.topology.VotingReplicas())
+		return len(g.sim.topology.VotingReplicas())
 	}
 	voters := 0
 	for id := range g.replicaStatuses {
-		if g.topology.IsVotingPool(id.Pool) {
+		if g.sim.topology.IsVotingPool(id.Pool) {
 			voters++
 		}
 	}

@@ -57,7 +57,7 @@ func (d *databaseState) fakeForProfile(profile string) fakeDatabase {
 	if create := fakeDatabaseFactories()[profile]; create != nil {
 		return create(genericDatabase{d})
 	}
-	if existing := d.declaredDatabase(); existing != nil { // the profile's directory has moved
+	if existing := d.sim.declaredDatabase(); existing != nil { // the profile's directory has moved
 		return existing
 	}
 	return newFakeDeclared(genericDatabase{d})

@@ -79,7 +79,7 @@ func (e *databaseMember) bindToVolume(disk *fakePV) { e.volume, disk.member = di
 
 // runningPodOf returns nil if no pod runs as this member.
 func (d *databaseState) runningPodOf(e *databaseMember) *fakePod {
-	p := d.clusters[e.replica.Cluster].pods[e.replica.Pod()]
+	p := d.sim.clusters[e.replica.Cluster].pods[e.replica.Pod()]
 	if p == nil || p.dataVolume == nil || p.dataVolume.member != e || !p.isProcessRunning() || p.terminating {
 		return nil
 	}
@@ -93,14 +93,14 @@ func (d *databaseState) isMemberLive(e *databaseMember) bool {
 
 // removeFromMembership removes a member permanently. Its process exits shortly afterwards.
 func (d *databaseState) removeFromMembership(e *databaseMember) {
-	d.logf("member %d, %s, is gone", e.id, e.replica)
+	d.sim.logf("member %d, %s, is gone", e.id, e.replica)
 	e.removed, e.decommissioning = true, false
 	if d.members.byReplica(e.replica) == nil {
-		d.databaseOf(e.replica).onReplicaDown(e.replica)
+		d.sim.databaseOf(e.replica).onReplicaDown(e.replica)
 		delete(d.replicaStatuses, e.replica)
 	}
 	if p := d.runningPodOf(e); p != nil {
-		p.runOnNodeAfter(d.randomDelay(time.Second), func() { p.failContainer(reasonCrashLoop) })
+		p.runOnNodeAfter(d.sim.randomDelay(time.Second), func() { p.failContainer(reasonCrashLoop) })
 	}
 }
 
@@ -110,9 +110,9 @@ func (d *databaseState) findPendingMembershipChange(except regions.ReplicaID) (r
 		if e.replica == except {
 			continue
 		}
-		c := d.clusters[e.replica.Cluster]
+		c := d.sim.clusters[e.replica.Cluster]
 		lingers := e.removed && e.volume != nil && !e.volume.replicaRemoved && c.pods[e.replica.Pod()] != nil &&
-			d.dataVolumeOf(e.replica) == e.volume
+			d.sim.dataVolumeOf(e.replica) == e.volume
 		if lingers || !e.removed && (e.learner || e.decommissioning) {
 			return e.replica, true
 		}
@@ -124,6 +124,6 @@ func (d *databaseState) findPendingMembershipChange(except regions.ReplicaID) (r
 func (d *databaseState) isDestroyed() bool {
 	return d.destroyed && d.members.countCurrent(func(e *databaseMember) bool {
 		return e.volume != nil &&
-			d.dataVolumeOf(e.replica) == e.volume
+			d.sim.dataVolumeOf(e.replica) == e.volume
 	}) == 0
 }

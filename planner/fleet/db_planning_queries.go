@@ -66,5 +66,5 @@ func (f *Simulator) queryForPlan(in planner.Input) planner.Input {
 
 // canExec returns false for a nil pod.
 func (p *fakePod) canExec() bool {
-	return p != nil && p.isProcessRunning() && !p.database.execDenied[p.id]
+	return p != nil && p.isProcessRunning() && !p.sim.database.execDenied[p.id]
 }

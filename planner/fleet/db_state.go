@@ -12,7 +12,7 @@ import (
 
 // databaseState is the state that all simulated databases share: one database across all clusters, stored on the replicas' volumes.
 type databaseState struct {
-	*Simulator
+	sim             *Simulator
 	id              string // the database's own cluster ID
 	initialised     bool
 	initCount       int
@@ -64,7 +64,7 @@ func (d *databaseState) countUpReplicas() int {
 // upReplicas returns the topology's replicas first, in its order.
 func (d *databaseState) upReplicas() []regions.ReplicaID {
 	var out, others []regions.ReplicaID
-	for _, r := range d.topology.Replicas() {
+	for _, r := range d.sim.topology.Replicas() {
 		if m := d.replicaStatuses[r.ID]; m != nil && m.up {
 			out = append(out, r.ID)
 		}
@@ -83,12 +83,12 @@ func (d *databaseState) upReplicas() []regions.ReplicaID {
 
 // reachableReplicas returns the replicas that are up and not partitioned.
 func (d *databaseState) reachableReplicas() []regions.ReplicaID {
-	return slices.DeleteFunc(d.upReplicas(), func(id regions.ReplicaID) bool { return d.partitioned[id] || d.network.isCutOff(id) })
+	return slices.DeleteFunc(d.upReplicas(), func(id regions.ReplicaID) bool { return d.partitioned[id] || d.sim.network.isCutOff(id) })
 }
 
 // networkFaultOf returns what a drill blocks a replica from reaching.
 func (d *databaseState) networkFaultOf(id regions.ReplicaID) planner.Fault {
-	if failure := d.clusters[id.Cluster].drillFault; failure != nil {
+	if failure := d.sim.clusters[id.Cluster].drillFault; failure != nil {
 		return failure.blocked
 	}
 	return ""
@@ -100,33 +100,33 @@ func (d *databaseState) canConnect(id regions.ReplicaID, argv []string) bool {
 	if strings.Contains(strings.Join(argv, " "), "kubernetes.default.svc") {
 		return d.networkFaultOf(id) != planner.FaultAPI
 	}
-	failure := d.clusters[id.Cluster].drillFault
+	failure := d.sim.clusters[id.Cluster].drillFault
 	return failure == nil || !slices.Contains(failure.partitioned, id)
 }
 
 func (d *databaseState) initialiseDatabase(id regions.ReplicaID) {
 	d.initCount++
 	d.initialised = true
-	d.logf("initialised in %s", id)
+	d.sim.logf("initialised in %s", id)
 	if d.initCount > 1 {
-		d.reportViolation("the database was initialised %d times", d.initCount)
+		d.sim.reportViolation("the database was initialised %d times", d.initCount)
 	}
-	for _, r := range d.topology.Replicas() {
-		c := d.clusters[r.ID.Cluster]
+	for _, r := range d.sim.topology.Replicas() {
+		c := d.sim.clusters[r.ID.Cluster]
 		p := c.pods[r.ID.Pod()]
-		if p != nil && p.terminating && d.since(p.manuallyDeletedAt) <= 3*maxRequestLatency {
+		if p != nil && p.terminating && d.sim.since(p.manuallyDeletedAt) <= 3*maxRequestLatency {
 			continue // deleted while the command was in flight, which a run cannot know
 		}
 		if p == nil || p.phase != "Running" || p.terminating {
-			d.reportViolation("the database was initialised while %s was not running", r.ID)
+			d.sim.reportViolation("the database was initialised while %s was not running", r.ID)
 			continue
 		}
 		if d.dnsRecords[p.dnsName()] != p.ip {
-			d.reportViolation("the database was initialised while %s had no DNS record", r.ID)
+			d.sim.reportViolation("the database was initialised while %s had no DNS record", r.ID)
 		}
 	}
-	for _, name := range d.clusterNames() {
-		for _, p := range d.clusters[name].sortedPods() {
+	for _, name := range d.sim.clusterNames() {
+		for _, p := range d.sim.clusters[name].sortedPods() {
 			if p.phase == "Running" && p.waiting == "" {
 				p.scheduleReadinessProbe()
 			}

@@ -15,7 +15,7 @@ import (
 // fakeNetwork simulates DNS resolution. With the user's own manifests the result depends on the client's cluster: a cluster-local name
 // resolves to a different pod, or to none, in other clusters.
 type fakeNetwork struct {
-	*Simulator
+	sim            *Simulator
 	startupConfigs map[replicaRevision]startupConfig
 	// noStubDomain has the clusters whose DNS does not forward queries for the DNS zone.
 	noStubDomain map[string]bool
@@ -39,19 +39,19 @@ func (s startupConfig) flagOrEnv(flag, variable string) string {
 	return strings.ReplaceAll(cmp.Or(value, s.EnvValue(variable)), "{pod}", s.pod)
 }
 
-func (n *fakeNetwork) usesUserManifests() bool { return n.topology.Spec.Base != "" }
+func (n *fakeNetwork) usesUserManifests() bool { return n.sim.topology.Spec.Base != "" }
 
 // startupConfigOf parses a pod's command. If the command has no advertised host, the host comes from the topology at the time the
 // revision first ran.
 func (n *fakeNetwork) startupConfigOf(p *fakePod) startupConfig {
 	if !n.usesUserManifests() {
-		return startupConfig{host: planner.Hostname(n.topology, p.id)}
+		return startupConfig{host: planner.Hostname(n.sim.topology, p.id)}
 	}
 	key := replicaRevision{p.id, p.revision}
 	if known, found := n.startupConfigs[key]; found {
 		return known
 	}
-	out, c := startupConfig{pod: p.id.Pod(), host: planner.Hostname(n.topology, p.id)}, p.clusterSpec()
+	out, c := startupConfig{pod: p.id.Pod(), host: planner.Hostname(n.sim.topology, p.id)}, p.clusterSpec()
 	if pods, err := startup.ParsePodTemplate(p.revisionTemplate(p.revision), p.serviceName(), c.Namespace, c.DNSDomain()); err == nil {
 		out.Invocation, _ = pods.FindInvocation()
 		if all := pods.AdvertisedAddresses(); len(all) == 1 {
@@ -64,23 +64,23 @@ func (n *fakeNetwork) startupConfigOf(p *fakePod) startupConfig {
 
 // advertisedHost falls back to the host in the topology if the replica has no pod.
 func (n *fakeNetwork) advertisedHost(id regions.ReplicaID) string {
-	if p := n.clusters[id.Cluster].pods[id.Pod()]; p != nil {
+	if p := n.sim.clusters[id.Cluster].pods[id.Pod()]; p != nil {
 		return n.startupConfigOf(p).host
 	}
-	return planner.Hostname(n.topology, id)
+	return planner.Hostname(n.sim.topology, id)
 }
 
 // resolveHost returns the replica that host resolves to in cluster from, or the zero value.
 func (n *fakeNetwork) resolveHost(from, host string) regions.ReplicaID {
 	name, rest, _ := strings.Cut(host, ".")
-	if strings.HasSuffix(host, "."+n.topology.Spec.DNS.Zone) {
+	if strings.HasSuffix(host, "."+n.sim.topology.Spec.DNS.Zone) {
 		return n.resolveInDNSZone(from, host)
 	}
-	if n.clusters[from].resolvesLocally(rest) {
+	if n.sim.clusters[from].resolvesLocally(rest) {
 		return parseMemberName(name + "." + from)
 	}
-	for _, cluster := range n.clusterNamesWithRemoved() {
-		if p := n.clusters[cluster].pods[name]; p != nil && n.startupConfigOf(p).host == host {
+	for _, cluster := range n.sim.clusterNamesWithRemoved() {
+		if p := n.sim.clusters[cluster].pods[name]; p != nil && n.startupConfigOf(p).host == host {
 			return p.id
 		}
 	}
@@ -94,14 +94,14 @@ func (c *fakeCluster) resolvesLocally(rest string) bool {
 }
 
 func (n *fakeNetwork) resolveInDNSZone(from, host string) regions.ReplicaID {
-	zone := n.topology.Spec.DNS.Zone
+	zone := n.sim.topology.Spec.DNS.Zone
 	if n.noStubDomain[from] {
 		return regions.ReplicaID{}
 	}
-	if id := parseMemberName(strings.TrimSuffix(host, "."+zone)); id.Cluster != "" && n.clusters[id.Cluster] != nil {
+	if id := parseMemberName(strings.TrimSuffix(host, "."+zone)); id.Cluster != "" && n.sim.clusters[id.Cluster] != nil {
 		return id
 	}
-	for seed, id := range regions.AssignSeeds(n.topology, regions.RecordedSeeds(n.clusterStates())) {
+	for seed, id := range regions.AssignSeeds(n.sim.topology, regions.RecordedSeeds(n.sim.clusterStates())) {
 		if dns.SeedName(zone, seed) == host+"." {
 			return id
 		}
@@ -114,9 +114,9 @@ func (n *fakeNetwork) findUnreachablePeer(id regions.ReplicaID, host string) (re
 	if !n.usesUserManifests() {
 		return regions.ReplicaID{}, false
 	}
-	others := n.database.members.currentMembers()
+	others := n.sim.database.members.currentMembers()
 	at := slices.IndexFunc(others, func(e *databaseMember) bool {
-		if e.replica == id || !n.database.isMemberLive(e) {
+		if e.replica == id || !n.sim.database.isMemberLive(e) {
 			return false
 		}
 		return n.resolveHost(id.Cluster, e.peerHost) != e.replica || n.resolveHost(e.replica.Cluster, host) != id
@@ -150,5 +150,5 @@ func (n *fakeNetwork) commandTarget(id regions.ReplicaID, argv []string) (region
 		return id, true
 	}
 	to := n.resolveHost(id.Cluster, host)
-	return to, to.Cluster != "" && n.clusters[to.Cluster].pods[to.Pod()].canExec() && n.canOpenConnection(id.Cluster, to)
+	return to, to.Cluster != "" && n.sim.clusters[to.Cluster].pods[to.Pod()].canExec() && n.canOpenConnection(id.Cluster, to)
 }

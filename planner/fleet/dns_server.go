@@ -32,13 +32,13 @@ func (c *fakeCluster) reconcileDNSServer(ref regions.ObjectRef) {
 	case ref.Kind == "ServiceAccount" && c.dnsServer.account == "":
 		c.dnsServer.account = "account-" + c.name
 	case ref.IsBuiltinKind("Deployment") && !c.dnsServer.ready:
-		c.runAfter(c.randomDelay(c.opts.dnsServerStartTime), func() { c.dnsServer.ready = true })
+		c.runAfter(c.sim.randomDelay(c.sim.opts.dnsServerStartTime), func() { c.dnsServer.ready = true })
 	}
 }
 
 // dnsServerState returns nil if the topology has no in-cluster DNS server.
 func (c *fakeCluster) dnsServerState() *regions.DNSServerState {
-	if c.topology.InClusterDNSServer() == nil {
+	if c.sim.topology.InClusterDNSServer() == nil {
 		return nil
 	}
 	a := c.dnsServer
@@ -46,7 +46,7 @@ func (c *fakeCluster) dnsServerState() *regions.DNSServerState {
 	if a.ready {
 		state.Ready = 2
 	}
-	for _, peer := range remainingClusters(c.Simulator) {
+	for _, peer := range remainingClusters(c.sim) {
 		if peer == c.name {
 			continue
 		}
@@ -55,7 +55,7 @@ func (c *fakeCluster) dnsServerState() *regions.DNSServerState {
 		switch {
 		case !found:
 			k = regions.Credential{Cluster: peer, Due: regions.ReasonNeverIssued}
-		case c.since(token.issued) > fakeTokenLifetime/2:
+		case c.sim.since(token.issued) > fakeTokenLifetime/2:
 			k.Due = "expires " + k.Expires.Format(time.RFC3339)
 		}
 		state.Credentials = append(state.Credentials, k)
@@ -70,16 +70,16 @@ func (p dnsCredentialsPort) Issue(ctx context.Context, cluster string, peers []s
 	got := map[string]fakeToken{}
 	var failed error
 	for _, peer := range peers {
-		failed = errors.Join(failed, p.sendWrite(ctx, p.clusters[peer], "token", func() error {
+		failed = errors.Join(failed, p.sendWrite(ctx, p.sim.clusters[peer], "token", func() error {
 			p.checkLockAndIntent(cluster, "token")
-			if p.clusters[peer].dnsServer.account == "" {
-				p.reportViolation("a token was requested in %s for a ServiceAccount that does not exist", peer)
+			if p.sim.clusters[peer].dnsServer.account == "" {
+				p.sim.reportViolation("a token was requested in %s for a ServiceAccount that does not exist", peer)
 			}
-			got[peer] = fakeToken{p.clusters[peer].dnsServer.account, p.now()}
+			got[peer] = fakeToken{p.sim.clusters[peer].dnsServer.account, p.sim.now()}
 			return nil
 		}))
 	}
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return errors.Join(failed, p.sendWrite(ctx, c, "credentials", func() error {
 		p.checkLockAndIntent(cluster, "credentials")
 		tokens := maps.Clone(c.dnsServer.tokens)
@@ -95,12 +95,12 @@ func (p dnsCredentialsPort) Issue(ctx context.Context, cluster string, peers []s
 
 // Answers queries a cluster's DNS server, which must have read every cluster.
 func (r *simulatedRun) Answers(ctx context.Context, cluster string) error {
-	if err := r.sleepUnlocked(ctx, time.Millisecond); err != nil {
+	if err := r.sim.sleepUnlocked(ctx, time.Millisecond); err != nil {
 		return err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	c := r.clusters[cluster]
+	r.sim.mu.Lock()
+	defer r.sim.mu.Unlock()
+	c := r.sim.clusters[cluster]
 	switch {
 	case r.crashed:
 		return errProcessCrashed
@@ -112,8 +112,8 @@ func (r *simulatedRun) Answers(ctx context.Context, cluster string) error {
 		c.dnsServer.queriesToDrop--
 		return errors.New("i/o timeout")
 	}
-	for _, peer := range remainingClusters(r.Simulator) {
-		if peer != cluster && c.dnsServer.tokens[peer].account != r.clusters[peer].dnsServer.account {
+	for _, peer := range remainingClusters(r.sim) {
+		if peer != cluster && c.dnsServer.tokens[peer].account != r.sim.clusters[peer].dnsServer.account {
 			return fmt.Errorf("the DNS server has not read cluster %s yet", peer)
 		}
 	}
@@ -134,9 +134,9 @@ type newNamesPort struct{ *simulatedRun }
 
 // CheckNewName fails for the replicas of a cluster that the DNS server does not know.
 func (p newNamesPort) CheckNewName(_ context.Context, _ string, id regions.ReplicaID) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if stale := p.database.staleDNS; stale.missingCluster == id.Cluster && !stale.secondary {
+	p.sim.mu.Lock()
+	defer p.sim.mu.Unlock()
+	if stale := p.sim.database.staleDNS; stale.missingCluster == id.Cluster && !stale.secondary {
 		return errors.New("the topology of the DNS server lacks cluster " + id.Cluster)
 	}
 	return nil
@@ -145,12 +145,12 @@ func (p newNamesPort) CheckNewName(_ context.Context, _ string, id regions.Repli
 // checkDNSServersReady checks that every in-cluster DNS server is running and can watch the other clusters before an installation starts
 // its first replica.
 func (r *simulatedRun) checkDNSServersReady(op string) {
-	if r.topology.InClusterDNSServer() == nil || r.database.initialised {
+	if r.sim.topology.InClusterDNSServer() == nil || r.sim.database.initialised {
 		return
 	}
-	for _, name := range r.clusterNames() {
-		if c := r.clusters[name]; !c.dnsServer.ready || len(c.dnsServer.tokens) != len(r.clusterNames())-1 {
-			r.reportViolation("%s while the DNS server in %s was not running or lacked tokens (it had %d)", op, name,
+	for _, name := range r.sim.clusterNames() {
+		if c := r.sim.clusters[name]; !c.dnsServer.ready || len(c.dnsServer.tokens) != len(r.sim.clusterNames())-1 {
+			r.sim.reportViolation("%s while the DNS server in %s was not running or lacked tokens (it had %d)", op, name,
 				len(c.dnsServer.tokens))
 		}
 	}

@@ -25,7 +25,7 @@ type injectedFault struct {
 const faultTTL = time.Minute
 
 func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fault, replicas []regions.ReplicaID) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "fault", func() error {
 		p.checkLockAndIntent(cluster, "fault")
 		if fault == planner.FaultRestart {
@@ -34,7 +34,7 @@ func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fau
 					q.terminatePod(q, "hand")
 				}
 				if c.drillFault != nil && slices.Contains(c.drillFault.partitioned, id) {
-					p.fakeDB.isolateReplica(id)
+					p.sim.fakeDB.isolateReplica(id)
 				}
 			}
 			return nil
@@ -42,7 +42,7 @@ func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fau
 		if c.drillFault != nil {
 			return nil
 		}
-		c.drillFault = &injectedFault{stopped: replicas, blocksPods: true, renewed: p.now()}
+		c.drillFault = &injectedFault{stopped: replicas, blocksPods: true, renewed: p.sim.now()}
 		for _, id := range replicas {
 			c.failNode(id)
 		}
@@ -53,16 +53,16 @@ func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fau
 
 // Cut blocks traffic from a cluster's replicas. It has no effect if the simulated network ignores NetworkPolicies.
 func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault, blockedCIDRs []string) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "cut", func() error {
 		p.checkLockAndIntent(cluster, "cut")
 		if c.drillFault != nil {
 			return nil
 		}
-		c.drillFault = &injectedFault{renewed: p.now()}
+		c.drillFault = &injectedFault{renewed: p.sim.now()}
 		c.scheduleFaultExpiry(c.drillFault, faultTTL)
 		switch {
-		case p.opts.ignoreNetworkPolicy:
+		case p.sim.opts.ignoreNetworkPolicy:
 		case fault == planner.FaultIsolate:
 			p.partitionCluster(c, blockedCIDRs)
 		default:
@@ -74,9 +74,9 @@ func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault
 
 // partitionCluster isolates a cluster only if a majority of the replicas is in the blocked address ranges.
 func (p faultsPort) partitionCluster(c *fakeCluster, blockedCIDRs []string) {
-	blocked, all := 0, p.topology.Replicas()
+	blocked, all := 0, p.sim.topology.Replicas()
 	for _, r := range all {
-		if other, _ := p.topology.ClusterByName(r.ID.Cluster); slices.ContainsFunc(other.PodCIDRs, func(cidr string) bool {
+		if other, _ := p.sim.topology.ClusterByName(r.ID.Cluster); slices.ContainsFunc(other.PodCIDRs, func(cidr string) bool {
 			return slices.Contains(blockedCIDRs, cidr)
 		}) {
 			blocked++
@@ -85,8 +85,8 @@ func (p faultsPort) partitionCluster(c *fakeCluster, blockedCIDRs []string) {
 	for _, r := range all {
 		if r.ID.Cluster == c.name && blocked > len(all)/2 {
 			c.drillFault.partitioned = append(c.drillFault.partitioned, r.ID)
-			if !p.opts.connectionsSurvive {
-				p.fakeDB.isolateReplica(r.ID)
+			if !p.sim.opts.connectionsSurvive {
+				p.sim.fakeDB.isolateReplica(r.ID)
 			}
 		}
 	}
@@ -95,7 +95,7 @@ func (p faultsPort) partitionCluster(c *fakeCluster, blockedCIDRs []string) {
 // scheduleFaultExpiry reverts a failure that is not renewed in time.
 func (c *fakeCluster) scheduleFaultExpiry(f *injectedFault, remaining time.Duration) {
 	c.runAfter(remaining, func() {
-		switch due := faultTTL - c.since(f.renewed); {
+		switch due := faultTTL - c.sim.since(f.renewed); {
 		case c.drillFault != f:
 		case due > 0:
 			c.scheduleFaultExpiry(f, due)
@@ -113,7 +113,7 @@ func (c *fakeCluster) revertFault() {
 		c.recoverNode(id)
 	}
 	for _, id := range c.drillFault.partitioned {
-		delete(c.database.partitioned, id)
+		delete(c.sim.database.partitioned, id)
 	}
 	if c.drillFault.blocksPods {
 		for _, s := range c.sortedStatefulSets() {
@@ -124,16 +124,16 @@ func (c *fakeCluster) revertFault() {
 }
 
 func (p faultsPort) Renew(ctx context.Context, cluster string) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "renew-fault", func() error {
 		if c.drillFault != nil {
-			c.drillFault.renewed = p.now()
+			c.drillFault.renewed = p.sim.now()
 		}
 		return nil
 	})
 }
 
 func (p faultsPort) End(ctx context.Context, cluster string) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "end-fault", func() error { c.revertFault(); return nil })
 }

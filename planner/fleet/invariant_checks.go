@@ -13,7 +13,7 @@ import (
 
 // invariantChecker checks the safety invariants, which must hold at every event whatever fails.
 type invariantChecker struct {
-	*Simulator
+	sim                *Simulator
 	violations         []string
 	downBy             map[regions.ReplicaID]string // the cause of deletion of each replica that is down
 	disruptionOrder    []regions.ReplicaID          // the serving replicas that runs took down
@@ -28,30 +28,30 @@ type invariantChecker struct {
 const externalWriter = "somebody"
 
 func newInvariantChecker(f *Simulator) invariantChecker {
-	return invariantChecker{Simulator: f, downBy: map[regions.ReplicaID]string{}, hasHealthCheck: true}
+	return invariantChecker{sim: f, downBy: map[regions.ReplicaID]string{}, hasHealthCheck: true}
 }
 
 func (i *invariantChecker) reportViolation(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	i.logf("VIOLATION %s", text)
+	i.sim.logf("VIOLATION %s", text)
 	i.violations = append(i.violations, text)
 }
 
 // trackHealth updates which replicas are down, and since when all have been up.
 func (i *invariantChecker) trackHealth() {
-	i.recountDownReplicas()
-	i.maxDown = max(i.maxDown, i.downCount)
-	i.availability.updateAvailability()
+	i.sim.recountDownReplicas()
+	i.maxDown = max(i.maxDown, i.sim.downCount)
+	i.sim.availability.updateAvailability()
 	for id := range i.downBy {
-		if !slices.Contains(i.clusters[id.Cluster].cachedDown, id) {
+		if !slices.Contains(i.sim.clusters[id.Cluster].cachedDown, id) {
 			delete(i.downBy, id)
 		}
 	}
 	switch {
-	case i.downCount > 0:
+	case i.sim.downCount > 0:
 		i.allUpSince = time.Time{}
 	case i.allUpSince.IsZero():
-		i.allUpSince = i.now()
+		i.allUpSince = i.sim.now()
 	}
 }
 
@@ -61,21 +61,21 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 		cause = "hand"
 	}
 	if cause == "hand" {
-		i.lastExternalChange = i.now()
+		i.lastExternalChange = i.sim.now()
 	}
 	if i.downBy[p.id] == "" && p.isUp() {
 		i.downBy[p.id] = cause
 	}
-	if cause != "hand" && i.database.initialised {
+	if cause != "hand" && i.sim.database.initialised {
 		i.checkVolumeLossApproved(p)
 	}
-	if cause == "hand" || !i.database.initialised || !p.isUp() {
+	if cause == "hand" || !i.sim.database.initialised || !p.isUp() {
 		return
 	}
 	i.checkDisruptionBudget(p)
 	// An external disruption after the decision may delay the controller, but does not stop it.
 	quiet := i.lastExternalChange.Before(p.lastWritten.Add(-2 * time.Second))
-	if under := slices.DeleteFunc(i.database.underReplicatingAt(i.now()), i.isLostOrEvacuated); quiet && i.hasHealthCheck &&
+	if under := slices.DeleteFunc(i.sim.database.underReplicatingAt(i.sim.now()), i.isLostOrEvacuated); quiet && i.hasHealthCheck &&
 		len(under) > 0 {
 		i.reportViolation("%s was taken down while ranges were under-replicated", p.id)
 	}
@@ -85,7 +85,7 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	i.checkNoMembershipChange(p)
 	i.checkReschedulable(p)
 	i.checkSoakElapsed(p)
-	i.fakeDB.checkDisruption(p)
+	i.sim.fakeDB.checkDisruption(p)
 	i.checkQuorumPreserved(p)
 	i.disruptionOrder = append(i.disruptionOrder, p.id)
 	i.lastDisruptingRun = p.lastWriter
@@ -99,21 +99,21 @@ func (i *invariantChecker) checkDisruptionBudget(p *fakePod) {
 			others++
 		}
 	}
-	if budget := i.topology.Spec.Rollout.MaxUnavailable; others+1 > budget {
+	if budget := i.sim.topology.Spec.Rollout.MaxUnavailable; others+1 > budget {
 		i.reportViolation("%s was taken down while a run had already taken down %d other replicas", p.id, others)
 	}
 }
 
 func (i *invariantChecker) isLostOrEvacuated(id regions.ReplicaID) bool {
-	return i.isNodeLost(id) || i.clusters[id.Cluster].stateConfigMap.Evacuations[id.Cluster].On
+	return i.sim.isNodeLost(id) || i.sim.clusters[id.Cluster].stateConfigMap.Evacuations[id.Cluster].On
 }
 
 // checkQuorumPreserved checks that the remaining members form a quorum while some are unreachable, even if their pods are ready.
 func (i *invariantChecker) checkQuorumPreserved(p *fakePod) {
-	remaining := slices.DeleteFunc(i.database.reachableReplicas(), func(id regions.ReplicaID) bool {
-		return id == p.id || !i.topology.IsVotingPool(id.Pool)
+	remaining := slices.DeleteFunc(i.sim.database.reachableReplicas(), func(id regions.ReplicaID) bool {
+		return id == p.id || !i.sim.topology.IsVotingPool(id.Pool)
 	})
-	if (len(i.database.partitioned) > 0 || i.isAnyNodeLost()) && len(remaining) <= i.fakeDB.voterCount()/2 {
+	if (len(i.sim.database.partitioned) > 0 || i.sim.isAnyNodeLost()) && len(remaining) <= i.sim.fakeDB.voterCount()/2 {
 		i.reportViolation("%s was taken down, and the remaining %d members do not form a quorum", p.id, len(remaining))
 	}
 }
@@ -124,15 +124,15 @@ func (i *invariantChecker) checkSoakElapsed(p *fakePod) {
 	if n == 0 || i.lastDisruptingRun != p.lastWriter {
 		return
 	}
-	soak := i.topology.Spec.Rollout.SoakDuration()
+	soak := i.sim.topology.Spec.Rollout.SoakDuration()
 	// disruptionOrder omits a removed member
-	if n <= i.topology.Spec.Rollout.Canary.Replicas && i.lastExternalChange.IsZero() && !p.discardApproved {
-		soak = i.topology.Spec.Rollout.Canary.SoakDuration()
+	if n <= i.sim.topology.Spec.Rollout.Canary.Replicas && i.lastExternalChange.IsZero() && !p.discardApproved {
+		soak = i.sim.topology.Spec.Rollout.Canary.SoakDuration()
 	}
-	if i.since(i.lastExternalChange) < 2*time.Minute+soak {
+	if i.sim.since(i.lastExternalChange) < 2*time.Minute+soak {
 		return // the check does not apply soon after an external disruption
 	}
-	if i.allUpSince.IsZero() || i.since(i.allUpSince) < soak {
+	if i.allUpSince.IsZero() || i.sim.since(i.allUpSince) < soak {
 		i.reportViolation("%s was taken down before the soak time of %s had elapsed", p.id, soak)
 	}
 }
@@ -145,21 +145,21 @@ func (r *simulatedRun) checkLockAndIntent(cluster, op string) {
 			return
 		}
 	}
-	r.reportViolation("%s in %s was not written to the journal first", op, cluster)
+	r.sim.reportViolation("%s in %s was not written to the journal first", op, cluster)
 }
 
 // checkDisruptionDecision checks a disruptive write against the reads that it was based on. They must be fresh, cover every cluster, and
 // leave room within maxUnavailable.
 func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []regions.ReplicaID) {
-	if !r.database.initialised || len(targets) == 0 {
+	if !r.sim.database.initialised || len(targets) == 0 {
 		return
 	}
 	if len(targets) > 1 {
-		r.reportViolation("%s restarts several replicas at once: %v", op, targets)
+		r.sim.reportViolation("%s restarts several replicas at once: %v", op, targets)
 	}
 	intent, found := r.lastIntent(cluster)
 	if !found {
-		r.reportViolation("%s was not written to the journal first", op)
+		r.sim.reportViolation("%s was not written to the journal first", op)
 		return
 	}
 	others, repairing := 0, true // the target and all other down replicas fail to start
@@ -176,8 +176,8 @@ func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []reg
 			repairing = repairing && seen.failing[targets[0]]
 		}
 	}
-	if !repairing && !named && others+len(targets) > r.topology.Spec.Rollout.MaxUnavailable {
-		r.reportViolation("%s was allowed although %d other replicas were observed to be down", op, others)
+	if !repairing && !named && others+len(targets) > r.sim.topology.Spec.Rollout.MaxUnavailable {
+		r.sim.reportViolation("%s was allowed although %d other replicas were observed to be down", op, others)
 	}
 }
 
@@ -206,14 +206,14 @@ func (p healthSnapshot) countOthersDown(target regions.ReplicaID) (down int, fai
 func (r *simulatedRun) decisionSnapshot(intent journal.Entry, cluster, op string) (healthSnapshot, bool) {
 	version, err := strconv.Atoi(intent.Seen[cluster]["pods"])
 	if err != nil {
-		r.reportViolation("%s was allowed without reading cluster %s", op, cluster)
+		r.sim.reportViolation("%s was allowed without reading cluster %s", op, cluster)
 		return healthSnapshot{}, false
 	}
 	if version < r.minResourceVersion[cluster] {
-		r.reportViolation("%s was allowed based on a stale read of cluster %s (resourceVersion %d < %d)", op, cluster, version,
+		r.sim.reportViolation("%s was allowed based on a stale read of cluster %s (resourceVersion %d < %d)", op, cluster, version,
 			r.minResourceVersion[cluster])
 	}
-	return r.clusters[cluster].snapshots[version], true
+	return r.sim.clusters[cluster].snapshots[version], true
 }
 
 // statefulSetToSettle returns the StatefulSet whose update must be complete when a step finishes, or nil.
@@ -221,7 +221,7 @@ func (r *simulatedRun) statefulSetToSettle(step planner.Step) *fakeStatefulSet {
 	if step.Payload.Condition != planner.ConditionRolledOut {
 		return nil
 	}
-	return r.clusters[step.Cluster].statefulSets[step.Payload.Pool]
+	return r.sim.clusters[step.Cluster].statefulSets[step.Payload.Pool]
 }
 
 // checkScaleUpDecision checks that a replica is added only if none was observed to be down, unless the step recreates a missing one. A
@@ -229,17 +229,17 @@ func (r *simulatedRun) statefulSetToSettle(step planner.Step) *fakeStatefulSet {
 func (r *simulatedRun) checkScaleUpDecision(cluster, op string) {
 	intent, found := r.lastIntent(cluster)
 	step := r.steps[intent.Step]
-	if !r.database.initialised || !found || r.isInstallation || r.mayStartManyReplicas(intent) || step.Payload.Missing ||
+	if !r.sim.database.initialised || !found || r.isInstallation || r.mayStartManyReplicas(intent) || step.Payload.Missing ||
 		step.Payload.Replaces {
 		return
 	}
 	for _, name := range r.activeClusters() {
 		version, _ := strconv.Atoi(intent.Seen[name]["pods"])
-		down := slices.DeleteFunc(slices.Clone(r.clusters[name].snapshots[version].down), func(id regions.ReplicaID) bool {
+		down := slices.DeleteFunc(slices.Clone(r.sim.clusters[name].snapshots[version].down), func(id regions.ReplicaID) bool {
 			return step.Traits().Counts && slices.Contains(step.Payload.Targets, id) || slices.Contains(r.removedReplicas, id)
 		})
 		if version == 0 || len(down) > 0 {
-			r.reportViolation("%s was allowed although %v was observed to be down in cluster %s", op, down, name)
+			r.sim.reportViolation("%s was allowed although %v was observed to be down in cluster %s", op, down, name)
 		}
 	}
 }
@@ -254,19 +254,19 @@ func (r *simulatedRun) mayStartManyReplicas(intent journal.Entry) bool {
 // checkStepOutcome checks that a replica serves when the step that updated or added it finishes.
 func (r *simulatedRun) checkStepOutcome(e journal.Entry) {
 	step := r.steps[e.Step]
-	if e.Event == journal.StepFailed || !r.database.initialised || r.since(r.lastExternalChange) < time.Minute {
+	if e.Event == journal.StepFailed || !r.sim.database.initialised || r.sim.since(r.sim.lastExternalChange) < time.Minute {
 		return
 	}
 	if set := r.statefulSetToSettle(step); set != nil && set.currentRevision != set.updateRevision {
-		r.reportViolation("%s of %s while %s is the current revision, not %s", e.Event, e.Step, set.currentRevision, set.updateRevision)
+		r.sim.reportViolation("%s of %s while %s is the current revision, not %s", e.Event, e.Step, set.currentRevision, set.updateRevision)
 	}
 	if t := step.Traits(); step.Payload.Condition != planner.ConditionReady || t.Replicas != planner.EffectAdds && !t.Renews {
 		return
 	}
 	for _, id := range step.Payload.Targets {
-		p := r.clusters[id.Cluster].pods[id.Pod()]
+		p := r.sim.clusters[id.Cluster].pods[id.Pod()]
 		if p == nil || !p.meetsStepPostcondition(step) {
-			r.reportViolation("%s of %s while %s is not serving at the latest revision", e.Event, e.Step, id)
+			r.sim.reportViolation("%s of %s while %s is not serving at the latest revision", e.Event, e.Step, id)
 		}
 	}
 }
@@ -275,7 +275,7 @@ func (r *simulatedRun) checkStepOutcome(e journal.Entry) {
 // unchanged, or had to join before an update, may run an older one.
 func (p *fakePod) meetsStepPostcondition(step planner.Step) bool {
 	return p.isUp() && (p.revision == p.updateRevision || step.Payload.Missing || step.Traits().Counts) &&
-		(p.database.dnsRecords[p.dnsName()] == p.ip || p.network.resolvesOnlyToLoadBalancer(p.id))
+		(p.sim.database.dnsRecords[p.dnsName()] == p.ip || p.sim.network.resolvesOnlyToLoadBalancer(p.id))
 }
 
 func (r *simulatedRun) lastIntent(cluster string) (journal.Entry, bool) {

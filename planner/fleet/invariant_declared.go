@@ -14,7 +14,7 @@ func (d *fakeDeclared) checkNameUnused(e *databaseMember) {
 	if d.profile.Members.HasGenerations() && slices.ContainsFunc(d.members, func(old *databaseMember) bool {
 		return old.replica == e.replica && old.generation == e.generation
 	}) {
-		d.reportViolation("%s started with an empty volume under generation %q, which a removed member had", e.replica, e.generation)
+		d.sim.reportViolation("%s started with an empty volume under generation %q, which a removed member had", e.replica, e.generation)
 	}
 }
 
@@ -22,34 +22,34 @@ func (d *fakeDeclared) checkNameUnused(e *databaseMember) {
 func (d *fakeDeclared) checkEmptyVoter(e *databaseMember, generation string) {
 	switch cfg := d.profile.Members; {
 	case !cfg.KeepsMemberOnReplace():
-		d.reportViolation("%s votes under its previous member ID with an empty volume", e.replica)
+		d.sim.reportViolation("%s votes under its previous member ID with an empty volume", e.replica)
 	case cfg.HasGenerations() && generation != e.generation:
-		d.reportViolation("%s returned under generation %q instead of %q, as a second member", e.replica, generation, e.generation)
+		d.sim.reportViolation("%s returned under generation %q instead of %q, as a second member", e.replica, generation, e.generation)
 	case !d.haveOthersAllData(e):
-		d.reportViolation("%s started with an empty volume while no quorum of the other volumes was intact", e.replica)
+		d.sim.reportViolation("%s started with an empty volume while no quorum of the other volumes was intact", e.replica)
 	}
 }
 
 // haveOthersAllData reports whether the other voters with intact, caught-up volumes are a majority.
 func (d *fakeDeclared) haveOthersAllData(except *databaseMember) bool {
 	return d.members.countCurrent(func(e *databaseMember) bool {
-		return e != except && d.votes(e) && e.volume.isIntact() && e.volume == d.dataVolumeOf(e.replica) && d.isInSync(e)
+		return e != except && d.votes(e) && e.volume.isIntact() && e.volume == d.sim.dataVolumeOf(e.replica) && d.isInSync(e)
 	}) > d.voterCount()/2
 }
 
 func (d *fakeDeclared) checkVolumeDiscard(e *databaseMember) {
 	switch {
-	case !d.isMember(e) || !d.topology.HasDynamicMembership():
+	case !d.isMember(e) || !d.sim.topology.HasDynamicMembership():
 	case !d.profile.Members.ReplacesVolumeOfVoter() || e.volume.stoppedForRemoval:
-		d.reportViolation("the volume of %s was discarded while the replica was still member %d", e.replica, e.id)
+		d.sim.reportViolation("the volume of %s was discarded while the replica was still member %d", e.replica, e.id)
 	case !d.haveOthersAllData(e):
-		d.reportViolation("the volume of %s was discarded while no quorum of the other volumes was intact", e.replica)
+		d.sim.reportViolation("the volume of %s was discarded while no quorum of the other volumes was intact", e.replica)
 	}
 }
 
 func (d *fakeDeclared) checkNoOtherJoiner(e *databaseMember) {
 	if d.members.countCurrent(func(other *databaseMember) bool { return other != e && other.learner }) > 0 {
-		d.reportViolation("%s was added while another member was still joining", e.replica)
+		d.sim.reportViolation("%s was added while another member was still joining", e.replica)
 	}
 }
 
@@ -57,11 +57,11 @@ func (d *fakeDeclared) checkNoOtherJoiner(e *databaseMember) {
 func (d *fakeDeclared) checkRemoval(e *databaseMember) {
 	p := d.runningPodOf(e)
 	switch {
-	case p == nil || d.clusters[e.replica.Cluster].apiUnreachable:
+	case p == nil || d.sim.clusters[e.replica.Cluster].apiUnreachable:
 	case d.profile.Members.StopsBeforeRemoval():
-		d.reportViolation("%s was removed while its pod was still running", e.replica)
+		d.sim.reportViolation("%s was removed while its pod was still running", e.replica)
 	default:
-		d.checkNotLeader(e.replica, d.now())
+		d.checkNotLeader(e.replica, d.sim.now())
 	}
 }
 
@@ -73,15 +73,15 @@ func (d *fakeDeclared) checkNotLeader(id regions.ReplicaID, decided time.Time) {
 		return
 	}
 	if reported, queried := d.leaderReports[id]; !queried || reported.isLeader || reported.at.Before(decided.Add(-2*time.Second)) {
-		d.reportViolation("%s was taken down while it was the leader", id)
+		d.sim.reportViolation("%s was taken down while it was the leader", id)
 	}
 }
 
 // checkStopBeforeRemoval checks the scale-down of a replica that is still a member, and marks its volume.
 func (r *simulatedRun) checkStopBeforeRemoval(id regions.ReplicaID) {
-	d, disk := r.declaredDatabase(), r.dataVolumeOf(id)
-	if change := r.clusters[id.Cluster].stateConfigMap.MembershipChangeOf(id); change == nil || change.Kind != regions.MemberLeaving {
-		r.reportViolation("%s was stopped before its removal was recorded, so a re-run would start it again", id)
+	d, disk := r.sim.declaredDatabase(), r.sim.dataVolumeOf(id)
+	if change := r.sim.clusters[id.Cluster].stateConfigMap.MembershipChangeOf(id); change == nil || change.Kind != regions.MemberLeaving {
+		r.sim.reportViolation("%s was stopped before its removal was recorded, so a re-run would start it again", id)
 	}
 	if disk == nil {
 		return
@@ -92,16 +92,16 @@ func (r *simulatedRun) checkStopBeforeRemoval(id regions.ReplicaID) {
 		return
 	}
 	r.checkDisruptionDecision(id.Cluster, "stop "+id.String(), []regions.ReplicaID{id})
-	d.checkNotLeader(id, r.now())
-	if len(voters)-1 <= d.voterCount()/2 && r.since(r.lastExternalChange) > 2*time.Second {
-		r.reportViolation("%s was stopped, and the remaining %d voters do not form a quorum", id, len(voters)-1)
+	d.checkNotLeader(id, r.sim.now())
+	if len(voters)-1 <= d.voterCount()/2 && r.sim.since(r.sim.lastExternalChange) > 2*time.Second {
+		r.sim.reportViolation("%s was stopped, and the remaining %d voters do not form a quorum", id, len(voters)-1)
 	}
 }
 
 // checkDrained checks that a scale-down stops no replica that still holds data.
 func (r *simulatedRun) checkDrained(id regions.ReplicaID) {
-	if disk := r.dataVolumeOf(id); disk != nil && disk.member != nil && disk.member.dataUnits > 0 {
-		r.reportViolation("%s was stopped before it was drained", id)
+	if disk := r.sim.dataVolumeOf(id); disk != nil && disk.member != nil && disk.member.dataUnits > 0 {
+		r.sim.reportViolation("%s was stopped before it was drained", id)
 	}
 }
 
@@ -110,8 +110,8 @@ func (r *simulatedRun) checkRestartAfterStop(id regions.ReplicaID, disk *fakePV)
 	if !disk.stoppedForRemoval {
 		return
 	}
-	declared := slices.ContainsFunc(r.topology.Replicas(), func(other regions.Replica) bool { return other.ID == id })
+	declared := slices.ContainsFunc(r.sim.topology.Replicas(), func(other regions.Replica) bool { return other.ID == id })
 	if disk.stoppedForRemoval = false; !declared || disk.member != nil && disk.member.removed {
-		r.reportViolation("%s was started again after it was stopped for its removal", id)
+		r.sim.reportViolation("%s was started again after it was stopped for its removal", id)
 	}
 }

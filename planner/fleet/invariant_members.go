@@ -13,14 +13,14 @@ import (
 
 // checkNoMembershipChange checks that no replica is restarted while another is partly added or removed.
 func (i *invariantChecker) checkNoMembershipChange(p *fakePod) {
-	if other, found := i.database.findPendingMembershipChange(p.id); found {
+	if other, found := i.sim.database.findPendingMembershipChange(p.id); found {
 		i.reportViolation("%s was taken down while the membership change of %s was in progress", p.id, other)
 	}
 }
 
 // checkPeersResolve checks that a member at host and the other members can resolve each other.
 func (i *invariantChecker) checkPeersResolve(id regions.ReplicaID, host string) {
-	if other, found := i.network.findUnreachablePeer(id, host); found {
+	if other, found := i.sim.network.findUnreachablePeer(id, host); found {
 		i.reportViolation("%s at %s and %s cannot reach each other: a DNS name resolves to the wrong pod", id, host, other)
 	}
 }
@@ -36,7 +36,7 @@ func (r *simulatedRun) checkReplicaCountChange(s *fakeStatefulSet, replicas int)
 		return
 	}
 	if replicas < s.spec.replicas-1 && step.Payload.Tombstone == nil {
-		r.reportViolation("StatefulSet %s/%s was scaled down by several replicas at once", s.fakeCluster.name, s.setName)
+		r.sim.reportViolation("StatefulSet %s/%s was scaled down by several replicas at once", s.fakeCluster.name, s.setName)
 	}
 	for i := replicas; i < s.spec.replicas; i++ {
 		r.checkScaleDown(s.replicaID(i), step)
@@ -44,12 +44,12 @@ func (r *simulatedRun) checkReplicaCountChange(s *fakeStatefulSet, replicas int)
 }
 
 func (r *simulatedRun) checkScaleUpVolume(id regions.ReplicaID) {
-	disk := r.dataVolumeOf(id)
+	disk := r.sim.dataVolumeOf(id)
 	if disk == nil {
 		return
 	}
 	if r.checkRestartAfterStop(id, disk); disk.replicaRemoved {
-		r.reportViolation("%s restarted with the volume of a removed member", id)
+		r.sim.reportViolation("%s restarted with the volume of a removed member", id)
 	}
 }
 
@@ -62,12 +62,12 @@ func (r *simulatedRun) checkScaleDown(id regions.ReplicaID, step planner.Step) {
 		return
 	}
 	r.checkRemovedBeforeScaleDown(id)
-	disk := r.dataVolumeOf(id)
+	disk := r.sim.dataVolumeOf(id)
 	if disk == nil {
 		return
 	}
 	if !disk.deleted && disk.reclaimPolicy != regions.ReclaimRetain && !step.Payload.LeaveClaims {
-		r.reportViolation("%s was scaled down before its PV was retained", id)
+		r.sim.reportViolation("%s was scaled down before its PV was retained", id)
 	}
 	disk.replicaRemoved = true
 }
@@ -75,52 +75,52 @@ func (r *simulatedRun) checkScaleDown(id regions.ReplicaID, step planner.Step) {
 // checkRemovedBeforeScaleDown checks that a replica is terminated only after it, and all members that leave with it, have left the
 // database.
 func (r *simulatedRun) checkRemovedBeforeScaleDown(id regions.ReplicaID) {
-	for _, e := range r.database.members.currentMembers() {
+	for _, e := range r.sim.database.members.currentMembers() {
 		switch {
-		case e.replica == id && e.volume == r.dataVolumeOf(id):
-			r.reportViolation("%s was scaled down while it was still member %d", id, e.id)
-		case e.decommissioning && r.database.isMemberLive(e):
-			r.reportViolation("%s was scaled down while %s was still being decommissioned", id, e.replica)
+		case e.replica == id && e.volume == r.sim.dataVolumeOf(id):
+			r.sim.reportViolation("%s was scaled down while it was still member %d", id, e.id)
+		case e.decommissioning && r.sim.database.isMemberLive(e):
+			r.sim.reportViolation("%s was scaled down while %s was still being decommissioned", id, e.replica)
 		}
 	}
 }
 
 func (r *simulatedRun) checkPVCDeletion(id regions.ReplicaID, disk *fakePV) {
 	if !disk.deleted && disk.reclaimPolicy != regions.ReclaimRetain {
-		r.reportViolation("the PVC of %s was deleted before its PV was retained", id)
+		r.sim.reportViolation("the PVC of %s was deleted before its PV was retained", id)
 	}
 	intent, _ := r.lastIntent(id.Cluster)
 	step := r.steps[intent.Step].Payload
 	if step.Replaces && !step.DeclaredLost && !disk.deleted && !disk.replicaRemoved &&
-		r.topology.Spec.Survive.Model == regions.ModelRanges &&
-		!r.hasQuorum() && r.since(r.lastExternalChange) > 2*time.Second {
-		r.reportViolation("the intact volume of %s was discarded while the database had no quorum", id)
+		r.sim.topology.Spec.Survive.Model == regions.ModelRanges &&
+		!r.sim.hasQuorum() && r.sim.since(r.sim.lastExternalChange) > 2*time.Second {
+		r.sim.reportViolation("the intact volume of %s was discarded while the database had no quorum", id)
 	}
 	if disk.member != nil && !disk.member.removed && !disk.replicaRemoved {
-		r.fakeDB.checkVolumeDiscard(disk.member)
+		r.sim.fakeDB.checkVolumeDiscard(disk.member)
 	}
 }
 
 func (r *simulatedRun) checkMemberList(c *fakeCluster, list regions.MemberList) {
 	list.ResourceVersion = "written"
 	if list.State == "" || list.List == "" && !list.IsStartupState() {
-		r.reportViolation("the member list in %s is empty, which bootstraps a new database", c.name)
+		r.sim.reportViolation("the member list in %s is empty, which bootstraps a new database", c.name)
 	}
-	initialMembers := r.database.members.currentMembers()
+	initialMembers := r.sim.database.members.currentMembers()
 	initialMembers = slices.DeleteFunc(initialMembers, func(e *databaseMember) bool {
 		return !e.initial || e.unlisted || e.replica.Cluster != c.name
 	})
 	switch {
 	case list.Bootstraps():
-		if !r.database.isDestroyed() &&
-			r.database.members.countCurrent(func(e *databaseMember) bool { return e.replica.Cluster == c.name && e.started }) > 0 {
-			r.reportViolation("the member list in %s lets replicas bootstrap a database, although one already exists", c.name)
+		if !r.sim.database.isDestroyed() &&
+			r.sim.database.members.countCurrent(func(e *databaseMember) bool { return e.replica.Cluster == c.name && e.started }) > 0 {
+			r.sim.reportViolation("the member list in %s lets replicas bootstrap a database, although one already exists", c.name)
 		}
 	case list.IsOpen():
 		r.checkSingleJoiner(c, list)
 	case c.memberList.Bootstraps() && !r.replacesVolume && slices.ContainsFunc(initialMembers,
 		func(e *databaseMember) bool { return e.volume == nil }):
-		r.reportViolation("the bootstrap member list in %s was closed before all of its members had started", c.name)
+		r.sim.reportViolation("the bootstrap member list in %s was closed before all of its members had started", c.name)
 	}
 }
 
@@ -138,12 +138,12 @@ func (r *simulatedRun) checkSingleJoiner(c *fakeCluster, list regions.MemberList
 		return n
 	}
 	all := joiners(list)
-	for _, other := range r.clusters {
+	for _, other := range r.sim.clusters {
 		if other != c && !other.apiUnreachable && !other.memberList.Bootstraps() {
 			all += joiners(other.memberList)
 		}
 	}
 	if all > 1 {
-		r.reportViolation("the member list in %s lets %d members join at once", c.name, all)
+		r.sim.reportViolation("the member list in %s lets %d members join at once", c.name, all)
 	}
 }

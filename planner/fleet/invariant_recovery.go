@@ -53,10 +53,10 @@ func namedVolumes(f *Simulator, clusters []string) []*fakePV {
 // checkNoOtherSideNamed checks that restored and other volumes never have replicas' PVC names at the same time.
 func (r *simulatedRun) checkNoOtherSideNamed(v *fakePV) {
 	fenced := slices.DeleteFunc(slices.Concat(r.remaining, r.lost), func(name string) bool { return slices.Contains(r.unfenced, name) })
-	for _, other := range namedVolumes(r.Simulator, fenced) {
+	for _, other := range namedVolumes(r.sim, fenced) {
 		if other.database != v.database && (v.restoredFrom != nil || other.restoredFrom != nil) {
-			r.reportViolation("%s got the PVC name %s while %s, which belongs to another database, had the name %s", v.name, v.claimName,
-				other.name, other.claimName)
+			r.sim.reportViolation("%s got the PVC name %s while %s, which belongs to another database, had the name %s", v.name,
+				v.claimName, other.name, other.claimName)
 		}
 	}
 }
@@ -67,9 +67,9 @@ func (r *simulatedRun) checkRecoveryReplicaCount(s *fakeStatefulSet, replicas in
 		r.checkStagedBeforeStop(s)
 	}
 	for i := s.spec.replicas; i < replicas; i++ {
-		v := r.dataVolumeOf(s.replicaID(i))
+		v := r.sim.dataVolumeOf(s.replicaID(i))
 		if !r.undo && (!v.isIntact() || v.member == nil) {
-			r.reportViolation("%s was started without restored data", s.replicaID(i))
+			r.sim.reportViolation("%s was started without restored data", s.replicaID(i))
 		}
 	}
 }
@@ -77,10 +77,10 @@ func (r *simulatedRun) checkRecoveryReplicaCount(s *fakeStatefulSet, replicas in
 // checkStagedBeforeStop checks that every replica's volume has been restored from the file.
 func (r *simulatedRun) checkStagedBeforeStop(s *fakeStatefulSet) {
 	for _, id := range r.members {
-		if !slices.ContainsFunc(slices.Collect(maps.Values(r.clusters[id.Cluster].pvs)), func(v *fakePV) bool {
+		if !slices.ContainsFunc(slices.Collect(maps.Values(r.sim.clusters[id.Cluster].pvs)), func(v *fakePV) bool {
 			return v.restoredFrom != nil && *v.restoredFrom == *r.snapshotFile && v.member.replica == id && !v.member.started
 		}) {
-			r.reportViolation("%s/%s was stopped before the data of %s was restored and verified", s.fakeCluster.name, s.setName, id)
+			r.sim.reportViolation("%s/%s was stopped before the data of %s was restored and verified", s.fakeCluster.name, s.setName, id)
 		}
 	}
 }
@@ -89,13 +89,14 @@ func (r *simulatedRun) checkStagedBeforeStop(s *fakeStatefulSet) {
 // it can reach.
 func (r *simulatedRun) checkOtherSideStopped(s *fakeStatefulSet, replicas int) {
 	for i := s.spec.replicas; i < replicas; i++ {
-		side := r.database
-		if v := r.dataVolumeOf(s.replicaID(i)); v != nil && v.database != nil {
+		side := r.sim.database
+		if v := r.sim.dataVolumeOf(s.replicaID(i)); v != nil && v.database != nil {
 			side = v.database.databaseState
 		}
-		for _, name := range slices.Concat(remainingClusters(r.Simulator), r.lost) {
-			if other, found := findStartableReplica(r.clusters[name], side); found && !r.undoesMixedVolumes(other) {
-				r.reportViolation("%s was started while %s, which belongs to another database, ran or could start", s.replicaID(i), other)
+		for _, name := range slices.Concat(remainingClusters(r.sim), r.lost) {
+			if other, found := findStartableReplica(r.sim.clusters[name], side); found && !r.undoesMixedVolumes(other) {
+				r.sim.reportViolation("%s was started while %s, which belongs to another database, ran or could start", s.replicaID(i),
+					other)
 			}
 		}
 	}
@@ -103,8 +104,8 @@ func (r *simulatedRun) checkOtherSideStopped(s *fakeStatefulSet, replicas int) {
 
 // undoesMixedVolumes reports whether an undo brings back a volume that already belonged to another database before the restore.
 func (r *simulatedRun) undoesMixedVolumes(id regions.ReplicaID) bool {
-	v := r.dataVolumeOf(id)
-	return r.undo && v != nil && v.restoredFrom == nil && v.database.databaseState != r.database
+	v := r.sim.dataVolumeOf(id)
+	return r.undo && v != nil && v.restoredFrom == nil && v.database.databaseState != r.sim.database
 }
 
 // findStartableReplica returns a replica of another database whose process runs, or that its StatefulSet would start.
@@ -120,7 +121,7 @@ func findStartableReplica(c *fakeCluster, except *databaseState) (regions.Replic
 	}
 	for _, s := range c.sortedStatefulSets() {
 		for i := range s.spec.replicas {
-			if isOther(c.dataVolumeOf(s.replicaID(i))) {
+			if isOther(c.sim.dataVolumeOf(s.replicaID(i))) {
 				return s.replicaID(i), true
 			}
 		}
@@ -131,8 +132,8 @@ func findStartableReplica(c *fakeCluster, except *databaseState) (regions.Replic
 // checkHoldsRemainingLeases is the lock invariant of a run that declares clusters lost: it holds the Lease of every remaining cluster.
 func (r *simulatedRun) checkHoldsRemainingLeases(cluster, op string) {
 	for _, name := range r.remaining {
-		if !r.clusters[name].lease.isHeldBy(r.id, r.now()) {
-			r.reportViolation("%s in %s by run %s, which did not hold the Lease of remaining cluster %s", op, cluster, r.id, name)
+		if !r.sim.clusters[name].lease.isHeldBy(r.id, r.sim.now()) {
+			r.sim.reportViolation("%s in %s by run %s, which did not hold the Lease of remaining cluster %s", op, cluster, r.id, name)
 		}
 	}
 }

@@ -14,7 +14,7 @@ type admissionRule struct{ cluster, verb, resource string }
 
 // admitRequest returns the API server's error if an admission policy or a ResourceQuota denies a request.
 func (c *fakeCluster) admitRequest(verb, resource, name string) error {
-	if c.deniedRequests[admissionRule{c.name, verb, resource}] {
+	if c.sim.deniedRequests[admissionRule{c.name, verb, resource}] {
 		return fmt.Errorf("%w: %s %q is forbidden: ValidatingAdmissionPolicy denied the request", rollout.ErrDenied, resource, name)
 	}
 	for _, v := range c.pvs {
@@ -30,7 +30,7 @@ func resourceQuotas(c *fakeCluster) []regions.Quota {
 	if limit := c.admission.quota; limit > 0 {
 		out = append(out, regions.Quota{Name: "storage", Resource: "requests.storage", Hard: limit, Used: c.admission.requestedBytes()})
 	}
-	if limit := c.pvcCountLimits[c.name]; limit > 0 {
+	if limit := c.sim.pvcCountLimits[c.name]; limit > 0 {
 		used := int64(len(c.pvcs) + len(c.retainedPVCs))
 		out = append(out, regions.Quota{Name: "storage", Resource: "persistentvolumeclaims", Hard: limit, Used: used})
 	}
@@ -59,7 +59,7 @@ func withPrechecks(f *Simulator, in planner.Input, build func(planner.Input) *pl
 		c := f.clusters[name]
 		result := regions.Precheck{Denied: map[regions.WriteKey]string{}, Quotas: resourceQuotas(c)}
 		for _, write := range writes {
-			if c.deniedRequests[admissionRule{name, apiVerb(write.Action), strings.ToLower(write.Object.Kind) + "s"}] {
+			if c.sim.deniedRequests[admissionRule{name, apiVerb(write.Action), strings.ToLower(write.Object.Kind) + "s"}] {
 				result.Denied[write.WriteKey] = "ValidatingAdmissionPolicy denied the request"
 			}
 		}

@@ -15,7 +15,7 @@ import (
 
 // fakeCluster is one simulated Kubernetes cluster.
 type fakeCluster struct {
-	*Simulator
+	sim *Simulator
 	fakeProvisioner
 	driver                *fakeCSIDriver
 	admission             resizeAdmission
@@ -90,16 +90,16 @@ func (l fakeLease) isHeldBy(holder string, now time.Time) bool {
 
 // recordChange counts a change that may affect the quorum, and notifies the watchers.
 func (c *fakeCluster) recordChange() int {
-	c.quorumChanges++
+	c.sim.quorumChanges++
 	return c.notifyWatchers()
 }
 
 // recordReplicaUp is recordChange for a replica that starts serving, which cannot cost the quorum.
 func (c *fakeCluster) recordReplicaUp() int {
-	hadQuorum := c.cachedQuorum && c.quorumAt == cacheVersion{c.globalChanges, c.quorumChanges}
-	c.quorumChanges++
+	hadQuorum := c.sim.cachedQuorum && c.sim.quorumAt == cacheVersion{c.sim.globalChanges, c.sim.quorumChanges}
+	c.sim.quorumChanges++
 	if hadQuorum {
-		c.quorumAt.local = c.quorumChanges
+		c.sim.quorumAt.local = c.sim.quorumChanges
 	}
 	return c.notifyWatchers()
 }
@@ -108,8 +108,8 @@ func (c *fakeCluster) recordReplicaUp() int {
 func (c *fakeCluster) notifyWatchers() int {
 	c.version++
 	c.invalidateCache()
-	c.trackHealth()
-	c.snapshots[c.version] = healthSnapshot{at: c.now(), down: c.cachedDown, failing: c.failingReplicas()}
+	c.sim.trackHealth()
+	c.snapshots[c.version] = healthSnapshot{at: c.sim.now(), down: c.cachedDown, failing: c.failingReplicas()}
 	for _, w := range c.watchers {
 		select {
 		case w <- struct{}{}:
@@ -138,7 +138,7 @@ func (c *fakeCluster) failingReplicas() map[regions.ReplicaID]bool {
 		if p.terminating {
 			continue
 		}
-		if p.waiting != "" || p.phase == "Running" && !p.ready && !c.hasQuorum() {
+		if p.waiting != "" || p.phase == "Running" && !p.ready && !c.sim.hasQuorum() {
 			out[p.id] = true
 		}
 	}
@@ -205,14 +205,14 @@ func (c *fakeCluster) observedState() regions.ClusterState {
 		c.cachedState, c.cachedStateAt = c.buildState(), now
 	}
 	state := c.cachedState
-	if c.topology.HasDynamicMembership() {
+	if c.sim.topology.HasDynamicMembership() {
 		state.MemberList = new(c.memberList)
 	}
 	state.Record, state.Authority, state.Certificates = c.stateConfigMap, c.dnsServerState(), c.withIssuedCertificates(c.certificates)
-	if state.Certificates == nil && c.topology.Secure() && c.isSecretMounted(regions.CertificatesName(c.topology.Metadata.Name)) {
+	if state.Certificates == nil && c.sim.topology.Secure() && c.isSecretMounted(regions.CertificatesName(c.sim.topology.Metadata.Name)) {
 		state.Certificates = &regions.CertificatesState{OfOthers: true} // user-provided; their content is not simulated
 	}
-	if !c.topology.MayHaveLoadBalancers() && c.stateConfigMap.LoadBalancers == nil {
+	if !c.sim.topology.MayHaveLoadBalancers() && c.stateConfigMap.LoadBalancers == nil {
 		state.LoadBalancers = nil // not read
 	}
 	state.MarkRetainedInPlace()
@@ -234,7 +234,7 @@ func (c *fakeCluster) buildState() regions.ClusterState {
 	state := regions.ClusterState{
 		Cluster: c.name, Region: c.region, ServerVersion: "v1.37.2", UID: c.uid, Sandbox: true, Nodes: c.nodeStates(),
 		Namespace: c.clusterSpec().Namespace, NamespaceExists: c.namespaceExists, NamespaceTerminating: c.namespaceTerminating,
-		Pools: c.topology.PoolNames(),
+		Pools: c.sim.topology.PoolNames(),
 		Seen:  map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(maps.Keys(c.terminatingSets)),
 	}
 	for _, s := range c.sortedStatefulSets() {
@@ -259,11 +259,11 @@ func (c *fakeCluster) buildState() regions.ClusterState {
 
 // clusterSpec returns the cluster's entry in the topology, or the last one if the cluster was removed.
 func (c *fakeCluster) clusterSpec() regions.Cluster {
-	if c.specTopology != c.topology {
-		if found, named := c.topology.ClusterByName(c.name); named {
+	if c.specTopology != c.sim.topology {
+		if found, named := c.sim.topology.ClusterByName(c.name); named {
 			c.cachedSpec = found
 		}
-		c.specTopology = c.topology
+		c.specTopology = c.sim.topology
 	}
 	return c.cachedSpec
 }

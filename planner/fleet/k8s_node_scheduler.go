@@ -44,13 +44,13 @@ func (c *fakeCluster) nodeStates() []regions.NodeState {
 }
 
 func (c *fakeCluster) setCordoned(node int, on bool) {
-	c.logf("%s cordoned: %t", nodeName(c, node), on)
+	c.sim.logf("%s cordoned: %t", nodeName(c, node), on)
 	if c.cordoned == nil {
 		c.cordoned = map[int]time.Time{}
 	}
 	delete(c.cordoned, node)
 	if on {
-		c.cordoned[node] = c.now()
+		c.cordoned[node] = c.sim.now()
 	}
 	c.recordChange()
 	c.schedulePendingPods()
@@ -58,7 +58,7 @@ func (c *fakeCluster) setCordoned(node int, on bool) {
 
 func (c *fakeCluster) schedulePendingPods() {
 	for _, p := range c.sortedPods() {
-		if p.node == noNode && !p.terminating && c.dataVolumeOf(p.id) != nil {
+		if p.node == noNode && !p.terminating && c.sim.dataVolumeOf(p.id) != nil {
 			p.assignNode()
 		}
 	}
@@ -86,7 +86,7 @@ func (p *fakePod) assignNode() {
 		return
 	}
 	p.recordChange()
-	p.runOnNodeAfter(p.randomDelay(p.opts.startTime), p.startContainer)
+	p.runOnNodeAfter(p.sim.randomDelay(p.sim.opts.startTime), p.startContainer)
 }
 
 // nodeFilterReason returns why a node cannot take the pod, or "". The pod's volume is in the zone of its original node, and no two
@@ -126,7 +126,7 @@ func (p *fakePod) schedulability() *regions.Schedulability {
 // that was cordoned after the decision is not a violation.
 func (i *invariantChecker) checkReschedulable(p *fakePod) {
 	place := p.schedulability()
-	if place.Node != "" || i.expectsNodes[p.lastWriter] {
+	if place.Node != "" || i.sim.expectsNodes[p.lastWriter] {
 		return
 	}
 	for _, since := range p.cordoned {

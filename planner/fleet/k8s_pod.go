@@ -64,7 +64,7 @@ func (p *fakePod) observedState() regions.PodState {
 		state.Return, state.ReturnUpdated = place, place
 	}
 	if p.ip != "" {
-		state.IPs = p.opts.ipFamilies.podIPs(p.ip)
+		state.IPs = p.sim.opts.ipFamilies.podIPs(p.ip)
 	}
 	if p.orphaned {
 		state.Loose = &regions.OrphanedPod{Labels: planner.SelectorOf(p.object), Claims: p.pvcNames()}
@@ -78,7 +78,7 @@ func (p *fakePod) observedState() regions.PodState {
 // originalNode returns the index of the node that the pod first ran on. Pods are spread round-robin over the zones, each on its own node.
 func (p *fakePod) originalNode() int {
 	declared := p.clusterSpec()
-	pools, zones := p.topology.Pools(declared), max(1, len(declared.Zones))
+	pools, zones := p.sim.topology.Pools(declared), max(1, len(declared.Zones))
 	at := max(0, slices.IndexFunc(pools, func(pool regions.PoolSize) bool { return pool.Name == p.id.Pool }))
 	if zone := pools[at].Zone; zone != "" {
 		return zones*p.id.Ordinal + slices.Index(declared.Zones, zone)
@@ -91,11 +91,11 @@ func (s *fakeStatefulSet) createPod(ordinal int, revision string) {
 	s.podsCreated++
 	p := &fakePod{
 		fakeStatefulSet: s, id: s.replicaID(ordinal), uid: fmt.Sprintf("%s-%s-%d", s.fakeCluster.name, s.podName(ordinal), s.podsCreated),
-		revision: revision, phase: "Pending", image: s.databaseImage(s.revisionTemplate(revision)),
+		revision: revision, phase: "Pending", image: s.sim.databaseImage(s.revisionTemplate(revision)),
 	}
 	s.pods[s.podName(ordinal)] = p
 	s.ensurePVCs(p.id)
-	s.logf("%s created at %s", p.id, revision)
+	s.sim.logf("%s created at %s", p.id, revision)
 	p.assignNode()
 }
 
@@ -137,7 +137,7 @@ func (p *fakePod) startContainer() {
 		p.failContainer(waiting)
 		return
 	}
-	p.phase, p.waiting, p.runningSince = "Running", "", p.now()
+	p.phase, p.waiting, p.runningSince = "Running", "", p.sim.now()
 	if p.certificates != nil {
 		p.trustedAtStart = p.certificates.Trusted
 		p.mountedFiles = p.secretContents()
@@ -160,7 +160,7 @@ func (p *fakePod) tryStartProcess() string {
 	if !p.dataVolume.isIntact() || p.dataVolume.full {
 		return reasonCrashLoop
 	}
-	return p.databaseOf(p.id).startProcess(p)
+	return p.sim.databaseOf(p.id).startProcess(p)
 }
 
 // failContainer stops the pod's process. The kubelet retries after ten seconds, and backs off to five minutes in a crash loop.
@@ -174,9 +174,9 @@ func (p *fakePod) failContainer(waiting string) {
 		delay = p.backOff
 	}
 	if p.waiting != waiting {
-		p.logf("%s waits: %s", p.id, waiting)
+		p.sim.logf("%s waits: %s", p.id, waiting)
 		p.waiting = waiting
-		p.databaseOf(p.id).onReplicaDown(p.id)
+		p.sim.databaseOf(p.id).onReplicaDown(p.id)
 		p.markUnready()
 	}
 	p.runOnNodeAfter(delay, p.startContainer)
@@ -197,7 +197,7 @@ const causeReplicaRemoved = "retired"
 
 // scaleDownCause returns whether a run or a manual change scaled the pod's StatefulSet down.
 func (p *fakePod) scaleDownCause() string {
-	if disk := p.dataVolumeOf(p.id); disk == nil || disk.replicaRemoved || disk.stoppedForRemoval {
+	if disk := p.sim.dataVolumeOf(p.id); disk == nil || disk.replicaRemoved || disk.stoppedForRemoval {
 		return causeReplicaRemoved
 	}
 	return "hand"
@@ -205,23 +205,23 @@ func (p *fakePod) scaleDownCause() string {
 
 // scheduleReadinessProbe makes the pod ready after a delay, provided that the database is initialised.
 func (p *fakePod) scheduleReadinessProbe() {
-	if !p.database.initialised && !p.opts.readyBeforeInit && !p.noInitCommand {
+	if !p.sim.database.initialised && !p.sim.opts.readyBeforeInit && !p.sim.noInitCommand {
 		return // initialiseDatabase calls this again
 	}
-	p.runOnNodeAfter(p.randomDelay(p.opts.startTime), func() {
+	p.runOnNodeAfter(p.sim.randomDelay(p.sim.opts.startTime), func() {
 		if p.terminating || p.deleted || p.ready || p.waiting != "" {
 			return
 		}
-		if p.database.initialised && !p.noInitCommand && !p.isMajorityRunning() {
+		if p.sim.database.initialised && !p.sim.noInitCommand && !p.sim.isMajorityRunning() {
 			p.scheduleReadinessProbe()
 			return
 		}
-		if !p.databaseOf(p.id).finishStartup(p) {
+		if !p.sim.databaseOf(p.id).finishStartup(p) {
 			return // the database calls this again
 		}
-		p.ready, p.readySince = true, p.now()
-		p.logf("%s ready at %s", p.id, p.revision)
-		p.databaseOf(p.id).onReplicaUp(p.id)
+		p.ready, p.readySince = true, p.sim.now()
+		p.sim.logf("%s ready at %s", p.id, p.revision)
+		p.sim.databaseOf(p.id).onReplicaUp(p.id)
 		p.recordReplicaUp()
 		p.enqueueSync()
 	})
@@ -232,17 +232,17 @@ func (s *fakeStatefulSet) terminatePod(p *fakePod, cause string) {
 	if p.terminating || p.deleted {
 		return
 	}
-	s.logf("%s deleted: %s", p.id, cause)
+	s.sim.logf("%s deleted: %s", p.id, cause)
 	if cause != "destroy" && cause != causeReplicaRemoved { // the survival goal no longer covers those
-		s.checkPodTakedown(p, cause)
+		s.sim.checkPodTakedown(p, cause)
 	}
 	p.terminating = true
 	if cause == "hand" {
-		p.manuallyDeletedAt = s.now()
+		p.manuallyDeletedAt = s.sim.now()
 	}
-	s.databaseOf(p.id).onReplicaDown(p.id)
+	s.sim.databaseOf(p.id).onReplicaDown(p.id)
 	s.recordChange()
-	p.runOnNodeAfter(s.randomDelay(s.opts.startTime), func() {
+	p.runOnNodeAfter(s.sim.randomDelay(s.sim.opts.startTime), func() {
 		p.deleted = true
 		delete(s.pods, s.podName(p.id.Ordinal))
 		s.driver.detachVolumes(p)
@@ -263,17 +263,17 @@ func (p *fakePod) publishDNSRecord() {
 	if p.deleted {
 		ip = ""
 	}
-	p.runAfter(p.randomDelay(p.opts.dnsLag), func() {
+	p.runAfter(p.sim.randomDelay(p.sim.opts.dnsLag), func() {
 		if now := p.pods[p.podName(p.id.Ordinal)]; ip == "" && now != nil && now.ip != "" {
 			return
 		}
 		if ip != "" && p.deleted {
 			return // the update could arrive after the pod's deletion
 		}
-		p.database.dnsRecords[p.dnsName()] = ip
+		p.sim.database.dnsRecords[p.dnsName()] = ip
 	})
 }
 
 func (p *fakePod) dnsName() string {
-	return dns.ReplicaName(p.topology, p.id)
+	return dns.ReplicaName(p.sim.topology, p.id)
 }

@@ -44,7 +44,7 @@ func (d *fakeCSIDriver) requestResize(pvc *fakePVC, size string) {
 	pvc.size, pvc.resize = size, regions.Resize{}
 	pvc.resizeRequests++
 	d.notifyWatchers()
-	d.scheduleExpansion(pvc, d.randomDelay(resizerMinBackoff))
+	d.scheduleExpansion(pvc, d.sim.randomDelay(resizerMinBackoff))
 }
 
 // scheduleExpansion schedules an attempt, which is dropped if the PVC is deleted or requests another size by then.
@@ -63,13 +63,13 @@ func (d *fakeCSIDriver) controllerExpandVolume(pvc *fakePVC) {
 		d.setResizeStage(pvc, stage, "the storage pool is exhausted")
 	case d.maxVolumeBytes > 0 && regions.QuantityBytes(pvc.size) > d.maxVolumeBytes:
 		d.setResizeStage(pvc, regions.ResizeInfeasible, "no volume is larger than "+regions.FormatQuantity(d.maxVolumeBytes))
-	case d.expansion == expandOffline && (d.isAttached(pvc) || d.now().Before(d.detachedAt[pvc.replica])):
+	case d.expansion == expandOffline && (d.isAttached(pvc) || d.sim.now().Before(d.detachedAt[pvc.replica])):
 		d.setResizeStage(pvc, regions.ResizeInUse, "the volume is attached to a node")
 	default:
 		delete(d.backoff, pvc.uid)
 		d.setResizeStage(pvc, regions.ResizeOnNode, "")
 		if d.expansion == expandOnline {
-			d.runAfter(d.randomDelay(kubeletSyncPeriod), func() { d.nodeExpandVolume(pvc) })
+			d.runAfter(d.sim.randomDelay(kubeletSyncPeriod), func() { d.nodeExpandVolume(pvc) })
 		}
 		return
 	}
@@ -88,23 +88,23 @@ func (d *fakeCSIDriver) detachVolumes(p *fakePod) {
 	if d.detachedAt == nil {
 		d.detachedAt = map[regions.ReplicaID]time.Time{}
 	}
-	d.detachedAt[p.id] = d.now().Add(volumeDetachDelay)
+	d.detachedAt[p.id] = d.sim.now().Add(volumeDetachDelay)
 }
 
 func (d *fakeCSIDriver) setResizeStage(pvc *fakePVC, stage regions.ResizeStage, message string) {
 	if pvc.resize.Stage != stage {
-		d.logf("%s/%s: %s", d.name, pvc.volume.claimName, stage)
-		pvc.resize = regions.Resize{Stage: stage, Since: d.now(), Answer: message}
+		d.sim.logf("%s/%s: %s", d.name, pvc.volume.claimName, stage)
+		pvc.resize = regions.Resize{Stage: stage, Since: d.sim.now(), Answer: message}
 		d.notifyWatchers()
 	}
 }
 
 // nodeExpandVolume expands the file system if the volume is already expanded and a kubelet has mounted it.
 func (d *fakeCSIDriver) nodeExpandVolume(pvc *fakePVC) {
-	if pvc.resize.Stage != regions.ResizeOnNode || !d.isAttached(pvc) || d.isNodeLost(pvc.replica) {
+	if pvc.resize.Stage != regions.ResizeOnNode || !d.isAttached(pvc) || d.sim.isNodeLost(pvc.replica) {
 		return
 	}
-	d.logf("%s/%s has grown to %s", d.name, pvc.volume.claimName, pvc.size)
+	d.sim.logf("%s/%s has grown to %s", d.name, pvc.volume.claimName, pvc.size)
 	pvc.capacity, pvc.resize, pvc.volume.full = pvc.size, regions.Resize{}, false
 	d.notifyWatchers()
 }

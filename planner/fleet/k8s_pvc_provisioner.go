@@ -111,8 +111,8 @@ func (f memberOperations) dataVolumeOf(id regions.ReplicaID) *fakePV {
 // reclaimPV deletes the PV of a deleted PVC, unless its reclaim policy is Retain.
 func (c fakeProvisioner) reclaimPV(deleted *fakePVC) {
 	if deleted != nil && deleted.volume.reclaimPolicy != regions.ReclaimRetain {
-		if c.recovery.protectsVolumes && !deleted.volume.deleted {
-			c.reportViolation("PV %s in %s was deleted during a restore or recovery", deleted.volume.name, c.name)
+		if c.sim.recovery.protectsVolumes && !deleted.volume.deleted {
+			c.sim.reportViolation("PV %s in %s was deleted during a restore or recovery", deleted.volume.name, c.name)
 		}
 		deleted.volume.deleted = true
 		delete(c.pvs, deleted.volume.name)
@@ -145,7 +145,7 @@ func (c fakeProvisioner) retainedPVCStates() []regions.RetainedVolume {
 		annotation := cmp.Or(pvc.staged, pvc.volume.retention)
 		out = append(out, regions.RetainedVolume{
 			Claim: name, UID: pvc.uid, Replica: annotation.Replica, Since: annotation.Since, Terminating: pvc.terminating,
-			Size: cmp.Or(pvc.volume.size, c.topology.Spec.Storage.Size), Volume: pvc.volume.name, Reclaim: pvc.volume.originalPolicy,
+			Size: cmp.Or(pvc.volume.size, c.sim.topology.Spec.Storage.Size), Volume: pvc.volume.name, Reclaim: pvc.volume.originalPolicy,
 		})
 		if pvc.pending {
 			out[len(out)-1].Volume = "" // it is provisioned once its helper pod is scheduled
@@ -156,6 +156,6 @@ func (c fakeProvisioner) retainedPVCStates() []regions.RetainedVolume {
 
 // isVolumeUnavailable reports whether no node can mount the pod's PVC.
 func (p *fakePod) isVolumeUnavailable() bool {
-	disk := p.dataVolumeOf(p.id)
+	disk := p.sim.dataVolumeOf(p.id)
 	return disk != nil && (disk.deleted || disk.lostNode != "")
 }

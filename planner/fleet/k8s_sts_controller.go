@@ -60,7 +60,7 @@ func (s *fakeStatefulSet) observedState() regions.StatefulSetState {
 		Generation: s.spec.generation, ObservedGeneration: s.observedGeneration,
 		Replicas: s.spec.replicas, Partition: s.spec.partition, Parallel: !s.isOrderedReady(),
 		CurrentRevision: s.currentRevision, UpdateRevision: s.updateRevision,
-		AvailableReplicas: s.availableReplicas, ReadyReplicas: s.readyReplicas, MinReadySeconds: s.opts.minReady,
+		AvailableReplicas: s.availableReplicas, ReadyReplicas: s.readyReplicas, MinReadySeconds: s.sim.opts.minReady,
 		Revisions: slices.Clone(s.revisions), ReplicasManagers: managers, PartitionManagers: partitionManagers,
 		TemplateWriters: slices.Clone(s.templateWriters), Epoch: s.epoch, Volumes: s.pvcTemplates[s.setName],
 	}
@@ -76,7 +76,7 @@ func (s *fakeStatefulSet) updateSpec(change func(*statefulSetSpec)) {
 	s.spec.generation++
 	s.version = s.recordChange()
 	now := s.spec
-	s.runAfter(s.randomDelay(s.opts.controllerLag), func() {
+	s.runAfter(s.sim.randomDelay(s.sim.opts.controllerLag), func() {
 		if now.generation > s.observedSpec.generation {
 			s.observedSpec = now
 			s.syncStatefulSet()
@@ -89,7 +89,7 @@ func (s *fakeStatefulSet) enqueueSync() {
 		return
 	}
 	s.syncing = true
-	s.runAfter(s.randomDelay(s.opts.controllerLag/4), func() {
+	s.runAfter(s.sim.randomDelay(s.sim.opts.controllerLag/4), func() {
 		s.syncing = false
 		s.syncStatefulSet()
 	})
@@ -162,7 +162,7 @@ func (s *fakeStatefulSet) isPodAvailable(p *fakePod) bool {
 	if !p.ready || p.phase != "Running" {
 		return false
 	}
-	wait := p.readySince.Add(time.Duration(s.opts.minReady) * time.Second).Sub(s.now())
+	wait := p.readySince.Add(time.Duration(s.sim.opts.minReady) * time.Second).Sub(s.sim.now())
 	if wait > 0 {
 		s.runAfter(wait, s.enqueueSync)
 		return false
@@ -188,7 +188,7 @@ func (s *fakeStatefulSet) outdatedPods(from int) []*fakePod {
 // rollingUpdate deletes outdated pods within a budget of one unavailable pod. A strict controller also counts pods of a Parallel
 // StatefulSet that cannot start, and so never replaces them (kubernetes/kubernetes#137409).
 func (s *fakeStatefulSet) rollingUpdate() {
-	if s.opts.maxUnavailableGateOff {
+	if s.sim.opts.maxUnavailableGateOff {
 		s.legacyRollingUpdate()
 		return
 	}
@@ -201,7 +201,7 @@ func (s *fakeStatefulSet) rollingUpdate() {
 	budget := 1 - down
 	for _, p := range s.outdatedPods(s.observedSpec.partition) {
 		switch {
-		case !s.isOrderedReady() && !s.opts.strictController && !s.isPodAvailable(p):
+		case !s.isOrderedReady() && !s.sim.opts.strictController && !s.isPodAvailable(p):
 			s.terminatePod(p, "update")
 		case budget > 0:
 			budget--
@@ -269,7 +269,7 @@ func withTemplateAndReplicas(object, template map[string]any, replicas int) map[
 
 func (s *fakeStatefulSet) isOrderedReady() bool {
 	spec, _ := s.object["spec"].(map[string]any)
-	return spec["podManagementPolicy"] != "Parallel" && (s.database.initialised || !s.preinstalling)
+	return spec["podManagementPolicy"] != "Parallel" && (s.sim.database.initialised || !s.sim.preinstalling)
 }
 
 // databaseImage falls back to the first container if the name of the database's container is unknown.

@@ -45,7 +45,7 @@ func (s *fakeStatefulSet) deleteOrphaningPods() {
 	c := s.fakeCluster
 	object := withTemplateAndReplicas(s.object, s.spec.template, s.spec.replicas)
 	metadata := maps.Clone(object["metadata"].(map[string]any))
-	metadata["deletionTimestamp"], metadata["finalizers"] = c.now().UTC().Format(time.RFC3339), []any{"orphan"}
+	metadata["deletionTimestamp"], metadata["finalizers"] = c.sim.now().UTC().Format(time.RFC3339), []any{"orphan"}
 	object["metadata"] = metadata
 	s.removeFromCluster()
 	s.orphanPods()
@@ -56,7 +56,7 @@ func (s *fakeStatefulSet) deleteOrphaningPods() {
 
 func (s *fakeStatefulSet) scheduleGarbageCollection() {
 	c := s.fakeCluster
-	c.runAfter(c.randomDelay(garbageCollectorDelay), func() {
+	c.runAfter(c.sim.randomDelay(garbageCollectorDelay), func() {
 		if c.gcStopped {
 			s.scheduleGarbageCollection()
 			return

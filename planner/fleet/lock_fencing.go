@@ -12,7 +12,7 @@ type fencePort struct{ *simulatedRun }
 
 func (p fencePort) Term(ctx context.Context, cluster, holder string) (regions.Term, error) {
 	var term regions.Term
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	err := p.sendWrite(ctx, c, "term", func() error {
 		if c.lease.holder != holder {
 			return leaseHeldError{c.lease.holder}
@@ -24,23 +24,24 @@ func (p fencePort) Term(ctx context.Context, cluster, holder string) (regions.Te
 }
 
 func (p fencePort) SetTerm(ctx context.Context, cluster, holder string, term regions.Term) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "set-term", func() error {
 		if c.lease.holder != holder {
 			return leaseHeldError{c.lease.holder}
 		}
 		if regions.IsLaterEpoch(c.term.Epoch, term.Epoch) {
-			p.reportViolation("run %s took lock epoch %d in %s, which had already seen epoch %d", p.id, term.Epoch, cluster, c.term.Epoch)
+			p.sim.reportViolation("run %s took lock epoch %d in %s, which had already seen epoch %d", p.id, term.Epoch, cluster,
+				c.term.Epoch)
 		}
 		c.term, p.epoch = term, term.Epoch
-		p.lockChanges++
+		p.sim.lockChanges++
 		return nil
 	})
 }
 
 // Mark does not change the spec, so it triggers no reconciliation.
 func (p fencePort) Mark(ctx context.Context, cluster, pool string, epoch int) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "mark", func() error {
 		s := c.statefulSets[pool]
 		if s == nil {
@@ -66,25 +67,25 @@ func (r *simulatedRun) checkHoldsLock(cluster, op string) {
 		r.checkHoldsRemainingLeases(cluster, op)
 		return
 	}
-	if now := (cacheVersion{r.globalChanges, r.lockChanges}); r.lockValidity.at == now && r.now().Before(r.lockValidity.until) {
+	if now := (cacheVersion{r.sim.globalChanges, r.sim.lockChanges}); r.lockValidity.at == now && r.sim.now().Before(r.lockValidity.until) {
 		return // the cached result is still valid
 	}
-	until := r.now().Add(r.opts.leaseTTL)
+	until := r.sim.now().Add(r.sim.opts.leaseTTL)
 	holds := func(name string) bool {
-		l := r.clusters[name].lease
-		has := l.isHeldBy(r.id, r.now())
+		l := r.sim.clusters[name].lease
+		has := l.isHeldBy(r.id, r.sim.now())
 		if expires := l.renewed.Add(l.ttl); has && expires.Before(until) {
 			until = expires
 		}
 		return has
 	}
-	if !r.actualLockQuorum().WithoutClusters(planner.ClustersInRegions(r.topology, r.excludedRegions)).HasMajority(holds) {
-		r.reportViolation("%s in %s by run %s, which did not hold the Leases of a majority of regions", op, cluster, r.id)
+	if !r.sim.actualLockQuorum().WithoutClusters(planner.ClustersInRegions(r.sim.topology, r.excludedRegions)).HasMajority(holds) {
+		r.sim.reportViolation("%s in %s by run %s, which did not hold the Leases of a majority of regions", op, cluster, r.id)
 		return
 	}
-	r.lockValidity = lockCheckCache{cacheVersion{r.globalChanges, r.lockChanges}, until}
+	r.lockValidity = lockCheckCache{cacheVersion{r.sim.globalChanges, r.sim.lockChanges}, until}
 }
 
 func (r *simulatedRun) activeClusters() []string {
-	return lists.Filter(r.clusterNames(), func(name string) bool { return !r.skippedClusters[name] })
+	return lists.Filter(r.sim.clusterNames(), func(name string) bool { return !r.skippedClusters[name] })
 }

@@ -19,7 +19,7 @@ type memberListsPort struct{ *simulatedRun }
 
 // Write writes the member list with a resourceVersion precondition.
 func (p memberListsPort) Write(ctx context.Context, cluster string, list regions.MemberList) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "list", func() error {
 		if list.ResourceVersion != c.memberList.ResourceVersion {
 			return fmt.Errorf("%w: the member list is at resourceVersion %q", rollout.ErrConflict, c.memberList.ResourceVersion)
@@ -29,7 +29,7 @@ func (p memberListsPort) Write(ctx context.Context, cluster string, list regions
 		}
 		p.checkLockAndIntent(cluster, "list")
 		p.checkMemberList(c, list)
-		p.logf("  [%s] list in %s: %s %s", p.id, cluster, list.State, list.List)
+		p.sim.logf("  [%s] list in %s: %s %s", p.id, cluster, list.State, list.List)
 		c.setMemberList(list)
 		return nil
 	})

@@ -14,7 +14,7 @@ type destroyPort struct{ *simulatedRun }
 
 // End deletes a StatefulSet with a resourceVersion precondition. Its pods terminate, and its PVCs remain.
 func (p destroyPort) End(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "end", func() error {
 		s := c.statefulSets[seen.Name]
 		if s == nil {
@@ -29,7 +29,7 @@ func (p destroyPort) End(ctx context.Context, cluster string, seen regions.State
 		}
 		for _, q := range c.sortedPods() {
 			if q.fakeStatefulSet == s {
-				if !slices.Contains(p.clusterNames(), cluster) { // the cluster is being removed while the database keeps running
+				if !slices.Contains(p.sim.clusterNames(), cluster) { // the cluster is being removed while the database keeps running
 					p.checkRemovedBeforeScaleDown(q.id)
 				}
 				q.terminatePod(q, "destroy")
@@ -51,14 +51,14 @@ func (p destroyPort) End(ctx context.Context, cluster string, seen regions.State
 
 // EraseClaim deletes a PVC.
 func (p destroyPort) EraseClaim(ctx context.Context, cluster, name string) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "erase", func() error {
 		p.checkLockAndIntent(cluster, "erase "+name)
 		if err := c.admitRequest("delete", "persistentvolumeclaims", name); err != nil {
 			return err
 		}
 		c.finalizers.deleteObject("PersistentVolumeClaim", name, func() { c.removePVC(name) })
-		p.database.destroyed = true
+		p.sim.database.destroyed = true
 		c.recordChange()
 		return nil
 	})

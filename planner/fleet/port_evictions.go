@@ -15,10 +15,10 @@ const evictionBlockDuration = 2 * time.Minute
 type evictionsPort struct{ *simulatedRun }
 
 func (p evictionsPort) Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	var evicting []regions.ReplicaID
 	err := p.sendWrite(ctx, c, "refuse-evictions", func() error {
-		c.evictionsBlockedUntil = p.now().Add(evictionBlockDuration)
+		c.evictionsBlockedUntil = p.sim.now().Add(evictionBlockDuration)
 		for _, q := range c.sortedPods() {
 			if q.evicted && !q.terminating {
 				evicting = append(evicting, q.id)
@@ -30,7 +30,7 @@ func (p evictionsPort) Hold(ctx context.Context, cluster string) ([]regions.Repl
 }
 
 func (p evictionsPort) Release(ctx context.Context, cluster string) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "allow-evictions", func() error {
 		c.evictionsBlockedUntil = time.Time{}
 		return nil

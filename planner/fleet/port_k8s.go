@@ -19,7 +19,7 @@ type objectsPort struct{ *simulatedRun }
 // Apply simulates a server-side apply. Like regions/kube, it rejects a StatefulSet write that would restart pods or leave the replica
 // count without a field manager.
 func (p objectsPort) Apply(ctx context.Context, cluster string, object map[string]any, _ rollout.FieldTakeover) error {
-	c, ref := p.clusters[cluster], planner.RefOf(object)
+	c, ref := p.sim.clusters[cluster], planner.RefOf(object)
 	return p.sendWrite(ctx, c, "apply "+ref.Kind, func() error {
 		if c.namespaceTerminating {
 			return fmt.Errorf("apply %s: the namespace is being terminated", ref)
@@ -54,7 +54,7 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 }
 
 func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.ObjectRef) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "delete "+ref.Kind, func() error {
 		p.checkLockAndIntent(cluster, "delete "+ref.String())
 		if err := c.admitRequest("delete", strings.ToLower(ref.Kind)+"s", ref.Name); err != nil {
@@ -63,13 +63,13 @@ func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.Obj
 		c.finalizers.deleteObject(ref.Kind, ref.Name, func() {
 			delete(c.objects, ref)
 			switch ref.Name { // the simulator stores their content separately
-			case regions.CertificatesName(p.topology.Metadata.Name):
+			case regions.CertificatesName(p.sim.topology.Metadata.Name):
 				c.certificates = nil
-			case regions.MemberListName(p.topology.Metadata.Name):
+			case regions.MemberListName(p.sim.topology.Metadata.Name):
 				c.memberList = regions.MemberList{}
-			case regions.StateConfigMapName(p.topology.Metadata.Name):
+			case regions.StateConfigMapName(p.sim.topology.Metadata.Name):
 				c.stateConfigMap = regions.StateConfigMap{}
-				c.lockChanges++
+				c.sim.lockChanges++
 			}
 		})
 		c.recordChange()
@@ -81,7 +81,7 @@ type podsPort struct{ *simulatedRun }
 
 // Delete deletes the pod with a UID precondition.
 func (p podsPort) Delete(ctx context.Context, cluster string, seen regions.PodState) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "delete-pod", func() error {
 		q := c.pods[seen.ID.Pod()]
 		if q == nil {
@@ -102,7 +102,7 @@ func (p podsPort) Delete(ctx context.Context, cluster string, seen regions.PodSt
 			return nil
 		}
 		p.checkDisruptionDecision(cluster, "delete "+seen.ID.String(), []regions.ReplicaID{seen.ID})
-		q.lastWriter, q.lastWritten = p.id, p.now()
+		q.lastWriter, q.lastWritten = p.id, p.sim.now()
 		q.discardApproved = p.stepDiscardsVolume(cluster)
 		q.terminatePod(q, "run")
 		return nil
@@ -111,34 +111,34 @@ func (p podsPort) Delete(ctx context.Context, cluster string, seen regions.PodSt
 
 // Exec runs a command in a running pod.
 func (p podsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
-	c := p.clusters[id.Cluster]
+	c := p.sim.clusters[id.Cluster]
 	var result rollout.ExecResult
 	run := func() error {
 		if !c.pods[id.Pod()].canExec() {
 			return fmt.Errorf("exec in %s: container not running", id)
 		}
-		if p.isReloadCommand(argv) {
+		if p.sim.isReloadCommand(argv) {
 			c.pods[id.Pod()].reloadCertificates("a certificate reload")
 		}
-		result = p.databaseOf(id).execCommand(id, argv)
+		result = p.sim.databaseOf(id).execCommand(id, argv)
 		return nil
 	}
-	if !p.fakeDB.isMutatingCommand(argv) {
-		if err := p.sleepUnlocked(ctx, p.randomLatency()); err != nil {
+	if !p.sim.fakeDB.isMutatingCommand(argv) {
+		if err := p.sim.sleepUnlocked(ctx, p.randomLatency()); err != nil {
 			return result, err
 		}
-		p.mu.Lock()
-		defer p.mu.Unlock()
+		p.sim.mu.Lock()
+		defer p.sim.mu.Unlock()
 		if p.crashed || c.apiUnreachable {
 			return result, c.newUnreachableError()
 		}
 		return result, run()
 	}
 	err := p.sendWrite(ctx, c, "exec", func() error {
-		cluster, op, members := p.fakeDB.affectedCluster(id, argv), strings.Join(argv, " "), len(p.database.members)
+		cluster, op, members := p.sim.fakeDB.affectedCluster(id, argv), strings.Join(argv, " "), len(p.sim.database.members)
 		p.checkLockAndIntent(cluster, op)
 		err := run()
-		if len(p.database.members) > members && simulatedVerb(argv) != verbPromote { // that replica was started earlier
+		if len(p.sim.database.members) > members && simulatedVerb(argv) != verbPromote { // that replica was started earlier
 			p.checkScaleUpDecision(cluster, op)
 		}
 		return err
@@ -149,7 +149,7 @@ func (p podsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string)
 type stateConfigMapPort struct{ *simulatedRun }
 
 func (p stateConfigMapPort) Update(ctx context.Context, cluster string, change func(*regions.StateConfigMap) error) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "record", func() error {
 		state := c.stateConfigMap // a shallow copy suffices: referenced values are replaced, not mutated
 		state.Moves = slices.Clone(state.Moves)
@@ -169,7 +169,7 @@ func (p stateConfigMapPort) Update(ctx context.Context, cluster string, change f
 			p.checkLockAndIntent(cluster, "record")
 		}
 		if !maps.Equal(state.Clusters, c.stateConfigMap.Clusters) {
-			p.lockChanges++
+			p.sim.lockChanges++
 		}
 		state.Exists = true
 		c.stateConfigMap = state // not visible to watches
@@ -188,7 +188,7 @@ func (t leaseHeldError) HeldBy() string { return t.holder }
 
 // Acquire takes a free Lease, waits for that of a dead holder to expire, and fails if the holder is alive.
 func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	var since time.Time
 	var first fakeLease
 	for {
@@ -198,10 +198,10 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 				return fmt.Errorf("create Lease in %s: namespace not found", cluster)
 			}
 			current = c.lease
-			expired := !since.IsZero() && current == first && p.since(since) >= current.ttl
+			expired := !since.IsZero() && current == first && p.sim.since(since) >= current.ttl
 			if free = current.holder == "" || current.holder == holder || expired; free {
-				c.lease = fakeLease{holder, p.now(), p.opts.leaseTTL}
-				c.lockChanges++
+				c.lease = fakeLease{holder, p.sim.now(), p.sim.opts.leaseTTL}
+				c.sim.lockChanges++
 			}
 			return nil
 		})
@@ -209,37 +209,37 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 		case err != nil || free:
 			return err
 		case since.IsZero():
-			since, first = p.now(), current
+			since, first = p.sim.now(), current
 			waiting(fmt.Sprintf("the lock in %s is held by %s; if that run has crashed, the lock expires in %s", cluster,
 				current.holder, current.ttl))
 		case current != first:
 			return leaseHeldError{current.holder}
 		}
-		if err := p.sleepUnlocked(ctx, time.Second); err != nil {
+		if err := p.sim.sleepUnlocked(ctx, time.Second); err != nil {
 			return err
 		}
 	}
 }
 
 func (p leasesPort) Renew(ctx context.Context, cluster, holder string) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "renew", func() error {
 		if c.lease.holder != holder {
 			return leaseHeldError{c.lease.holder}
 		}
-		c.lease.renewed = p.now()
+		c.lease.renewed = p.sim.now()
 		return nil
 	})
 }
 
 func (p leasesPort) Release(ctx context.Context, cluster, holder string) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "release", func() error {
 		if c.lease.holder != holder {
 			return leaseHeldError{c.lease.holder}
 		}
 		c.lease = fakeLease{}
-		c.lockChanges++
+		c.sim.lockChanges++
 		return nil
 	})
 }

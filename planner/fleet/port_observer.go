@@ -12,20 +12,20 @@ import (
 
 // Observe is a consistent read of the current state.
 func (r *simulatedRun) Observe(ctx context.Context, cluster string) (regions.ClusterState, error) {
-	if err := r.sleepUnlocked(ctx, r.randomLatency()); err != nil {
+	if err := r.sim.sleepUnlocked(ctx, r.randomLatency()); err != nil {
 		return regions.ClusterState{}, err
 	}
 	state, err := r.readClusterState(cluster)
 	if err != nil {
-		return state, errors.Join(err, r.sleepUnlocked(ctx, time.Second))
+		return state, errors.Join(err, r.sim.sleepUnlocked(ctx, time.Second))
 	}
-	return state, r.sleepUnlocked(ctx, r.randomLatency())
+	return state, r.sim.sleepUnlocked(ctx, r.randomLatency())
 }
 
 func (r *simulatedRun) readClusterState(cluster string) (regions.ClusterState, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	c := r.clusters[cluster]
+	r.sim.mu.Lock()
+	defer r.sim.mu.Unlock()
+	c := r.sim.clusters[cluster]
 	switch {
 	case r.crashed:
 		return regions.ClusterState{}, errProcessCrashed
@@ -39,28 +39,28 @@ func (r *simulatedRun) readClusterState(cluster string) (regions.ClusterState, e
 func (r *simulatedRun) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot {
 	out, wake := make(chan rollout.Snapshot, 1), make(chan struct{}, 1)
 	wake <- struct{}{}
-	r.mutateLocked(func() {
-		c := r.clusters[cluster]
+	r.sim.mutateLocked(func() {
+		c := r.sim.clusters[cluster]
 		c.watchers = append(c.watchers, wake)
 	})
-	r.clock.Go(func() {
+	r.sim.clock.Go(func() {
 		defer close(out)
-		for r.clock.Wait(ctx, wake, clock.Forever) {
+		for r.sim.clock.Wait(ctx, wake, clock.Forever) {
 			state, err := r.readClusterState(cluster)
 			if cluster == r.misroutedWatch {
 				state.StatefulSets, state.Pods = nil, nil
 			}
 			lag := time.Duration(0)
-			r.readLocked(func() {
+			r.sim.readLocked(func() {
 				// only the state ConfigMap shows which PVCs were left in place
-				if lag = r.randomDelay(r.opts.watchLag); len(state.Record.Left) > 0 {
-					state.Claims = r.clusters[cluster].pvcStates()
+				if lag = r.sim.randomDelay(r.sim.opts.watchLag); len(state.Record.Left) > 0 {
+					state.Claims = r.sim.clusters[cluster].pvcStates()
 				}
 			})
 			// these are not watched
 			state.Record, state.Lease, state.Authority, state.Certificates = regions.StateConfigMap{}, nil, nil, nil
 			state.MemberList, state.Kept, state.Claims = nil, nil, withoutResizeEvents(state.Claims)
-			if r.sleepUnlocked(ctx, lag) != nil {
+			if r.sim.sleepUnlocked(ctx, lag) != nil {
 				return
 			}
 			select {
@@ -75,16 +75,16 @@ func (r *simulatedRun) Watch(ctx context.Context, cluster string) <-chan rollout
 
 // Lookup queries the simulated DNS server.
 func (r *simulatedRun) Lookup(ctx context.Context, name string) ([]string, error) {
-	if err := r.sleepUnlocked(ctx, time.Millisecond); err != nil {
+	if err := r.sim.sleepUnlocked(ctx, time.Millisecond); err != nil {
 		return nil, err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.topology.MayHaveLoadBalancers() {
-		return r.network.dnsAnswer(r.network.replicaNamed(name), "", 0), nil
+	r.sim.mu.Lock()
+	defer r.sim.mu.Unlock()
+	if r.sim.topology.MayHaveLoadBalancers() {
+		return r.sim.network.dnsAnswer(r.sim.network.replicaNamed(name), "", 0), nil
 	}
-	if ip := r.database.dnsRecords[name]; ip != "" && !r.database.staleDNS.lacksName(name) {
-		return r.opts.ipFamilies.publishedIPs(ip), nil
+	if ip := r.sim.database.dnsRecords[name]; ip != "" && !r.sim.database.staleDNS.lacksName(name) {
+		return r.sim.opts.ipFamilies.publishedIPs(ip), nil
 	}
 	return nil, nil
 }

@@ -10,7 +10,7 @@ import (
 
 // Release drops ownership of the partition, which resets it to 0.
 func (p statefulSetsPort) Release(ctx context.Context, cluster, pool string, replicas int, version string) (string, error) {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	after := ""
 	err := p.sendWrite(ctx, c, "release", func() error {
 		s := c.statefulSets[pool]
@@ -19,13 +19,13 @@ func (p statefulSetsPort) Release(ctx context.Context, cluster, pool string, rep
 			return fmt.Errorf("%w: %s is at resourceVersion %d", rollout.ErrConflict, pool, s.version)
 		}
 		if replicas != s.spec.replicas {
-			p.reportViolation("releasing the partition of %s/%s changed its replica count from %d to %d", cluster, pool, s.spec.replicas,
-				replicas)
+			p.sim.reportViolation("releasing the partition of %s/%s changed its replica count from %d to %d", cluster, pool,
+				s.spec.replicas, replicas)
 		}
 		if unpinned := p.replicasUnpinnedBy(s, 0); len(unpinned) > 0 {
-			p.reportViolation("releasing the partition of %s/%s restarts %v", cluster, pool, unpinned)
+			p.sim.reportViolation("releasing the partition of %s/%s restarts %v", cluster, pool, unpinned)
 		}
-		s.lastWriter, s.lastWritten, s.partitionReleased = p.id, p.now(), true
+		s.lastWriter, s.lastWritten, s.partitionReleased = p.id, p.sim.now(), true
 		s.updateSpec(func(n *statefulSetSpec) { n.partition = 0 })
 		after = strconv.Itoa(s.version)
 		return nil

@@ -23,7 +23,7 @@ func (r *simulatedRun) sendVolumeWrites(ctx context.Context, c *fakeCluster, nex
 		_, err := r.Observe(ctx, c.name)
 		var planned volumeWrite
 		if err == nil {
-			r.readLocked(func() { planned, err = next() })
+			r.sim.readLocked(func() { planned, err = next() })
 		}
 		if err != nil || planned.apply == nil {
 			return err
@@ -43,7 +43,7 @@ func (r *simulatedRun) sendVolumeWrites(ctx context.Context, c *fakeCluster, nex
 }
 
 func (p volumeAttacherPort) Attach(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendVolumeWrites(ctx, c, func() (volumeWrite, error) {
 		v, pvc := c.pvs[disk.Volume], c.pvcs[disk.Claim]
 		_, terminating := c.terminatingPVCs[disk.Claim]
@@ -115,7 +115,7 @@ func (p volumeAttacherPort) moveToReplicaPVC(c *fakeCluster, v *fakePV, disk reg
 	case holder != nil:
 		return volumeWrite{"delete-holder", func() {
 			holder.terminating = true
-			c.runAfter(c.randomDelay(c.opts.controllerLag), func() { finishHolderDeletion(c, name) })
+			c.runAfter(c.sim.randomDelay(c.sim.opts.controllerLag), func() { finishHolderDeletion(c, name) })
 		}}, nil
 	case name != disk.Claim || v.claimUID != "":
 		return volumeWrite{"reserve-name", func() {
@@ -124,10 +124,10 @@ func (p volumeAttacherPort) moveToReplicaPVC(c *fakeCluster, v *fakePV, disk reg
 		}}, nil
 	}
 	return volumeWrite{"create-pvc", func() {
-		p.logf("  [%s] gives %s the PVC of %s", p.id, v.name, disk.Replica)
+		p.sim.logf("  [%s] gives %s the PVC of %s", p.id, v.name, disk.Replica)
 		pvc := bindReservedVolume(c, v, disk.Replica)
 		pvc.pending, v.claimUID = true, ""
-		c.runAfter(c.randomDelay(c.opts.controllerLag), func() {
+		c.runAfter(c.sim.randomDelay(c.sim.opts.controllerLag), func() {
 			pvc.pending, v.claimUID = false, pvc.uid
 			c.recordChange()
 		})
@@ -139,8 +139,8 @@ func bindReservedVolume(c *fakeCluster, v *fakePV, id regions.ReplicaID) *fakePV
 	class := c.volumeClaimTemplates(id.Pool)[0].Class
 	pvc := &fakePVC{uid: c.newUID(), volume: v, replica: id, size: v.size, capacity: v.size, class: class}
 	c.pvcs[v.claimName], v.claimUID, v.replicaRemoved = pvc, pvc.uid, false
-	selectCurrentDatabase(c.Simulator)
-	if status := c.database.replicaStatuses[id]; status != nil {
+	selectCurrentDatabase(c.sim)
+	if status := c.sim.database.replicaStatuses[id]; status != nil {
 		status.dataLost = false
 	}
 	return pvc
@@ -204,7 +204,7 @@ func returnToHolder(c *fakeCluster, v *fakePV) (volumeWrite, error) {
 type recoveryRetainerPort struct{ *simulatedRun }
 
 func (p recoveryRetainerPort) Retain(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendVolumeWrites(ctx, c, func() (volumeWrite, error) {
 		v := c.pvs[disk.Volume]
 		switch {
@@ -227,7 +227,7 @@ func (v *fakePV) isRetainedFor(disk regions.RetainedVolumeRef) bool {
 }
 
 func (p recoveryRetainerPort) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendVolumeWrites(ctx, c, func() (volumeWrite, error) {
 		pvc := c.pvcs[disk.Claim]
 		switch _, terminating := c.terminatingPVCs[disk.Claim]; {
@@ -237,12 +237,12 @@ func (p recoveryRetainerPort) GiveUp(ctx context.Context, cluster string, disk r
 			return volumeWrite{}, fmt.Errorf("%w: the PV of PVC %s is not bound or not retained", rollout.ErrConflict, disk.Claim)
 		}
 		return volumeWrite{"give-up", func() {
-			p.logf("  [%s] deletes the claim of %s", p.id, disk.Replica)
+			p.sim.logf("  [%s] deletes the claim of %s", p.id, disk.Replica)
 			pvc.volume.replicaRemoved, pvc.volume.size = true, pvc.capacity
-			c.terminatingPVCs[disk.Claim] = terminatingPVC{since: p.now(), byRun: true}
-			c.runAfter(c.randomDelay(c.opts.controllerLag), func() {
+			c.terminatingPVCs[disk.Claim] = terminatingPVC{since: p.sim.now(), byRun: true}
+			c.runAfter(c.sim.randomDelay(c.sim.opts.controllerLag), func() {
 				c.finishPVCDeletion(disk.Replica)
-				selectCurrentDatabase(c.Simulator)
+				selectCurrentDatabase(c.sim)
 				c.recordChange()
 			})
 		}}, nil
@@ -250,6 +250,6 @@ func (p recoveryRetainerPort) GiveUp(ctx context.Context, cluster string, disk r
 }
 
 func (p recoveryRetainerPort) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendVolumeWrites(ctx, c, func() (volumeWrite, error) { return nextRetentionWrite(c, disk) })
 }

@@ -16,13 +16,13 @@ type volumeDeletionPort struct{ *simulatedRun }
 func (p volumeDeletionPort) Discard(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (left regions.DeletionRemnants,
 	err error,
 ) {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	var retained, hasPVC bool
-	p.mutateLocked(func() {
+	p.sim.mutateLocked(func() {
 		v := findPV(c, disk)
 		retained, hasPVC = v != nil && v.originalPolicy != "" && (v.reclaimPolicy != v.originalPolicy || v.claimUID != disk.UID),
 			findPVC(c, disk) != nil
-		retained = retained && (!c.pvAccessDenied || !disk.MatchesReplica(p.topology.PoolNames()))
+		retained = retained && (!c.pvAccessDenied || !disk.MatchesReplica(p.sim.topology.PoolNames()))
 	})
 	if retained {
 		if err := p.sendWrite(ctx, c, "reclaim", func() error { return p.restoreReclaimPolicy(c, disk) }); err != nil {
@@ -34,7 +34,7 @@ func (p volumeDeletionPort) Discard(ctx context.Context, cluster string, disk re
 			return left, err
 		}
 	}
-	p.mutateLocked(func() {
+	p.sim.mutateLocked(func() {
 		switch v := findPV(c, disk); {
 		case findPVC(c, disk) != nil:
 			left.Awaited = "PVC " + disk.Claim + " to be deleted"
@@ -99,7 +99,7 @@ func (p volumeDeletionPort) deleteRetainedPVC(c *fakeCluster, disk regions.Retai
 	p.checkLockAndIntent(c.name, "discard "+disk.Claim)
 	for _, q := range c.pods {
 		if c.dataPVCName(q.id) == disk.Claim {
-			p.reportViolation("the volume that %s uses was deleted as if it were a retained volume", q.id)
+			p.sim.reportViolation("the volume that %s uses was deleted as if it were a retained volume", q.id)
 		}
 	}
 	c.finalizers.deleteObject("PersistentVolumeClaim", disk.Claim, func() {

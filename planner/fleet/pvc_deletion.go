@@ -19,8 +19,8 @@ func (c *fakeCluster) deletePVCManually(id regions.ReplicaID, reclaim string) {
 	if c.pvcs[name] == nil {
 		return
 	}
-	c.logf("%s: claim deleted by hand (%s)", id, reclaim)
-	c.terminatingPVCs[name], c.pvcs[name].volume.reclaimPolicy = terminatingPVC{since: c.now()}, reclaim
+	c.sim.logf("%s: claim deleted by hand (%s)", id, reclaim)
+	c.terminatingPVCs[name], c.pvcs[name].volume.reclaimPolicy = terminatingPVC{since: c.sim.now()}, reclaim
 	c.finishPVCDeletion(id)
 	c.recordChange()
 }
@@ -42,12 +42,12 @@ func (c *fakeCluster) finishPVCDeletion(id regions.ReplicaID) {
 	if !deleted {
 		return
 	}
-	c.logf("%s: its claim is gone", id)
-	if m := c.database.replicaStatuses[id]; m != nil {
+	c.sim.logf("%s: its claim is gone", id)
+	if m := c.sim.database.replicaStatuses[id]; m != nil {
 		m.dataLost = true
 	}
 	if p != nil {
-		c.runAfter(c.randomDelay(c.opts.controllerLag), func() {
+		c.runAfter(c.sim.randomDelay(c.sim.opts.controllerLag), func() {
 			if !p.terminating && p.node == noNode && p.id.Ordinal < p.observedSpec.replicas {
 				c.ensurePVCs(id)
 				p.assignNode()
@@ -88,7 +88,7 @@ func (i *invariantChecker) checkVolumeLossApproved(p *fakePod) {
 	if !p.discardApproved {
 		i.reportViolation("%s was taken down, and its volume was deleted with the pod", p.id)
 	}
-	for id, m := range i.database.replicaStatuses {
+	for id, m := range i.sim.database.replicaStatuses {
 		if m.dataLost && id != p.id {
 			i.reportViolation("%s lost its volume before the data of %s was fully re-replicated", p.id, id)
 		}
@@ -104,7 +104,7 @@ func (r *simulatedRun) stepDiscardsVolume(cluster string) bool {
 
 // terminateNamespace simulates a manual deletion of the deployment's namespace, which finishes once its pods have terminated.
 func (c *fakeCluster) terminateNamespace() {
-	c.logf("%s: namespace deleted by hand", c.name)
+	c.sim.logf("%s: namespace deleted by hand", c.name)
 	c.namespaceTerminating = true
 	for _, p := range c.sortedPods() {
 		c.deletePVCManually(p.id, reclaimPolicyDelete)
@@ -121,7 +121,7 @@ func (c *fakeCluster) finishNamespaceDeletion() {
 	if !c.namespaceTerminating || len(c.pods) > 0 {
 		return
 	}
-	c.logf("%s: namespace is gone", c.name)
+	c.sim.logf("%s: namespace is gone", c.name)
 	c.namespaceTerminating, c.namespaceExists = false, false
 	clear(c.statefulSets)
 	c.removeAllPVCs()
@@ -129,6 +129,6 @@ func (c *fakeCluster) finishNamespaceDeletion() {
 	clear(c.objects)
 	c.stateConfigMap, c.lease, c.term, c.certificates = regions.StateConfigMap{}, fakeLease{}, regions.Term{}, nil
 	c.memberList = regions.MemberList{}
-	c.lockChanges++
+	c.sim.lockChanges++
 	c.recordChange()
 }

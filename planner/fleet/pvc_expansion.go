@@ -17,7 +17,7 @@ type expansionPort struct{ *simulatedRun }
 
 // Grow changes a PVC's storage request with a UID precondition.
 func (p expansionPort) Grow(ctx context.Context, cluster string, seen regions.PVCState, size string) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "grow", func() error {
 		pvc := c.pvcs[seen.Name]
 		if pvc == nil || pvc.uid != seen.UID {
@@ -35,7 +35,7 @@ func (p expansionPort) Grow(ctx context.Context, cluster string, seen regions.PV
 			return fmt.Errorf("persistentvolumeclaims %q: %s", seen.Name, rejection)
 		}
 		if regions.QuantityBytes(size) != regions.QuantityBytes(pvc.size) {
-			p.logf("  [%s] %s/%s asks for %s", p.id, cluster, seen.Name, size)
+			p.sim.logf("  [%s] %s/%s asks for %s", p.id, cluster, seen.Name, size)
 			c.driver.requestResize(pvc, size)
 		}
 		return nil
@@ -46,12 +46,12 @@ func (p expansionPort) Grow(ctx context.Context, cluster string, seen regions.PV
 // they can without a restart. So no request follows a rejection or failure.
 func (p expansionPort) checkSequentialExpansion(next *fakePVC, remounts bool) {
 	for _, pvc := range p.expandedPVCs {
-		c := p.clusters[pvc.replica.Cluster]
-		waitsForPod := pvc.resize.Stage == regions.ResizeOnNode && (!pvc.wasMounted(c) || c.isNodeLost(pvc.replica))
+		c := p.sim.clusters[pvc.replica.Cluster]
+		waitsForPod := pvc.resize.Stage == regions.ResizeOnNode && (!pvc.wasMounted(c) || c.sim.isNodeLost(pvc.replica))
 		waitsForPod = waitsForPod || remounts && pvc.resize.Stage != regions.ResizeFailed && pvc.resize.Stage != regions.ResizeInfeasible
 		expanded := regions.QuantityBytes(pvc.capacity) >= regions.QuantityBytes(pvc.size) && pvc.resizeRequests > 0
 		if pvc.replica != next.replica && !expanded && !waitsForPod && c.pvcs[pvc.volume.claimName] == pvc {
-			p.reportViolation("the volume expansion of %s was requested before that of %s had finished", next.replica, pvc.replica)
+			p.sim.reportViolation("the volume expansion of %s was requested before that of %s had finished", next.replica, pvc.replica)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func (pvc *fakePVC) wasMounted(c *fakeCluster) bool {
 
 // Orphan deletes a StatefulSet with preconditions, and leaves its pods running.
 func (p expansionPort) Orphan(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "orphan", func() error {
 		s := c.statefulSets[seen.Name]
 		if s == nil {
@@ -78,7 +78,7 @@ func (p expansionPort) Orphan(ctx context.Context, cluster string, seen regions.
 			return err
 		}
 		p.checkSafeToOrphan(s)
-		p.logf("  [%s] deletes StatefulSet %s of %s, and leaves its pods", p.id, seen.Name, cluster)
+		p.sim.logf("  [%s] deletes StatefulSet %s of %s, and leaves its pods", p.id, seen.Name, cluster)
 		s.deleteOrphaningPods()
 		return nil
 	})
@@ -88,8 +88,8 @@ func (p expansionPort) Orphan(ctx context.Context, cluster string, seen regions.
 // next StatefulSet the replica count or the template for a missing pod. External changes after the run's read are not a violation.
 func (p expansionPort) checkSafeToOrphan(s *fakeStatefulSet) {
 	if s.epoch > p.epoch {
-		p.reportViolation("StatefulSet %s was deleted by a run with lock epoch %d, after a run with epoch %d had taken it over", s.setName,
-			p.epoch, s.epoch)
+		p.sim.reportViolation("StatefulSet %s was deleted by a run with lock epoch %d, after a run with epoch %d had taken it over",
+			s.setName, p.epoch, s.epoch)
 	}
 	newest := s.ensureRevision(s.spec.template)
 	intent, _ := p.lastIntent(s.fakeCluster.name)
@@ -99,9 +99,10 @@ func (p expansionPort) checkSafeToOrphan(s *fakeStatefulSet) {
 	for i := range s.spec.replicas {
 		switch q := s.pods[s.podName(i)]; {
 		case q != nil && q.revision != newest:
-			p.reportViolation("the StatefulSet of %s was deleted while that pod ran revision %s instead of %s", q.id, q.revision, newest)
-		case (q == nil || q.terminating) && p.since(p.lastExternalChange) > 2*time.Second:
-			p.reportViolation("the StatefulSet of %s was deleted while that replica had no pod", s.replicaID(i))
+			p.sim.reportViolation("the StatefulSet of %s was deleted while that pod ran revision %s instead of %s", q.id, q.revision,
+				newest)
+		case (q == nil || q.terminating) && p.sim.since(p.sim.lastExternalChange) > 2*time.Second:
+			p.sim.reportViolation("the StatefulSet of %s was deleted while that replica had no pod", s.replicaID(i))
 		}
 	}
 }

@@ -49,16 +49,16 @@ func isPVListed(c *fakeCluster, name string) bool {
 	if !slices.ContainsFunc(regions.AllRetainedVolumes(state), func(k regions.RetainedVolume) bool { return k.Volume == name }) {
 		return false
 	}
-	if slices.Contains(remainingClusters(c.Simulator), c.name) {
+	if slices.Contains(remainingClusters(c.sim), c.name) {
 		return true
 	}
 	var others []regions.ClusterState
-	for _, other := range remainingClusters(c.Simulator) {
-		others = append(others, regions.ClusterState{Cluster: other, Record: c.clusters[other].stateConfigMap})
+	for _, other := range remainingClusters(c.sim) {
+		others = append(others, regions.ClusterState{Cluster: other, Record: c.sim.clusters[other].stateConfigMap})
 	}
-	_, known := regions.ClustersMissingFromTopology(regions.WithoutRemovedClusters(c.topology), others)[c.name]
+	_, known := regions.ClustersMissingFromTopology(regions.WithoutRemovedClusters(c.sim.topology), others)[c.name]
 	agreed, disputed := regions.RecordedClusterRemovals(others)
-	return known || !regions.DatabaseHasData(c.topology, others) ||
+	return known || !regions.DatabaseHasData(c.sim.topology, others) ||
 		slices.ContainsFunc(slices.Concat(agreed, disputed), func(r regions.ClusterRemovalRecord) bool { return r.Name == c.name })
 }
 
@@ -70,7 +70,7 @@ func (p retainedPVManagerPort) Find(ctx context.Context, cluster string) (region
 
 // Restore has the two writes of a real cluster: the reclaim policy, then the annotation.
 func (p retainedPVManagerPort) Restore(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (bound bool, err error) {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	for _, op := range []string{"restore", "unannotate"} {
 		err := volumeRetainerPort(p).updatePV(ctx, cluster, op, disk, func(v *fakePV) error {
 			_, terminating := c.terminatingPVCs[disk.Claim]
@@ -106,8 +106,8 @@ func (f objectFinalizers) deleteObject(kind, name string, remove func()) {
 type deletionsPort struct{ *simulatedRun }
 
 func (p deletionsPort) Terminating(ctx context.Context, cluster string, ref regions.ObjectRef) (held bool, names []string, err error) {
-	c := p.clusters[cluster]
-	p.readLocked(func() {
+	c := p.sim.clusters[cluster]
+	p.sim.readLocked(func() {
 		if held = c.finalizers[[2]string{ref.Kind, ref.Name}] != nil; held {
 			names = []string{"example.com/slow"}
 		}

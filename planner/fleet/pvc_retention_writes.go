@@ -14,7 +14,7 @@ type volumeRetainerPort struct{ *simulatedRun }
 func (p volumeRetainerPort) updatePV(ctx context.Context, cluster, op string, disk regions.RetainedVolumeRef,
 	change func(*fakePV) error,
 ) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, op, func() error {
 		v := c.pvs[disk.Volume]
 		switch {
@@ -23,7 +23,7 @@ func (p volumeRetainerPort) updatePV(ctx context.Context, cluster, op string, di
 		case v == nil:
 			return nil
 		case v.claimUID != disk.UID && v.claimName != disk.RetainedPVCName():
-			p.reportViolation("%s of %s in %s, whose claimRef names %s and not %s", op, v.name, cluster, v.claimName, disk.Claim)
+			p.sim.reportViolation("%s of %s in %s, whose claimRef names %s and not %s", op, v.name, cluster, v.claimName, disk.Claim)
 			return fmt.Errorf("PV %s is bound to PVC %s", v.name, v.claimName)
 		}
 		p.checkLockAndIntent(cluster, op+" "+v.name)
@@ -50,7 +50,7 @@ func (p volumeRetainerPort) Retain(ctx context.Context, cluster string, disk reg
 }
 
 func (p volumeRetainerPort) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "give-up", func() error {
 		found := c.pvcs[disk.Claim]
 		if found == nil || found.uid != disk.UID {
@@ -63,9 +63,9 @@ func (p volumeRetainerPort) GiveUp(ctx context.Context, cluster string, disk reg
 			}
 		}
 		p.checkPVCDeletion(disk.Replica, found.volume)
-		p.logf("  [%s] deletes the claim of %s", p.id, disk.Replica)
+		p.sim.logf("  [%s] deletes the claim of %s", p.id, disk.Replica)
 		found.volume.replicaRemoved, found.volume.size = true, found.capacity
-		c.terminatingPVCs[disk.Claim] = terminatingPVC{since: p.now(), byRun: true}
+		c.terminatingPVCs[disk.Claim] = terminatingPVC{since: p.sim.now(), byRun: true}
 		c.finishPVCDeletion(disk.Replica)
 		c.recordChange()
 		return nil
@@ -73,10 +73,10 @@ func (p volumeRetainerPort) GiveUp(ctx context.Context, cluster string, disk reg
 }
 
 func (p volumeRetainerPort) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
-	c, name := p.clusters[cluster], disk.RetainedPVCName()
+	c, name := p.sim.clusters[cluster], disk.RetainedPVCName()
 	err := p.updatePV(ctx, cluster, "point-volume", disk, func(v *fakePV) error {
 		if previous := c.pvcs[disk.Claim]; previous != nil && previous.uid == disk.UID {
-			p.reportViolation("the claimRef of PV %s was changed while PVC %s in %s still existed", v.name, disk.Claim, cluster)
+			p.sim.reportViolation("the claimRef of PV %s was changed while PVC %s in %s still existed", v.name, disk.Claim, cluster)
 			return fmt.Errorf("PVC %s still exists", disk.Claim)
 		}
 		if v.claimName != name {

@@ -35,7 +35,7 @@ func (h *faultInjector) expandRandomPVC() {
 	size := h.topology.Spec.Storage.Size
 	if pvc := c.pvcs[c.dataPVCName(replicaIn(c.name, h.rng.IntN(3)))]; pvc != nil &&
 		regions.QuantityBytes(pvc.size) < regions.QuantityBytes(size) {
-		c.logf("%s: claim enlarged by hand", pvc.replica)
+		c.sim.logf("%s: claim enlarged by hand", pvc.replica)
 		c.driver.requestResize(pvc, size)
 	}
 }

@@ -61,7 +61,7 @@ type clusterRemovalPort struct{ *simulatedRun }
 
 // EndAuthority changes nothing, because the simulator has one CA for all clusters.
 func (p clusterRemovalPort) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
-	return nil, p.sendWrite(ctx, p.clusters[cluster], "end-authority", func() error {
+	return nil, p.sendWrite(ctx, p.sim.clusters[cluster], "end-authority", func() error {
 		p.checkLockAndIntent(cluster, "end the authority")
 		return nil
 	})
@@ -69,26 +69,26 @@ func (p clusterRemovalPort) EndAuthority(ctx context.Context, cluster string) ([
 
 // EndLeases deletes the Lease, including its record of the lock quorum.
 func (p clusterRemovalPort) EndLeases(ctx context.Context, cluster, _ string) ([]string, error) {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return nil, p.sendWrite(ctx, c, "end-lease", func() error {
 		p.checkLockAndIntent(cluster, "end the Lease")
-		if e := p.actualLockQuorum(); slices.Contains(slices.Concat(e.Voters, e.Former), cluster) {
-			p.reportViolation("the Lease in %s was deleted while that cluster was in the lock quorum", cluster)
+		if e := p.sim.actualLockQuorum(); slices.Contains(slices.Concat(e.Voters, e.Former), cluster) {
+			p.sim.reportViolation("the Lease in %s was deleted while that cluster was in the lock quorum", cluster)
 		}
 		if len(c.statefulSets)+len(c.pods) > 0 {
-			p.reportViolation("the Lease in %s was deleted while replicas could still run in that cluster", cluster)
+			p.sim.reportViolation("the Lease in %s was deleted while replicas could still run in that cluster", cluster)
 		}
 		c.lease, c.term, p.skippedClusters[cluster] = fakeLease{}, regions.Term{}, true
-		p.lockChanges++
+		p.sim.lockChanges++
 		return nil
 	})
 }
 
 // EndAccess revokes the token that the removed cluster has for this one.
 func (p clusterRemovalPort) EndAccess(ctx context.Context, cluster, removed string) ([]string, error) {
-	return nil, p.sendWrite(ctx, p.clusters[cluster], "end-access", func() error {
+	return nil, p.sendWrite(ctx, p.sim.clusters[cluster], "end-access", func() error {
 		p.checkLockAndIntent(cluster, "end the access of "+removed)
-		server := &p.clusters[removed].dnsServer
+		server := &p.sim.clusters[removed].dnsServer
 		server.tokens = maps.Clone(server.tokens)
 		delete(server.tokens, cluster)
 		return nil

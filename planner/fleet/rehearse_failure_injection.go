@@ -52,7 +52,7 @@ func (c *fakeCluster) failNode(id regions.ReplicaID) {
 	c.lostNodes[id] = []func(){}
 	if p := c.pods[id.Pod()]; p != nil {
 		p.ready = false
-		c.databaseOf(id).onReplicaDown(id)
+		c.sim.databaseOf(id).onReplicaDown(id)
 	}
 	c.recordChange()
 }
@@ -61,7 +61,7 @@ func (c *fakeCluster) recoverNode(id regions.ReplicaID) {
 	waiting := c.lostNodes[id]
 	delete(c.lostNodes, id)
 	for _, do := range waiting {
-		c.runAfter(c.randomDelay(c.opts.startTime), do)
+		c.runAfter(c.sim.randomDelay(c.sim.opts.startTime), do)
 	}
 	if p := c.pods[id.Pod()]; p != nil && p.phase == "Running" && !p.terminating {
 		p.scheduleReadinessProbe()
@@ -80,7 +80,7 @@ func (p *fakePod) runOnNodeAfter(d time.Duration, do func()) {
 	})
 }
 
-func (p *fakePod) isOnLostNode() bool { return p.isNodeLost(p.id) }
+func (p *fakePod) isOnLostNode() bool { return p.sim.isNodeLost(p.id) }
 
 func (f *Simulator) isNodeLost(id regions.ReplicaID) bool {
 	_, lost := f.clusters[id.Cluster].lostNodes[id]

@@ -31,7 +31,7 @@ func (r *simulatedRun) sendRestoreWrite(ctx context.Context, c *fakeCluster, op 
 }
 
 func (p workspacesPort) Start(ctx context.Context, w rollout.Workspace) error {
-	c, name := p.clusters[w.Staged.Replica.Cluster], w.Staged.RetainedPVCName()
+	c, name := p.sim.clusters[w.Staged.Replica.Cluster], w.Staged.RetainedPVCName()
 	err := p.sendRestoreWrite(ctx, c, "stage-pvc", func() error {
 		if c.retainedPVCs[name] != nil {
 			return nil
@@ -56,7 +56,7 @@ func (p workspacesPort) Start(ctx context.Context, w rollout.Workspace) error {
 		if c.workspaces[name] == nil {
 			pod := &fakeWorkspace{Workspace: w}
 			c.workspaces[name] = pod
-			c.runAfter(c.randomDelay(c.opts.startTime), func() { pod.startIfMountable(c) })
+			c.runAfter(c.sim.randomDelay(c.sim.opts.startTime), func() { pod.startIfMountable(c) })
 		}
 		return nil
 	})
@@ -76,8 +76,8 @@ func (p workspacesPort) Status(ctx context.Context, w rollout.Workspace) (status
 	if _, err := p.Observe(ctx, w.Staged.Replica.Cluster); err != nil {
 		return status, err
 	}
-	c, name := p.clusters[w.Staged.Replica.Cluster], w.Staged.RetainedPVCName()
-	p.readLocked(func() {
+	c, name := p.sim.clusters[w.Staged.Replica.Cluster], w.Staged.RetainedPVCName()
+	p.sim.readLocked(func() {
 		switch pod := c.workspaces[name]; {
 		case pod == nil || pod.terminating:
 			err = fmt.Errorf("the helper pod for %s was deleted", name)
@@ -92,7 +92,7 @@ func (p workspacesPort) Status(ctx context.Context, w rollout.Workspace) (status
 
 // runCommand runs a command in a workspace's pod.
 func (p workspacesPort) runCommand(ctx context.Context, w rollout.Workspace, op string, command func(*fakeWorkspace) error) error {
-	c := p.clusters[w.Staged.Replica.Cluster]
+	c := p.sim.clusters[w.Staged.Replica.Cluster]
 	return p.sendRestoreWrite(ctx, c, op, func() error {
 		pod := c.workspaces[w.Staged.RetainedPVCName()]
 		if pod == nil || !pod.running || pod.terminating {
@@ -111,7 +111,7 @@ func (p workspacesPort) Export(ctx context.Context, w rollout.Workspace) (report
 		return report, err
 	}
 	err = p.runCommand(ctx, w, "export", func(pod *fakeWorkspace) error {
-		source := p.clusters[w.Staged.Replica.Cluster].retainedPVCs[pod.Source]
+		source := p.sim.clusters[w.Staged.Replica.Cluster].retainedPVCs[pod.Source]
 		if source == nil {
 			return errors.New("the helper pod mounts no source volume")
 		}
@@ -139,7 +139,7 @@ func (p workspacesPort) Load(ctx context.Context, w rollout.Workspace, from *rol
 	err = p.runCommand(ctx, w, "load", func(pod *fakeWorkspace) error {
 		snapshot := p.snapshotFile
 		if from != nil {
-			origin := p.clusters[from.Staged.Replica.Cluster]
+			origin := p.sim.clusters[from.Staged.Replica.Cluster]
 			if origin.apiUnreachable {
 				return origin.newUnreachableError()
 			}
@@ -157,13 +157,13 @@ func (p workspacesPort) Load(ctx context.Context, w rollout.Workspace, from *rol
 }
 
 func (p workspacesPort) Restore(ctx context.Context, w rollout.Workspace, how rollout.RestoreParameters) (regions.SnapshotInfo, error) {
-	c := p.clusters[w.Staged.Replica.Cluster]
+	c := p.sim.clusters[w.Staged.Replica.Cluster]
 	var v *fakePV
 	var info regions.SnapshotInfo
 	err := p.runCommand(ctx, w, "clear-data", func(*fakeWorkspace) error {
 		v = c.retainedPVCs[w.Staged.RetainedPVCName()].volume
 		if v.member != nil && v.member.started {
-			p.reportViolation("the data of %s on %s was overwritten after the replica had used it", w.Staged.Replica, v.name)
+			p.sim.reportViolation("the data of %s on %s was overwritten after the replica had used it", w.Staged.Replica, v.name)
 		}
 		v.damaged, v.restoredFrom = true, nil
 		return nil
@@ -182,7 +182,7 @@ func (p workspacesPort) Restore(ctx context.Context, w rollout.Workspace, how ro
 
 // writeDataDirectory simulates `etcdutl snapshot restore`.
 func (p workspacesPort) writeDataDirectory(v *fakePV, pod *fakeWorkspace, how rollout.RestoreParameters) (regions.SnapshotInfo, error) {
-	d := restoredDatabase(p.Simulator, how.Token, how.MemberList)
+	d := restoredDatabase(p.sim, how.Token, how.MemberList)
 	member := d.members.byReplica(pod.Staged.Replica)
 	switch {
 	case pod.snapshot == nil:
@@ -190,12 +190,12 @@ func (p workspacesPort) writeDataDirectory(v *fakePV, pod *fakeWorkspace, how ro
 	case member == nil:
 		return regions.SnapshotInfo{}, fmt.Errorf("couldn't find local name %s in the initial cluster configuration", pod.Staged.Replica)
 	case len(d.replicaStatuses) > 0:
-		p.reportViolation("%s was restored under database ID %s, which has already been started", pod.Staged.Replica, d.id)
+		p.sim.reportViolation("%s was restored under database ID %s, which has already been started", pod.Staged.Replica, d.id)
 	}
 	member.bindToVolume(v)
 	v.database, v.damaged, v.restoredFrom = d, false, pod.snapshot
 	v.data = keyspace{revision: pod.snapshot.info().Revision + how.Bump, appliedIndex: int64(len(d.members)), keys: pod.snapshot.keys}
-	p.logf("  [%s] restores revision %d onto %s for %s", p.id, pod.snapshot.info().Revision, v.name, pod.Staged.Replica)
+	p.sim.logf("  [%s] restores revision %d onto %s for %s", p.id, pod.snapshot.info().Revision, v.name, pod.Staged.Replica)
 	return v.data.info(), nil
 }
 
@@ -203,9 +203,9 @@ func (p workspacesPort) Stop(ctx context.Context, cluster string) (gone bool, er
 	if _, err := p.Observe(ctx, cluster); err != nil {
 		return false, err
 	}
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	var names []string
-	p.readLocked(func() {
+	p.sim.readLocked(func() {
 		gone = len(c.workspaces) == 0
 		names = slices.DeleteFunc(slices.Sorted(maps.Keys(c.workspaces)), func(name string) bool { return c.workspaces[name].terminating })
 	})
@@ -223,7 +223,7 @@ func terminateWorkspace(c *fakeCluster, name string) {
 		return
 	}
 	pod.terminating = true
-	c.runAfter(c.randomDelay(c.opts.startTime), func() {
+	c.runAfter(c.sim.randomDelay(c.sim.opts.startTime), func() {
 		delete(c.workspaces, name)
 		finishHolderDeletion(c, name)
 		finishHolderDeletion(c, pod.Source)

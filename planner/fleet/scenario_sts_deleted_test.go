@@ -39,7 +39,7 @@ func (c *fakeCluster) deleteStatefulSetObject(pool string) *fakeStatefulSet {
 	if s == nil {
 		return nil
 	}
-	c.logf("StatefulSet %s of %s deleted by hand", pool, c.name)
+	c.sim.logf("StatefulSet %s of %s deleted by hand", pool, c.name)
 	s.removeFromCluster()
 	return s
 }

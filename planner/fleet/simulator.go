@@ -93,8 +93,8 @@ func newSimulator(c *clock.Clock, opts simulatorOptions, topology *regions.Topol
 		clusters: map[string]*fakeCluster{}, expectsNodes: map[string]bool{},
 		deniedRequests: map[admissionRule]bool{}, pvcCountLimits: map[string]int64{},
 	}
-	f.database = &databaseState{Simulator: f, replicaStatuses: map[regions.ReplicaID]*replicaStatus{}, dnsRecords: map[string]string{}}
-	f.network = &fakeNetwork{Simulator: f, startupConfigs: map[replicaRevision]startupConfig{}, noStubDomain: map[string]bool{}}
+	f.database = &databaseState{sim: f, replicaStatuses: map[regions.ReplicaID]*replicaStatus{}, dnsRecords: map[string]string{}}
+	f.network = &fakeNetwork{sim: f, startupConfigs: map[replicaRevision]startupConfig{}, noStubDomain: map[string]bool{}}
 	f.recovery = newRecoveryState()
 	f.invariantChecker, f.memberOperations = newInvariantChecker(f), memberOperations{f}
 	f.setTopology(topology)
@@ -113,7 +113,7 @@ func (f *Simulator) setTopology(topology *regions.Topology) {
 			continue
 		}
 		f.clusters[c.Name] = &fakeCluster{
-			Simulator: f, name: c.Name, uid: "uid-" + c.Name, region: topology.RegionOf(c.Name), version: 100,
+			sim: f, name: c.Name, uid: "uid-" + c.Name, region: topology.RegionOf(c.Name), version: 100,
 			statefulSets: map[string]*fakeStatefulSet{}, pods: map[string]*fakePod{}, pvcs: map[string]*fakePVC{},
 			terminatingPVCs: map[string]terminatingPVC{}, workspaces: map[string]*fakeWorkspace{},
 			retainedPVCs: map[string]*fakePVC{}, pvs: map[string]*fakePV{},

@@ -28,12 +28,12 @@ type changeCounters struct {
 type cacheVersion struct{ global, local int }
 
 func (c *fakeCluster) stateVersion() cacheVersion {
-	return cacheVersion{c.globalChanges, c.localChanges}
+	return cacheVersion{c.sim.globalChanges, c.localChanges}
 }
 
 func (c *fakeCluster) invalidateCache() {
 	c.localChanges++
-	c.clusterChanges++
+	c.sim.clusterChanges++
 }
 
 // lockCheckCache records until when a run certainly holds the lock, provided that the counters do not change.
@@ -44,9 +44,9 @@ type lockCheckCache struct {
 
 // runAfter schedules an action that changes only this cluster.
 func (c *fakeCluster) runAfter(d time.Duration, do func()) {
-	c.clock.After(d, func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
+	c.sim.clock.After(d, func() {
+		c.sim.mu.Lock()
+		defer c.sim.mu.Unlock()
 		do()
 		c.invalidateCache()
 	})

@@ -131,7 +131,7 @@ func (c *preparedRun) executePlan() error {
 		return nil
 	}
 	for _, s := range c.plan.Steps {
-		c.Simulator.mutateLocked(func() { c.logf("    %s %s", s.ID, s.Summary) })
+		c.sim.mutateLocked(func() { c.sim.logf("    %s %s", s.ID, s.Summary) })
 	}
 	on := c.onEvent
 	c.onEvent = func(e rollout.Event) {
@@ -155,7 +155,7 @@ func (c *preparedRun) waitForExit(ended <-chan error) error {
 	case <-c.ctx.Done():
 	}
 	crashed := false
-	if c.Simulator.readLocked(func() { crashed = c.crashed }); !crashed {
+	if c.sim.readLocked(func() { crashed = c.crashed }); !crashed {
 		return <-ended
 	}
 	select {

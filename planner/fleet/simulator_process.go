@@ -34,7 +34,7 @@ var (
 
 // simulatedRun is one quorate process that runs the engine, with its ports, journal and injected faults.
 type simulatedRun struct {
-	*Simulator
+	sim *Simulator
 	recoveryRun
 	id                   string
 	cancel               context.CancelFunc
@@ -65,8 +65,8 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 		Observer: r, Objects: objectsPort{r}, StatefulSets: statefulSetsPort{r}, Pods: podsPort{r}, Records: stateConfigMapPort{r},
 		Leases: leasesPort{r}, Fence: fencePort{r}, Evictions: evictionsPort{r}, Authority: r, Credentials: dnsCredentialsPort{r},
 		Certificates: certificatesPort{r}, HandingOn: certificatesPort{r}, Faults: faultsPort{r}, Removal: destroyPort{r}, Journal: r,
-		MemberLists: memberListsPort{r}, Volumes: volumeRetainerPort{r}, Withdrawal: clusterRemovalPort{r}, Now: r.now, Clock: r.clock,
-		Emit: r.emitEvent, NewNames: newNamesPort{r},
+		MemberLists: memberListsPort{r}, Volumes: volumeRetainerPort{r}, Withdrawal: clusterRemovalPort{r}, Now: r.sim.now,
+		Clock: r.sim.clock, Emit: r.emitEvent, NewNames: newNamesPort{r},
 		Disposal: volumeDeletionPort{r}, Resizing: expansionPort{r}, Retention: retainedPVManagerPort{r}, Deletions: deletionsPort{r},
 	}
 	ports.Workspaces, ports.Attacher = workspacesPort{r}, volumeAttacherPort{r}
@@ -74,19 +74,19 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 	if r.isRecovery() {
 		ports.Volumes = recoveryRetainerPort{r}
 	}
-	if r.topology.UsesCertManager() {
+	if r.sim.topology.UsesCertManager() {
 		ports.Files = certificatesPort{r}
 	}
 	return ports
 }
 
 func (r *simulatedRun) emitEvent(e rollout.Event) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.sim.mu.Lock()
+	defer r.sim.mu.Unlock()
 	if r.crashed {
 		return
 	}
-	r.logf("  [%s] %s %s %s", r.id, e.Type, e.Step, e.Message)
+	r.sim.logf("  [%s] %s %s %s", r.id, e.Type, e.Step, e.Message)
 	if r.onEvent != nil {
 		r.onEvent(e)
 	}
@@ -103,26 +103,26 @@ func (f *Simulator) sleepUnlocked(ctx context.Context, d time.Duration) error {
 const maxRequestLatency = 20 * time.Millisecond
 
 func (r *simulatedRun) randomLatency() time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.randomDelay(maxRequestLatency)
+	r.sim.mu.Lock()
+	defer r.sim.mu.Unlock()
+	return r.sim.randomDelay(maxRequestLatency)
 }
 
 // sendWrite is the path of every write. It adds latency in both directions, and may fail or crash the process.
 func (r *simulatedRun) sendWrite(ctx context.Context, c *fakeCluster, op string, apply func() error) error {
-	if err := r.sleepUnlocked(ctx, r.randomLatency()); err != nil {
+	if err := r.sim.sleepUnlocked(ctx, r.randomLatency()); err != nil {
 		return err
 	}
 	err := r.applyWriteWithFaults(c, op, apply)
 	if errors.As(err, &unreachableError{}) {
-		return errors.Join(err, r.sleepUnlocked(ctx, time.Second))
+		return errors.Join(err, r.sim.sleepUnlocked(ctx, time.Second))
 	}
-	return errors.Join(err, r.sleepUnlocked(ctx, r.randomLatency()))
+	return errors.Join(err, r.sim.sleepUnlocked(ctx, r.randomLatency()))
 }
 
 func (r *simulatedRun) applyWriteWithFaults(c *fakeCluster, op string, apply func() error) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.sim.mu.Lock()
+	defer r.sim.mu.Unlock()
 	if r.crashed {
 		return errProcessCrashed
 	}
@@ -132,8 +132,8 @@ func (r *simulatedRun) applyWriteWithFaults(c *fakeCluster, op string, apply fun
 		f = r.fault(op, r.writes)
 	}
 	if f != noFault {
-		r.faultInjected = true
-		r.logf("  [%s] write %d %s: fault %d", r.id, r.writes, op, f)
+		r.sim.faultInjected = true
+		r.sim.logf("  [%s] write %d %s: fault %d", r.id, r.writes, op, f)
 	}
 	switch {
 	case f == faultCrashBeforeWrite:
@@ -149,12 +149,12 @@ func (r *simulatedRun) applyWriteWithFaults(c *fakeCluster, op string, apply fun
 	switch op {
 	case "record", "refuse-evictions", "allow-evictions": // not part of the cached cluster state
 	case "exec": // the database spans all clusters
-		r.globalChanges++
+		r.sim.globalChanges++
 	default:
 		c.invalidateCache()
 	}
 	if op != "renew" {
-		checkRetainedPVsListed(r.Simulator) // the process can be killed after any write
+		checkRetainedPVsListed(r.sim) // the process can be killed after any write
 	}
 	switch f {
 	case faultCrashAfterWrite:
@@ -168,8 +168,8 @@ func (r *simulatedRun) applyWriteWithFaults(c *fakeCluster, op string, apply fun
 
 // crashProcess simulates kill -9.
 func (r *simulatedRun) crashProcess() error {
-	r.logf("  [%s] dies", r.id)
-	r.faultInjected = true
+	r.sim.logf("  [%s] dies", r.id)
+	r.sim.faultInjected = true
 	r.crashed = true
 	r.cancel()
 	return errProcessCrashed
@@ -177,8 +177,8 @@ func (r *simulatedRun) crashProcess() error {
 
 // Append writes a journal entry durably.
 func (r *simulatedRun) Append(e journal.Entry) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.sim.mu.Lock()
+	defer r.sim.mu.Unlock()
 	if r.crashed {
 		return errProcessCrashed
 	}
@@ -201,7 +201,7 @@ func (r *simulatedRun) Append(e journal.Entry) error {
 	case journal.StepDone, journal.StepFailed, journal.StepSkipped:
 		r.checkStepOutcome(e)
 		delete(r.openSteps, e.Step)
-		for name, c := range r.clusters {
+		for name, c := range r.sim.clusters {
 			r.minResourceVersion[name] = c.version
 		}
 	default: // other entries neither open nor close a step
@@ -216,12 +216,12 @@ type statefulSetsPort struct{ *simulatedRun }
 
 // Install creates a StatefulSet with enough replicas to adopt its orphaned pods. The partition is pinned, and owned by the engine.
 func (p statefulSetsPort) Install(ctx context.Context, cluster string, object map[string]any, partition int) error {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "install", func() error {
 		p.checkLockAndIntent(cluster, "install")
 		name := planner.RefOf(object).Name
 		if c.terminatingSets[name] != nil {
-			p.reportViolation("%s was created in %s before the deletion of the previous StatefulSet had finished", name, cluster)
+			p.sim.reportViolation("%s was created in %s before the deletion of the previous StatefulSet had finished", name, cluster)
 			return nil
 		}
 		if c.statefulSets[name] == nil {
@@ -247,14 +247,14 @@ func (p statefulSetsPort) Install(ctx context.Context, cluster string, object ma
 
 // SetRollout writes the replica count and partition with a resourceVersion precondition.
 func (p statefulSetsPort) SetRollout(ctx context.Context, cluster, pool string, replicas, partition int, version string) (string, error) {
-	c := p.clusters[cluster]
+	c := p.sim.clusters[cluster]
 	after := ""
 	err := p.sendWrite(ctx, c, "set-rollout", func() error {
 		s := c.statefulSets[pool]
 		op := fmt.Sprintf("replicas %d partition %d of %s/%s", replicas, partition, cluster, pool)
 		p.checkLockAndIntent(cluster, op)
 		if version == "" {
-			p.reportViolation("%s without a resourceVersion", op)
+			p.sim.reportViolation("%s without a resourceVersion", op)
 		}
 		if version != strconv.Itoa(s.version) {
 			return fmt.Errorf("%w: %s is at resourceVersion %d", rollout.ErrConflict, pool, s.version)
@@ -264,12 +264,12 @@ func (p statefulSetsPort) SetRollout(ctx context.Context, cluster, pool string, 
 		}
 		p.checkRolloutChange(s, op, replicas, partition)
 		if s.epoch > p.epoch {
-			p.reportViolation("%s by a run with lock epoch %d, after a run with epoch %d had taken over the StatefulSet", op, p.epoch,
+			p.sim.reportViolation("%s by a run with lock epoch %d, after a run with epoch %d had taken over the StatefulSet", op, p.epoch,
 				s.epoch)
 		}
-		s.lastWriter, s.lastWritten = p.id, p.now()
+		s.lastWriter, s.lastWritten = p.id, p.sim.now()
 		s.rolloutOwned, s.partitionReleased = true, false
-		p.logf("  [%s] %s", p.id, op)
+		p.sim.logf("  [%s] %s", p.id, op)
 		s.updateSpec(func(n *statefulSetSpec) { n.replicas, n.partition = replicas, partition })
 		after = strconv.Itoa(s.version)
 		return nil
@@ -291,12 +291,12 @@ func (r *simulatedRun) checkRolloutChange(s *fakeStatefulSet, op string, replica
 		r.checkRecoveryReplicaCount(s, replicas)
 		return
 	}
-	if intent, _ := r.lastIntent(cluster); r.database.initialised && !r.isInstallation && replicas > s.spec.replicas+1 &&
+	if intent, _ := r.lastIntent(cluster); r.sim.database.initialised && !r.isInstallation && replicas > s.spec.replicas+1 &&
 		!r.mayStartManyReplicas(intent) {
-		r.reportViolation("%s adds several replicas at once", op)
+		r.sim.reportViolation("%s adds several replicas at once", op)
 	}
 	r.checkReplicaCountChange(s, replicas)
-	if adds && !r.topology.HasDynamicMembership() {
+	if adds && !r.sim.topology.HasDynamicMembership() {
 		r.checkScaleUpDecision(cluster, op)
 	}
 }

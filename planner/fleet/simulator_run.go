@@ -124,8 +124,8 @@ func (f *Simulator) Run(ctx context.Context, in planner.Input, plan *planner.Pla
 
 // runEngine runs the plan without waiting for approvals or maintenance windows.
 func (r *simulatedRun) runEngine(ctx context.Context, in planner.Input, plan *planner.Plan) error {
-	r.approveRun(in.Topology.Spec.Rollout.Approve, r.id)
-	if r.declaredDatabase() != nil {
+	r.sim.approveRun(in.Topology.Spec.Rollout.Approve, r.id)
+	if r.sim.declaredDatabase() != nil {
 		plan = withoutUnsimulatedSteps(plan)
 	}
 	work := r.runConfig(in)
@@ -134,7 +134,7 @@ func (r *simulatedRun) runEngine(ctx context.Context, in planner.Input, plan *pl
 	ctx, r.cancel = context.WithCancel(ctx)
 	defer r.cancel()
 	var err error
-	r.clock.Run(func() { err = rollout.Run(ctx, r.enginePorts(), work, plan) })
+	r.sim.clock.Run(func() { err = rollout.Run(ctx, r.enginePorts(), work, plan) })
 	return err
 }
 
@@ -148,7 +148,7 @@ func (f *Simulator) RunSetup(ctx context.Context, in planner.Input, plan *planne
 
 func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *simulatedRun {
 	r := &simulatedRun{
-		Simulator: f, id: id, lastIntents: map[string]journal.Entry{}, openSteps: map[string]journal.Entry{},
+		sim: f, id: id, lastIntents: map[string]journal.Entry{}, openSteps: map[string]journal.Entry{},
 		minResourceVersion: map[string]int{},
 		steps:              map[string]planner.Step{},
 		skippedClusters:    map[string]bool{}, excludedRegions: plan.Without, removedReplicas: plan.RemovedReplicas(),
@@ -174,6 +174,6 @@ func (r *simulatedRun) runConfig(in planner.Input) rollout.RunConfig {
 	return rollout.RunConfig{
 		Run: r.id, By: regions.RunRecord{Who: "operator@machine", Command: "quorate apply", Version: "devel"}, Topology: in.Topology,
 		Profile: in.EffectiveProfile(), Desired: in.Desired, Former: in.Former, Slots: planner.SeedReplicas(in),
-		Templates: planner.PlannedTemplates(in), LeaseTTL: r.opts.leaseTTL, Term: in.LockTerm(), Heartbeat: r.opts.heartbeat,
+		Templates: planner.PlannedTemplates(in), LeaseTTL: r.sim.opts.leaseTTL, Term: in.LockTerm(), Heartbeat: r.sim.opts.heartbeat,
 	}
 }

@@ -30,7 +30,7 @@ type CertificateDistributor interface {
 func (c certificatesStep) readyTLSReplicas(state regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, id := range planner.ExpectedReplicas(state) {
-		if pod := planner.FindPod(state, id); pod != nil && pod.IsUp() && !planner.RunsWithoutTLS(c.Topology, state, *pod) {
+		if pod := planner.FindPod(state, id); pod != nil && pod.IsUp() && !planner.RunsWithoutTLS(c.run.Topology, state, *pod) {
 			out = append(out, id)
 		}
 	}
@@ -40,22 +40,22 @@ func (c certificatesStep) readyTLSReplicas(state regions.ClusterState) []regions
 // waitForSecretPropagation waits until the replicas of all clusters have received their files, if they must reload at the same time.
 // Replicas that have reloaded reject those that have not.
 func (c certificatesStep) waitForSecretPropagation(ctx context.Context) error {
-	if !c.step.Payload.Together || c.Files == nil || len(c.Profile.Certificates.Reload) == 0 {
+	if !c.step.Payload.Together || c.run.Files == nil || len(c.run.Profile.Certificates.Reload) == 0 {
 		return nil
 	}
 	return c.waiter().pollUntil(ctx, waitSpec{
-		clusters: c.activeClusters(), timeout: c.waitTimeout(), pollInterval: certReloadInterval / 10,
+		clusters: c.run.activeClusters(), timeout: c.waitTimeout(), pollInterval: certReloadInterval / 10,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := c.observeAll(ctx, c.activeClusters())
-			missing := v.describeUnreachable(c.activeClusters())
-			for _, cluster := range c.activeClusters() {
+			v := c.run.observeAll(ctx, c.run.activeClusters())
+			missing := v.describeUnreachable(c.run.activeClusters())
+			for _, cluster := range c.run.activeClusters() {
 				state := v.states[cluster]
 				if current := state.Certificates; current == nil || current.Generation < c.step.Payload.Generation {
 					missing = append(missing, "the certificates in "+cluster+" to be updated")
 					continue
 				}
 				for _, id := range c.readyTLSReplicas(state) {
-					if arrived, err := c.Files.Arrived(ctx, id, *state.Certificates); err != nil {
+					if arrived, err := c.run.Files.Arrived(ctx, id, *state.Certificates); err != nil {
 						missing = append(missing, fmt.Sprintf("pod %s to receive its new certificate (retrying after an error: %v)", id,
 							err))
 					} else if !arrived {
@@ -80,12 +80,12 @@ func (c certificatesStep) markCertificatesUnverified(ctx context.Context, v clus
 	if len(c.readyTLSReplicas(v.states[c.step.Cluster])) == 0 {
 		return nil
 	}
-	return c.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) { r.Unproven = cmp.Or(r.Unproven, c.Run) })
+	return c.run.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) { r.Unproven = cmp.Or(r.Unproven, c.run.Run) })
 }
 
 // markCertificatesVerified records the replicas' CA bundle, now that they present their new certificates.
 func (c certificatesStep) markCertificatesVerified(ctx context.Context, trusted string) error {
-	return c.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) {
+	return c.run.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) {
 		*r = regions.TrustRecord{Trusted: trusted}
 	})
 }

@@ -23,7 +23,7 @@ type databaseClient struct{ stepBase }
 // verifyClusterID fails if a replica reports a different database cluster ID than the state ConfigMap or a replica in another cluster.
 // With two databases under one name, quorate cannot know which is right. Replicas that do not respond are ignored.
 func (d databaseClient) verifyClusterID(ctx context.Context, v clusterSnapshot) error {
-	if d.Profile.Hooks.ClusterID == nil {
+	if d.run.Profile.Hooks.ClusterID == nil {
 		return nil
 	}
 	recorded, err := recordedClusterID(v)
@@ -76,7 +76,7 @@ func (d databaseClient) queryClusterIDs(ctx context.Context, v clusterSnapshot) 
 			out = append(out, clusterIDReport{replica: replica})
 		}
 	}
-	group := d.Clock.Group()
+	group := d.run.Clock.Group()
 	for i := range out {
 		group.Go(func() error {
 			out[i].id, out[i].missing = d.queryClusterID(ctx, out[i].replica)
@@ -89,7 +89,7 @@ func (d databaseClient) queryClusterIDs(ctx context.Context, v clusterSnapshot) 
 
 // queryClusterID sets missing to what to wait for if the replica reports no ID.
 func (d databaseClient) queryClusterID(ctx context.Context, id regions.ReplicaID) (clusterID, missing string) {
-	hook := d.Profile.Hooks.ClusterID
+	hook := d.run.Profile.Hooks.ClusterID
 	result, err := d.runHook(ctx, id, *hook)
 	if err != nil {
 		return "", fmt.Sprintf("%s to report its database cluster ID (retrying after an error: %v)", id, err)
@@ -119,34 +119,34 @@ func (d databaseClient) runHook(ctx context.Context, id regions.ReplicaID, hook 
 }
 
 func (d databaseClient) client() dbclient.Client {
-	return dbclient.Client{Exec: d.execInPod, Topology: d.Topology, Port: d.Profile.SeedPort, Clock: d.Clock}
+	return dbclient.Client{Exec: d.execInPod, Topology: d.run.Topology, Port: d.run.Profile.SeedPort, Clock: d.run.Clock}
 }
 
 // execInPod sends a command through the Pods port, adding the database's cluster name if the command requires it.
 func (d databaseClient) execInPod(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
-	if d.Profile.Members.ClusterName.RequiredBy(argv) {
-		seen, _ := d.watchCache.latestSnapshot()
+	if d.run.Profile.Members.ClusterName.RequiredBy(argv) {
+		seen, _ := d.run.watchCache.latestSnapshot()
 		if planner.FindPod(seen.states[id.Cluster], id) == nil { // in the first step of a run, the watch may not have reported yet
-			if seen = d.observeAll(ctx, []string{id.Cluster}); seen.firstError() != nil {
+			if seen = d.run.observeAll(ctx, []string{id.Cluster}); seen.firstError() != nil {
 				return answers.Output{}, seen.firstError()
 			}
 		}
-		argv = planner.WithClusterName(d.Profile, seen.states[id.Cluster], id, argv)
+		argv = planner.WithClusterName(d.run.Profile, seen.states[id.Cluster], id, argv)
 	}
-	result, err := d.Pods.Exec(ctx, id, argv)
+	result, err := d.run.Pods.Exec(ctx, id, argv)
 	return result.Output(), err
 }
 
 // advertisedHost returns the host at which a command in a replica's container reaches that replica. The running pod may not know a new
 // name from the topology yet.
 func (d databaseClient) advertisedHost(id regions.ReplicaID) string {
-	v, _ := d.watchCache.latestSnapshot()
-	return planner.CurrentHostname(d.Topology, v.states[id.Cluster], id)
+	v, _ := d.run.watchCache.latestSnapshot()
+	return planner.CurrentHostname(d.run.Topology, v.states[id.Cluster], id)
 }
 
 // declaredHost returns the replica's DNS name according to the topology.
 func (d databaseClient) declaredHost(id regions.ReplicaID) string {
-	return planner.Hostname(d.Topology, id)
+	return planner.Hostname(d.run.Topology, id)
 }
 
 func firstLine(text string) string {
@@ -162,24 +162,24 @@ func recordedClusterID(v clusterSnapshot) (string, error) {
 // mayBeServing reports whether there is data, or a cluster is unreachable. Readiness proves nothing, since some replicas are ready before
 // the database exists.
 func (d databaseClient) mayBeServing(ctx context.Context) bool {
-	v := d.observeAll(ctx, d.activeClusters())
-	return len(v.describeUnreachable(d.activeClusters())) > 0 || d.hasData(v)
+	v := d.run.observeAll(ctx, d.run.activeClusters())
+	return len(v.describeUnreachable(d.run.activeClusters())) > 0 || d.hasData(v)
 }
 
 func (d databaseClient) hasData(v clusterSnapshot) bool {
-	return d.plan.Promise.InForce || regions.DatabaseHasData(d.Topology, v.sortedStates())
+	return d.run.plan.Promise.InForce || regions.DatabaseHasData(d.run.Topology, v.sortedStates())
 }
 
 // requireNotInstalled guards actions that are safe only before the first initialisation. It fails if another run has installed the
 // database since planning.
 func (d databaseClient) requireNotInstalled(ctx context.Context) error {
-	if d.plan.Promise.InForce {
+	if d.run.plan.Promise.InForce {
 		return nil
 	}
 	return d.waiter().pollUntil(ctx, waitSpec{
-		clusters: d.activeClusters(), timeout: d.waitTimeout(), pollInterval: guardPollInterval,
+		clusters: d.run.activeClusters(), timeout: d.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := d.observeAll(ctx, d.activeClusters())
+			v := d.run.observeAll(ctx, d.run.activeClusters())
 			for _, state := range v.sortedStates() {
 				if record := state.Record.Database; record.ClusterID != "" || record.Installed != "" {
 					return nil, stalePlanError("the state ConfigMap in " + state.Cluster + " shows that a database was installed after " +
@@ -187,15 +187,15 @@ func (d databaseClient) requireNotInstalled(ctx context.Context) error {
 						"plan was created")
 				}
 			}
-			return v.describeUnreachable(d.activeClusters()), nil
+			return v.describeUnreachable(d.run.activeClusters()), nil
 		},
 	})
 }
 
 // updateDatabaseRecord changes the state ConfigMap in every cluster.
 func (d databaseClient) updateDatabaseRecord(ctx context.Context, change func(*regions.DatabaseRecord)) error {
-	for _, cluster := range d.activeClusters() {
-		err := d.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+	for _, cluster := range d.run.activeClusters() {
+		err := d.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			change(&r.Database)
 			return nil
 		})
@@ -208,7 +208,7 @@ func (d databaseClient) updateDatabaseRecord(ctx context.Context, change func(*r
 
 // queryLeaderStatus returns a replica's own member ID and that of the leader it follows.
 func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.ReplicaID) (answers.Leadership, error) {
-	hook := d.Profile.Hooks.Handover.Ask
+	hook := d.run.Profile.Hooks.Handover.Ask
 	result, err := d.runHook(ctx, id, hook.Hook)
 	if err != nil {
 		return answers.Leadership{}, pendingError(fmt.Sprintf("%s to report whether it is the leader (retrying after an error: %v)", id,
@@ -218,5 +218,5 @@ func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.Replic
 		return answers.Leadership{}, fmt.Errorf("%w: exit code %d: %s", errLeaderQueryFailed, result.ExitCode,
 			lastLine(result.Stderr+result.Stdout))
 	}
-	return answers.ReadLeadership(hook, result.Stdout, d.advertisedHost(id), d.Profile.SeedPort)
+	return answers.ReadLeadership(hook, result.Stdout, d.advertisedHost(id), d.run.Profile.SeedPort)
 }

@@ -44,7 +44,7 @@ func (g healthChecker) waitUntilHealthyFor(ctx context.Context, interval time.Du
 	stable := &stabilityTimer{}
 	pollInterval := max(interval/4, 50*time.Millisecond)
 	pending := func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-		now := g.Now()
+		now := g.run.Now()
 		minGap := pollInterval
 		if !stable.since.IsZero() {
 			minGap = max(pollInterval, steadyStatePollInterval)
@@ -53,30 +53,30 @@ func (g healthChecker) waitUntilHealthyFor(ctx context.Context, interval time.Du
 			return missing, nil // a watch event alone does not trigger another query
 		}
 		lastChecked = now
-		v := g.observeAll(ctx, g.activeClusters())
+		v := g.run.observeAll(ctx, g.run.activeClusters())
 		last := stable.hasElapsed(now, interval) // provided that this check passes
 		unhealthy, fullyReplicated, err := g.checkHealthAndIdentity(ctx, v, last)
 		if !fullyReplicated {
-			g.recordReplicationStatus(v, false)
+			g.run.recordReplicationStatus(v, false)
 		}
-		missing = append(unhealthy, sortedReasons(g.expectedDown.filterProblems(downReplicaReasons(v)))...)
+		missing = append(unhealthy, sortedReasons(g.run.expectedDown.filterProblems(downReplicaReasons(v)))...)
 		switch {
 		case len(missing) > 0:
 			stable.resetTimer()
-		case stable.observePods(now, g.expectedDown.requiredPodInstances(v)) < interval:
+		case stable.observePods(now, g.run.expectedDown.requiredPodInstances(v)) < interval:
 			missing = []string{fmt.Sprintf("a second successful health check, %s after the first", interval)}
 		case !last: // the interval is zero
 			err = g.databaseClient().verifyClusterID(ctx, v)
 			fallthrough
 		default:
-			g.recordReplicationStatus(v, fullyReplicated)
+			g.run.recordReplicationStatus(v, fullyReplicated)
 			return nil, err
 		}
 		return missing, nil
 	}
-	due := func() time.Duration { return stable.timeRemaining(g.Now(), interval) }
+	due := func() time.Duration { return stable.timeRemaining(g.run.Now(), interval) }
 	return g.waiter().pollUntil(ctx, waitSpec{
-		clusters: g.activeClusters(), timeout: interval + g.waitTimeout(), pollInterval: pollInterval, interruptible: true,
+		clusters: g.run.activeClusters(), timeout: interval + g.waitTimeout(), pollInterval: pollInterval, interruptible: true,
 		pending: pending, nextCheckIn: due,
 	})
 }
@@ -85,7 +85,7 @@ func (g healthChecker) waitUntilHealthyFor(ctx context.Context, interval time.Du
 func (g healthChecker) checkHealthAndIdentity(ctx context.Context, v clusterSnapshot, last bool) (missing []string,
 	fullyReplicated bool, err error,
 ) {
-	group := g.Clock.Group()
+	group := g.run.Clock.Group()
 	if last {
 		group.Go(func() error { return g.databaseClient().verifyClusterID(ctx, v) })
 	}
@@ -95,12 +95,12 @@ func (g healthChecker) checkHealthAndIdentity(ctx context.Context, v clusterSnap
 
 // checkHealth queries every cluster. It returns the problems, and whether the data is fully replicated.
 func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (missing []string, fullyReplicated bool) {
-	if unreachable := v.describeUnreachable(g.activeClusters()); len(unreachable) > 0 {
+	if unreachable := v.describeUnreachable(g.run.activeClusters()); len(unreachable) > 0 {
 		return unreachable, false
 	}
 	states := v.sortedStates()
 	byCluster := make([][]answers.HealthResponse, len(states))
-	group := g.Clock.Group()
+	group := g.run.Clock.Group()
 	for i, state := range states {
 		group.Go(func() error {
 			byCluster[i] = g.queryCluster(ctx, state)
@@ -109,13 +109,14 @@ func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (miss
 	}
 	_ = group.Wait() // the goroutines return no errors
 	reported, expected, optional := slices.Concat(byCluster...), g.expectedHosts(v), g.optionalHosts(v)
-	missing = answers.EvaluateHealthExcluding(g.healthRules(), g.Profile.SeedPort, reported, expected, optional)
+	missing = answers.EvaluateHealthExcluding(g.healthRules(), g.run.Profile.SeedPort, reported, expected, optional)
 	fullyReplicated = len(missing) == 0
 	if !fullyReplicated && g.policy.allowUnderReplicated {
-		missing = answers.EvaluateHealthForScaleUp(g.healthRules(), g.Profile.SeedPort, reported, expected, optional)
+		missing = answers.EvaluateHealthForScaleUp(g.healthRules(), g.run.Profile.SeedPort, reported, expected, optional)
 	}
-	if space := g.Profile.Hooks.Space; space != nil && len(missing) > 0 &&
-		len(answers.EvaluateHealthExcluding(g.healthRules().AllowingQuotaAlarm(), g.Profile.SeedPort, reported, expected, optional)) == 0 {
+	if space := g.run.Profile.Hooks.Space; space != nil && len(missing) > 0 &&
+		len(answers.EvaluateHealthExcluding(g.healthRules().AllowingQuotaAlarm(), g.run.Profile.SeedPort, reported, expected,
+			optional)) == 0 {
 		missing = []string{"the database to accept writes again: " + planner.QuotaExhaustedMessage(*space)}
 	}
 	return missing, fullyReplicated
@@ -124,16 +125,16 @@ func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (miss
 // healthRules returns the profile's health check as it applies to the step.
 func (g healthChecker) healthRules() kustomize.Gate {
 	if g.policy.allowQuotaExceeded {
-		return g.Profile.Hooks.Gate.AllowingQuotaAlarm()
+		return g.run.Profile.Hooks.Gate.AllowingQuotaAlarm()
 	}
-	return *g.Profile.Hooks.Gate
+	return *g.run.Profile.Hooks.Gate
 }
 
 func (g healthChecker) expectedHosts(v clusterSnapshot) []string {
 	var out []string
 	for _, state := range v.sortedStates() {
-		hosts := planner.CurrentHostnames(g.Topology, state)
-		for _, id := range g.expectedDown.requiredReplicas(state) {
+		hosts := planner.CurrentHostnames(g.run.Topology, state)
+		for _, id := range g.run.expectedDown.requiredReplicas(state) {
 			out = append(out, hosts[id])
 		}
 	}
@@ -143,22 +144,22 @@ func (g healthChecker) expectedHosts(v clusterSnapshot) []string {
 // optionalHosts returns the hosts that may be missing from the database: replicas in skipped clusters, replicas that an evacuation or a
 // drill has scaled away, and expectedDown replicas that exist or are being removed.
 func (g healthChecker) optionalHosts(v clusterSnapshot) []string {
-	unavailable := g.plan.UnavailableClusters()
+	unavailable := g.run.plan.UnavailableClusters()
 	var moving []regions.ReplicaID
-	for _, s := range g.plan.Steps {
+	for _, s := range g.run.plan.Steps {
 		if t := s.Traits(); t.Replicas == planner.EffectStops && !t.Removes || t.BringsBack {
 			moving = append(moving, s.Payload.Targets...)
 		}
 	}
 	var out []string
-	for _, r := range g.Topology.Replicas() {
+	for _, r := range g.run.Topology.Replicas() {
 		gone := slices.Contains(moving, r.ID) && !slices.Contains(planner.ExpectedReplicas(v.states[r.ID.Cluster]), r.ID)
 		if gone || slices.Contains(unavailable, r.ID.Cluster) {
 			out = append(out, g.databaseClient().declaredHost(r.ID))
 		}
 	}
-	removed := g.plan.RemovedReplicas()
-	for _, id := range g.expectedDown.sortedReplicas() {
+	removed := g.run.plan.RemovedReplicas()
+	for _, id := range g.run.expectedDown.sortedReplicas() {
 		if slices.Contains(removed, id) || slices.Contains(planner.ExpectedReplicas(v.states[id.Cluster]), id) {
 			out = append(out, g.databaseClient().declaredHost(id))
 		}
@@ -174,24 +175,24 @@ func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id 
 		check.Tables[i].RunOn = hooks.RunOnOneReplicaPerCluster
 	}
 	responses, _ := db.client().QueryHealth(ctx, check, id.Cluster, []dbclient.Pod{{ID: id, Host: db.advertisedHost(id)}})
-	return len(answers.EvaluateHealthExcluding(check, g.Profile.SeedPort, responses, g.expectedHosts(v), g.optionalHosts(v))) == 0
+	return len(answers.EvaluateHealthExcluding(check, g.run.Profile.SeedPort, responses, g.expectedHosts(v), g.optionalHosts(v))) == 0
 }
 
 // queryCluster runs the health check's commands in a cluster. It returns nothing for a cluster that should have no replicas. Ready
 // replicas that may be down are queried too, because one of them can be the leader.
 func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterState) []answers.HealthResponse {
-	db, check, hosts := g.databaseClient(), *g.Profile.Hooks.Gate, planner.CurrentHostnames(g.Topology, state)
+	db, check, hosts := g.databaseClient(), *g.run.Profile.Hooks.Gate, planner.CurrentHostnames(g.run.Topology, state)
 	var required, optional []dbclient.Pod
 	for _, id := range planner.ExpectedReplicas(state) {
 		switch pod := planner.FindPod(state, id); {
 		case pod == nil || !pod.IsUp():
-		case !g.expectedDown.containsReplica(id):
+		case !g.run.expectedDown.containsReplica(id):
 			required = append(required, dbclient.Pod{ID: id, Host: cmp.Or(hosts[id], db.declaredHost(id))})
 		case check.QueriesEveryReplica():
 			optional = append(optional, dbclient.Pod{ID: id, Host: db.declaredHost(id)})
 		}
 	}
-	if len(required) == 0 && len(g.expectedDown.requiredReplicas(state)) > 0 {
+	if len(required) == 0 && len(g.run.expectedDown.requiredReplicas(state)) > 0 {
 		return []answers.HealthResponse{{Cluster: state.Cluster, Problem: "no replica is ready"}}
 	}
 	responses, _ := db.client().QueryHealth(ctx, check, state.Cluster, slices.Concat(required, optional)) // the outputs include the errors
@@ -199,13 +200,15 @@ func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterSt
 }
 
 // isEnabled reports whether the profile has a health check and the database is initialised.
-func (g healthChecker) isEnabled() bool { return g.Profile.Hooks.Gate != nil && g.plan.Promise.InForce }
+func (g healthChecker) isEnabled() bool {
+	return g.run.Profile.Hooks.Gate != nil && g.run.plan.Promise.InForce
+}
 
 // waitUntilHealthy uses the topology's interval, or else the profile's.
 func (g healthChecker) waitUntilHealthy(ctx context.Context) error {
-	interval := g.Topology.Spec.Rollout.GateIntervalDuration()
+	interval := g.run.Topology.Spec.Rollout.GateIntervalDuration()
 	if interval == 0 {
-		interval = g.Profile.Hooks.Gate.IntervalDuration()
+		interval = g.run.Profile.Hooks.Gate.IntervalDuration()
 	}
 	return g.waitUntilHealthyFor(ctx, max(interval, time.Millisecond))
 }

@@ -13,7 +13,7 @@ import (
 // requiresFinalization wraps an action's constructor so that it returns nil if the profile has no upgrade finalization.
 func requiresFinalization(run func(stepBase) stepAction) func(stepBase) stepAction {
 	return func(b stepBase) stepAction {
-		if b.Profile.Upgrade.Finalization == nil {
+		if b.run.Profile.Upgrade.Finalization == nil {
 			return nil
 		}
 		return run(b)
@@ -27,12 +27,12 @@ var errNoReadyReplica = errors.New("no replica is ready")
 func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot, hook kustomize.Hook, target string) (answers.Output,
 	error,
 ) {
-	for _, cluster := range d.activeClusters() {
+	for _, cluster := range d.run.activeClusters() {
 		id, found := firstReadyReplica(v.states[cluster])
 		if !found {
 			continue
 		}
-		argv, err := hook.CommandFor(d.advertisedHost(id), d.Profile.SeedPort, target)
+		argv, err := hook.CommandFor(d.advertisedHost(id), d.run.Profile.SeedPort, target)
 		if err != nil {
 			return answers.Output{}, err
 		}
@@ -65,8 +65,8 @@ func (d databaseClient) runMutatingHook(ctx context.Context, v clusterSnapshot, 
 
 // recordUpgrade records an unfinalized upgrade in every cluster. nil removes the entry.
 func (d databaseClient) recordUpgrade(ctx context.Context, upgrade *regions.UpgradeRecord) error {
-	for _, cluster := range d.activeClusters() {
-		err := d.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+	for _, cluster := range d.run.activeClusters() {
+		err := d.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			r.Upgrade = upgrade
 			return nil
 		})

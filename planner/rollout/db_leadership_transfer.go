@@ -45,9 +45,9 @@ func (h leadershipTransfer) ensureNotLeader(ctx context.Context, seen clusterSna
 			return pendingError(target.String() + " to report a leader") // it may become the next leader
 		case !serves || !status.IsLeader:
 			return nil
-		case !h.Profile.Hooks.Handover.CanTransfer():
-			h.emitEvent(h.newStepEvent(EventNote, h.step, target.String()+" is the leader, and the profile has no command to transfer "+
-				"leadership; the database will elect a new leader"))
+		case !h.run.Profile.Hooks.Handover.CanTransfer():
+			h.emitNote(target.String() + " is the leader, and the profile has no command to transfer " +
+				"leadership; the database will elect a new leader")
 			return nil
 		case transfers == maxLeadershipTransfers:
 			return fmt.Errorf("%s was not taken down because it is still the database leader. Leadership was transferred away %d times, "+
@@ -56,7 +56,7 @@ func (h leadershipTransfer) ensureNotLeader(ctx context.Context, seen clusterSna
 		if err := h.transferToBestCandidate(ctx, seen, status); err != nil {
 			return fmt.Errorf("%s was not taken down because it is still the database leader: %w", target, err)
 		}
-		seen = h.observeAll(ctx, h.activeClusters())
+		seen = h.run.observeAll(ctx, h.run.activeClusters())
 	}
 }
 
@@ -71,9 +71,9 @@ func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterS
 	}
 	status, err = h.databaseClient().queryLeaderStatus(ctx, target)
 	if errors.Is(err, errLeaderQueryFailed) {
-		h.emitEvent(h.newStepEvent(EventNote, h.step, fmt.Sprintf("skipping the leadership transfer: %s is running but does not report "+
+		h.emitNote(fmt.Sprintf("skipping the leadership transfer: %s is running but does not report "+
 			"whether "+
-			"it is the leader: %v", target, err)))
+			"it is the leader: %v", target, err))
 		return answers.Leadership{}, false, nil
 	}
 	return status, err == nil, err
@@ -81,7 +81,7 @@ func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterS
 
 // transferToBestCandidate tries each of leaderCandidates until one becomes the leader, if the database can name the successor.
 func (h leadershipTransfer) transferToBestCandidate(ctx context.Context, seen clusterSnapshot, status answers.Leadership) error {
-	if h.Profile.Hooks.Handover.IsStepDown() {
+	if h.run.Profile.Hooks.Handover.IsStepDown() {
 		return h.stepDown(ctx, seen)
 	}
 	var failed error
@@ -113,7 +113,7 @@ func (h leadershipTransfer) tryCandidate(ctx context.Context, seen clusterSnapsh
 	if err != nil {
 		return err
 	}
-	if h.Profile.Hooks.Handover.Ask.Leader != "" && candidate.Leader != status.Leader {
+	if h.run.Profile.Hooks.Handover.Ask.Leader != "" && candidate.Leader != status.Leader {
 		return errors.New("that replica does not recognise the current leader")
 	}
 	return h.runTransferCommand(ctx, seen, id.String(), candidate.Member)
@@ -121,8 +121,8 @@ func (h leadershipTransfer) tryCandidate(ctx context.Context, seen clusterSnapsh
 
 // runTransferCommand runs in the leader's pod.
 func (h leadershipTransfer) runTransferCommand(ctx context.Context, seen clusterSnapshot, to, member string) error {
-	move, target := h.Profile.Hooks.Handover.Move, h.target
-	argv, err := move.CommandFor(h.databaseClient().declaredHost(target), h.Profile.SeedPort, member)
+	move, target := h.run.Profile.Hooks.Handover.Move, h.target
+	argv, err := move.CommandFor(h.databaseClient().declaredHost(target), h.run.Profile.SeedPort, member)
 	if err != nil {
 		return err
 	}
@@ -137,14 +137,14 @@ func (h leadershipTransfer) runTransferCommand(ctx context.Context, seen cluster
 	if !result.Succeeded(move) {
 		return fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
 	}
-	h.emitEvent(h.newStepEvent(EventNote, h.step, detail))
+	h.emitNote(detail)
 	return h.journalWrite("leadership of "+to, "")
 }
 
 // waitForNewLeader reports whether the target follows another leader. After a successful command it waits for that. After a failed one it
 // checks once, since leadership may have moved anyway.
 func (h leadershipTransfer) waitForNewLeader(ctx context.Context, seen clusterSnapshot, succeeded bool) (bool, error) {
-	transferred, began := false, h.Now()
+	transferred, began := false, h.run.Now()
 	timeout := min(leaderChangeTimeout, h.waitTimeout())
 	err := h.waiter().pollUntil(ctx, waitSpec{
 		clusters: []string{h.target.Cluster}, timeout: h.waitTimeout(), pollInterval: leaderPollInterval,
@@ -152,10 +152,10 @@ func (h leadershipTransfer) waitForNewLeader(ctx context.Context, seen clusterSn
 			status, err := h.databaseClient().queryLeaderStatus(ctx, h.target)
 			transferred = err == nil && !status.IsLeader && !status.NoLeader
 			if transferred && status.Leader == "" { // the query does not name the leader, so the election may be unfinished
-				_, transferred = h.findLeader(ctx, seen, replicasInRolloutOrder(h.Topology, seen))
+				_, transferred = h.findLeader(ctx, seen, replicasInRolloutOrder(h.run.Topology, seen))
 			}
 			switch {
-			case transferred || !succeeded || h.Now().Sub(began) > timeout:
+			case transferred || !succeeded || h.run.Now().Sub(began) > timeout:
 				return nil, nil
 			case err != nil && !errors.Is(err, errLeaderQueryFailed):
 				return pendingIfRetryable(err, h.target.Cluster)
@@ -171,7 +171,7 @@ func (h leadershipTransfer) waitForNewLeader(ctx context.Context, seen clusterSn
 func (h leadershipTransfer) leaderCandidates(ctx context.Context, seen clusterSnapshot) []regions.ReplicaID {
 	unhealthy := h.disruptionGuard().unhealthyReplicas(ctx, seen)
 	var updated, others []regions.ReplicaID
-	for _, id := range replicasInRolloutOrder(h.Topology, seen) {
+	for _, id := range replicasInRolloutOrder(h.run.Topology, seen) {
 		state := seen.states[id.Cluster]
 		pod := planner.FindPod(state, id)
 		switch {

@@ -18,24 +18,24 @@ type quorumChecker struct{ stepBase }
 // database may have a quorum, or "" if it certainly has none. Replicas that this run has just started are skipped, because they cannot
 // respond yet and nothing served before them.
 func (q quorumChecker) describePossibleQuorum(ctx context.Context) string {
-	v := q.observeAll(ctx, q.plan.ReachableClusters())
-	unreachable := slices.Concat(q.plan.UnreachableOrTerminating(), slices.Sorted(maps.Keys(v.errs)))
+	v := q.run.observeAll(ctx, q.run.plan.ReachableClusters())
+	unreachable := slices.Concat(q.run.plan.UnreachableOrTerminating(), slices.Sorted(maps.Keys(v.errs)))
 	running := q.excludeStartedByRun(planner.PossiblyRunningReplicas(v.sortedStates()))
 	var reported []answers.QuorumStatus
-	if len(unreachable) == 0 && answers.SupportsQuorumQuery(q.Profile.Hooks) {
-		reported = q.databaseClient().client().Quorum(ctx, q.Profile.Hooks, running, q.runReadOnlyHook)
+	if len(unreachable) == 0 && answers.SupportsQuorumQuery(q.run.Profile.Hooks) {
+		reported = q.databaseClient().client().Quorum(ctx, q.run.Profile.Hooks, running, q.runReadOnlyHook)
 	}
-	return planner.PossibleQuorumReason(q.Profile, unreachable, running, reported)
+	return planner.PossibleQuorumReason(q.run.Profile, unreachable, running, reported)
 }
 
 func (q quorumChecker) excludeStartedByRun(running []regions.ReplicaID) []regions.ReplicaID {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return q.startedByRun[id] })
+	q.run.mu.Lock()
+	defer q.run.mu.Unlock()
+	return slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return q.run.startedByRun[id] })
 }
 
 func (q quorumChecker) runReadOnlyHook(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
-	argv := hook.Command(q.databaseClient().advertisedHost(id), q.Profile.SeedPort)
+	argv := hook.Command(q.databaseClient().advertisedHost(id), q.run.Profile.SeedPort)
 	result, err := q.databaseClient().execInReplica(ctx, id, argv, hook.TimeoutDuration())
 	if err != nil {
 		return answers.FailedOutput(argv, describeClusterError(err))

@@ -38,11 +38,11 @@ func (n dnsChecker) describePendingRecords(ctx context.Context, v clusterSnapsho
 // describeRecordMismatch returns "" if the replica's DNS name resolves to exactly its pod's addresses or, where that applies, to its load
 // balancer. state is the pod's cluster.
 func (n dnsChecker) describeRecordMismatch(ctx context.Context, state regions.ClusterState, pod regions.PodState) string {
-	if n.Topology.MayHaveLoadBalancers() {
+	if n.run.Topology.MayHaveLoadBalancers() {
 		return n.describeViewMismatch(ctx, pod, state.LoadBalancerOf(pod.ID))
 	}
-	name := dns.ReplicaName(n.Topology, pod.ID)
-	answer, err := n.Authority.Lookup(ctx, name)
+	name := dns.ReplicaName(n.run.Topology, pod.ID)
+	answer, err := n.run.Authority.Lookup(ctx, name)
 	if err != nil {
 		return fmt.Sprintf("%s: DNS lookup failed: %v", pod.ID, err)
 	}
@@ -62,7 +62,7 @@ func (n dnsChecker) findRecordMismatches(ctx context.Context, v clusterSnapshot,
 ) map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
 	var mu sync.Mutex
-	group := n.Clock.Group()
+	group := n.run.Clock.Group()
 	group.SetLimit(maxParallelLookups)
 	for _, state := range v.sortedStates() {
 		for _, id := range planner.ExpectedReplicas(state) {

@@ -19,10 +19,10 @@ type DNSViews interface {
 }
 
 func (n dnsChecker) lookupByViewer(ctx context.Context, name string) (map[string][]string, error) {
-	if views, ok := n.Authority.(DNSViews); ok && n.Topology.MayHaveLoadBalancers() {
+	if views, ok := n.run.Authority.(DNSViews); ok && n.run.Topology.MayHaveLoadBalancers() {
 		return views.LookupByViewer(ctx, name)
 	}
-	answer, err := n.Authority.Lookup(ctx, name)
+	answer, err := n.run.Authority.Lookup(ctx, name)
 	return map[string][]string{"": answer}, err
 }
 
@@ -32,12 +32,12 @@ func (n dnsChecker) describeViewMismatch(ctx context.Context, pod regions.PodSta
 		return fmt.Sprintf("%s: its DNS name points to Service %s, which is being deleted. Run `quorate apply` to recreate it", pod.ID,
 			regions.LoadBalancerName(pod.ID.Pod()))
 	}
-	name := dns.ReplicaName(n.Topology, pod.ID)
+	name := dns.ReplicaName(n.run.Topology, pod.ID)
 	answers, err := n.lookupByViewer(ctx, name)
 	if err != nil {
 		return fmt.Sprintf("%s: DNS lookup failed: %v", pod.ID, err)
 	}
-	wrong := loadbalancer.FindMismatch(n.Topology, pod.ID, pod.IPs, lb, answers)
+	wrong := loadbalancer.FindMismatch(n.run.Topology, pod.ID, pod.IPs, lb, answers)
 	switch name = strings.TrimSuffix(name, "."); {
 	case wrong == nil:
 		return ""
@@ -54,7 +54,7 @@ func (n dnsChecker) describeViewMismatch(ctx context.Context, pod regions.PodSta
 	}
 	text := fmt.Sprintf("%s: %s resolve %s to [%s], but ", pod.ID, server, name, strings.Join(wrong.Got, " "))
 	want := regions.SafeLine(strings.Join(wrong.Want, " "))
-	if !loadbalancer.IsTarget(n.Topology, pod.ID, lb, wrong.Viewer) {
+	if !loadbalancer.IsTarget(n.run.Topology, pod.ID, lb, wrong.Viewer) {
 		return text + "the pod's IP addresses are [" + want + "]"
 	}
 	return text + "the load balancer's addresses are [" + want + "]. If this persists, " + fix
@@ -63,12 +63,12 @@ func (n dnsChecker) describeViewMismatch(ctx context.Context, pod regions.PodSta
 // resolvesToPodIP reports whether a DNS server still returns a pod IP for a replica. A load balancer outlives the pod, so its address does
 // not count.
 func (n dnsChecker) resolvesToPodIP(ctx context.Context, v clusterSnapshot, id regions.ReplicaID) (bool, error) {
-	answers, err := n.lookupByViewer(ctx, dns.ReplicaName(n.Topology, id))
+	answers, err := n.lookupByViewer(ctx, dns.ReplicaName(n.run.Topology, id))
 	if err != nil {
 		return false, err
 	}
 	for viewer, answer := range answers {
-		if len(answer) > 0 && !loadbalancer.IsTarget(n.Topology, id, v.states[id.Cluster].LoadBalancerOf(id), viewer) {
+		if len(answer) > 0 && !loadbalancer.IsTarget(n.run.Topology, id, v.states[id.Cluster].LoadBalancerOf(id), viewer) {
 			return true, nil
 		}
 	}

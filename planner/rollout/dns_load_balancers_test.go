@@ -42,7 +42,7 @@ func TestDNSCheckWithLoadBalancers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			x := &planExecution{Ports: Ports{Authority: tt.answers}}
 			x.Topology = &regions.Topology{Spec: regions.Spec{Network: regions.Network{LoadBalancer: &regions.LoadBalancer{}}}}
-			checker := dnsChecker{stepBase{planExecution: x}}
+			checker := dnsChecker{stepBase{run: x}}
 			v := clusterSnapshot{states: map[string]regions.ClusterState{"e1": {
 				Cluster: "e1", Pods: []regions.PodState{{ID: id, IPs: podIP}}, LoadBalancers: []regions.LoadBalancerState{tt.lb},
 			}}}

@@ -33,16 +33,16 @@ var errPartitionUnmeasurable = errors.New("cannot measure the drill's effect, so
 func (c networkPartition) injectPartition(ctx context.Context) error {
 	clusters, fault := planner.ClustersOfReplicas(c.step.Payload.Targets), c.step.Payload.Fault
 	if fault == planner.FaultIsolate {
-		clusters = c.activeClusters() // block traffic on both sides
+		clusters = c.run.activeClusters() // block traffic on both sides
 	}
 	if connected, err := c.isStillConnected(ctx); err != nil || !connected {
 		return errors.Join(fmt.Errorf("%w: %s", errPartitionUnmeasurable, joinReplicaIDs(c.step.Payload.Targets)), err)
 	}
-	c.startFaultRenewal(ctx, clusters)
+	c.run.startFaultRenewal(ctx, clusters)
 	c.emitFaultEvent()
 	err := c.runInClusters(clusters, func(cluster string) error {
-		return c.Faults.Cut(ctx, cluster, fault, planner.BlockedPodCIDRs(c.Topology, planner.ClustersOfReplicas(c.step.Payload.Targets),
-			cluster))
+		return c.run.Faults.Cut(ctx, cluster, fault, planner.BlockedPodCIDRs(c.run.Topology,
+			planner.ClustersOfReplicas(c.step.Payload.Targets), cluster))
 	})
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (c networkPartition) injectPartition(ctx context.Context) error {
 
 // emitFaultEvent announces that the failure starts. The drill's duration counts from when its effect is observed.
 func (c networkPartition) emitFaultEvent() {
-	c.emitEvent(c.newStepEvent(EventFault, c.step, "injecting failure: "+c.step.Summary))
+	c.run.emitEvent(c.run.newStepEvent(EventFault, c.step, "injecting failure: "+c.step.Summary))
 }
 
 // waitForEffect waits until the traffic is blocked. Isolated replicas that still reach their peers although new connections fail are
@@ -77,7 +77,7 @@ func (c networkPartition) requireBlocked(ctx context.Context, probe func(context
 	switch {
 	case c.waitUntilBlocked(ctx, partitionEffectTimeout, probe):
 		return nil
-	case c.isStopRequested(ctx):
+	case c.run.isStopRequested(ctx):
 		return ErrStopped
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -87,11 +87,11 @@ func (c networkPartition) requireBlocked(ctx context.Context, probe func(context
 
 func (c networkPartition) restartTargets(ctx context.Context) error {
 	targets := c.step.Payload.Targets
-	c.emitEvent(c.newStepEvent(EventNote, c.step, "restarting these replicas, because their established connections survived the network "+
-		"partition: "+joinReplicaIDs(targets)))
+	c.emitNote("restarting these replicas, because their established connections survived the network " +
+		"partition: " + joinReplicaIDs(targets))
 	c.emitFaultEvent()
 	return c.runInClusters(planner.ClustersOfReplicas(targets), func(cluster string) error {
-		return c.Faults.Begin(ctx, cluster, planner.FaultRestart, replicasInCluster(cluster, targets))
+		return c.run.Faults.Begin(ctx, cluster, planner.FaultRestart, replicasInCluster(cluster, targets))
 	})
 }
 
@@ -111,7 +111,7 @@ func (c networkPartition) waitUntilBlocked(ctx context.Context, within time.Dura
 
 // isStillConnected reports whether the first running target still reaches what the drill blocks. An error means that this is unknown.
 func (c networkPartition) isStillConnected(ctx context.Context) (bool, error) {
-	seen := c.observeAll(ctx, c.activeClusters())
+	seen := c.run.observeAll(ctx, c.run.activeClusters())
 	id, err := firstRunningReplica(seen, c.step.Payload.Targets)
 	if err != nil {
 		return false, err
@@ -120,27 +120,27 @@ func (c networkPartition) isStillConnected(ctx context.Context) (bool, error) {
 	case planner.FaultDNS:
 		return c.healthChecker().isHealthyFrom(ctx, seen, id), nil
 	case planner.FaultAPI:
-		return c.runProbe(ctx, id, *c.Profile.Hooks.Connects, apiServerPort, apiServerHost)
+		return c.runProbe(ctx, id, *c.run.Profile.Hooks.Connects, apiServerPort, apiServerHost)
 	default:
-		return c.runProbe(ctx, id, *c.Profile.Hooks.Serves, c.Profile.SeedPort, "")
+		return c.runProbe(ctx, id, *c.run.Profile.Hooks.Serves, c.run.Profile.SeedPort, "")
 	}
 }
 
 // canOpenConnection reports whether an isolated replica can open a new connection to a replica on the other side.
 func (c networkPartition) canOpenConnection(ctx context.Context) (bool, error) {
-	seen, isolated := c.observeAll(ctx, c.activeClusters()), planner.ClustersOfReplicas(c.step.Payload.Targets)
+	seen, isolated := c.run.observeAll(ctx, c.run.activeClusters()), planner.ClustersOfReplicas(c.step.Payload.Targets)
 	var others []regions.ReplicaID
-	for _, r := range c.Topology.Replicas() {
+	for _, r := range c.run.Topology.Replicas() {
 		if !slices.Contains(isolated, r.ID.Cluster) {
 			others = append(others, r.ID)
 		}
 	}
 	from, err := firstRunningReplica(seen, c.step.Payload.Targets)
 	to, errTo := firstRunningReplica(seen, others)
-	if err = errors.Join(err, errTo); err != nil || c.Profile.Hooks.Connects == nil {
+	if err = errors.Join(err, errTo); err != nil || c.run.Profile.Hooks.Connects == nil {
 		return false, err
 	}
-	return c.runProbe(ctx, from, *c.Profile.Hooks.Connects, c.Profile.SeedPort, c.databaseClient().declaredHost(to))
+	return c.runProbe(ctx, from, *c.run.Profile.Hooks.Connects, c.run.Profile.SeedPort, c.databaseClient().declaredHost(to))
 }
 
 func firstRunningReplica(v clusterSnapshot, ids []regions.ReplicaID) (regions.ReplicaID, error) {

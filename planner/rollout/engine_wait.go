@@ -43,39 +43,39 @@ const watchResyncInterval = 30 * time.Second
 // waitWithFreshRead waits until the condition holds. Watches trigger the evaluation, but a consistent read decides: a watched state may
 // predate the run's last write, and must neither end nor fail a wait. An evacuated region is not watched, so it is always read.
 func (w waiter) waitWithFreshRead(ctx context.Context, spec waitSpec) error {
-	condition, lastRead, allWatched := spec.pending, w.Now(), w.isWatchingAll(spec.clusters)
+	condition, lastRead, allWatched := spec.pending, w.run.Now(), w.isWatchingAll(spec.clusters)
 	spec.pending = func(ctx context.Context, v clusterSnapshot) ([]string, error) {
 		missing, err := condition(ctx, v)
-		if allWatched && err == nil && len(missing) > 0 && w.Now().Sub(lastRead) < watchResyncInterval {
+		if allWatched && err == nil && len(missing) > 0 && w.run.Now().Sub(lastRead) < watchResyncInterval {
 			return missing, nil
 		}
-		lastRead = w.Now()
-		return condition(ctx, w.observeAll(ctx, spec.clusters))
+		lastRead = w.run.Now()
+		return condition(ctx, w.run.observeAll(ctx, spec.clusters))
 	}
 	spec.pollInterval = cmp.Or(spec.pollInterval, watchResyncInterval)
 	return w.pollUntil(ctx, spec)
 }
 
 func (w waiter) isWatchingAll(clusters []string) bool {
-	watched := w.planExecution.activeClusters()
+	watched := w.run.activeClusters()
 	return !slices.ContainsFunc(clusters, func(cluster string) bool { return !slices.Contains(watched, cluster) })
 }
 
 // pollUntil evaluates a condition after every watched change, until it holds or the timeout expires. The result is final, so a condition
 // that decides something must re-read the clusters itself.
 func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
-	limited, cancel := w.Clock.WithTimeout(ctx, spec.timeout)
+	limited, cancel := w.run.Clock.WithTimeout(ctx, spec.timeout)
 	defer cancel()
-	began := w.Now()
-	heartbeat, pollTicker := newIntervalTicker(cmp.Or(w.Heartbeat, defaultHeartbeat), w.Now()), newIntervalTicker(spec.pollInterval,
-		w.Now())
-	messages := waitMessageThrottle{emit: func(text string) { w.emitWaitEvent(spec, text, began) }, now: w.Now, began: began}
+	began := w.run.Now()
+	heartbeat, pollTicker := newIntervalTicker(cmp.Or(w.run.Heartbeat, defaultHeartbeat), w.run.Now()), newIntervalTicker(spec.pollInterval,
+		w.run.Now())
+	messages := waitMessageThrottle{emit: func(text string) { w.emitWaitEvent(spec, text, began) }, now: w.run.Now, began: began}
 	var before []string
 	for {
-		if err := w.lock.checkNotLost(); err != nil {
+		if err := w.run.lock.checkNotLost(); err != nil {
 			return err
 		}
-		v, changed := w.watchCache.latestSnapshot()
+		v, changed := w.run.watchCache.latestSnapshot()
 		missing, err := spec.pending(limited, v)
 		switch {
 		case err == nil && len(missing) == 0:
@@ -84,7 +84,7 @@ func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
 			return w.abortOrTimeoutError(ctx, spec, cmp.Or(summarisePending(before), summarisePending(missing)), err)
 		case err != nil:
 			return err
-		case spec.interruptible && w.isStopRequested(ctx):
+		case spec.interruptible && w.run.isStopRequested(ctx):
 			return ErrStopped
 		}
 		if err := w.stopWaitingForUnreachableCluster(limited, spec); err != nil {
@@ -92,10 +92,10 @@ func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
 		}
 		before = missing
 		due := messages.setMessage(summarisePending(missing))
-		w.Clock.Wait(limited, changed, minPositiveDuration(pollTicker.untilNextTick(w.Now()), heartbeat.untilNextTick(w.Now()), due,
-			spec.untilNextCheck()))
-		pollTicker.consumeTick(w.Now())
-		if heartbeat.consumeTick(w.Now()) {
+		w.run.Clock.Wait(limited, changed, minPositiveDuration(pollTicker.untilNextTick(w.run.Now()), heartbeat.untilNextTick(w.run.Now()),
+			due, spec.untilNextCheck()))
+		pollTicker.consumeTick(w.run.Now())
+		if heartbeat.consumeTick(w.run.Now()) {
 			messages.emitLatest()
 		}
 	}
@@ -121,12 +121,12 @@ func (w waiter) abortOrTimeoutError(ctx context.Context, spec waitSpec, missing 
 }
 
 func (w waiter) emitWaitEvent(spec waitSpec, text string, began time.Time) {
-	e := w.newStepEvent(EventStepWait, w.step, "waiting for "+text)
+	e := w.run.newStepEvent(EventStepWait, w.step, "waiting for "+text)
 	if spec.reason != nil {
 		e.Awaits = *spec.reason
 	}
 	w.addOutageAdvice(&e, spec, began)
-	w.emitEvent(e)
+	w.run.emitEvent(e)
 }
 
 // diagnosticReadTimeout bounds the final read of the clusters for a timeout's error message.
@@ -134,10 +134,10 @@ const diagnosticReadTimeout = 10 * time.Second
 
 // newTimeoutError wraps the cause, so that an unreachable cluster can be distinguished from a replica that does not recover.
 func (w waiter) newTimeoutError(ctx context.Context, spec waitSpec, missing string, cause error) error {
-	ctx, cancel := w.Clock.WithTimeout(ctx, diagnosticReadTimeout)
+	ctx, cancel := w.run.Clock.WithTimeout(ctx, diagnosticReadTimeout)
 	defer cancel()
 	if cause == nil {
-		cause = w.observeAll(ctx, spec.clusters).firstError()
+		cause = w.run.observeAll(ctx, spec.clusters).firstError()
 	}
 	text := "timed out after " + spec.timeout.String()
 	if missing != "" { // otherwise the first evaluation did not finish
@@ -163,7 +163,7 @@ func summarisePending(missing []string) string {
 func (w waiter) replicaWaitSpec(
 	targets []regions.ReplicaID, want planner.Condition, check func(regions.ClusterState, regions.ReplicaID) string,
 ) waitSpec {
-	failures := newStartFailureTracker(w.waitTimeout(), w.Now)
+	failures := newStartFailureTracker(w.waitTimeout(), w.run.Now)
 	pending := func(ctx context.Context, v clusterSnapshot) ([]string, error) {
 		missing := v.describeUnreachable(planner.ClustersOfReplicas(targets))
 		for _, id := range targets {
@@ -172,7 +172,7 @@ func (w waiter) replicaWaitSpec(
 				continue
 			}
 			if sts := planner.FindStatefulSet(state, id.Pool); sts != nil {
-				if err := w.checkTemplateUnchanged(id.Cluster, sts); err != nil {
+				if err := w.run.checkTemplateUnchanged(id.Cluster, sts); err != nil {
 					return nil, err
 				}
 			}

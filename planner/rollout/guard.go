@@ -67,21 +67,21 @@ func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []re
 	clusterSnapshot) error,
 ) error {
 	act = g.withVolumeLossCheck(targets, act)
-	for began := g.Now(); ; {
+	for began := g.run.Now(); ; {
 		err := g.attemptWhenSafe(ctx, targets, prepare, act)
 		if errors.Is(err, errNeedsApproval) {
-			g.releaseEvictionBlock(ctx) // the wait may take days
+			g.run.releaseEvictionBlock(ctx) // the wait may take days
 			if err := g.waitForApproval(ctx, targets); err != nil {
 				return err
 			}
-			began = g.Now()
-			g.reachability.forgetProofs()
+			began = g.run.Now()
+			g.run.reachability.forgetProofs()
 			continue
 		}
 		if !errors.Is(err, errRecheckAfterWait) {
 			return err
 		}
-		if g.Now().Sub(began) > 2*g.waitTimeout() {
+		if g.run.Now().Sub(began) > 2*g.waitTimeout() {
 			return fmt.Errorf("timed out after %s: replicas keep alternating between ready and not ready", 2*g.waitTimeout())
 		}
 		if err := g.healthChecker().waitUntilHealthy(ctx); err != nil {
@@ -95,7 +95,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 ) error {
 	waited := false
 	return g.waiter().pollUntil(ctx, waitSpec{
-		clusters: g.activeClusters(), timeout: g.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
+		clusters: g.run.activeClusters(), timeout: g.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			fresh, missing := g.disruptionBlockers(ctx, targets)
 			if awaits, _ := g.pendingApproval(fresh, targets); awaits != "" {
@@ -112,7 +112,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 			}
 			if len(missing) > 0 {
 				waited = true
-				g.releaseEvictionBlock(ctx) // the wait may be long
+				g.run.releaseEvictionBlock(ctx) // the wait may be long
 				return missing, nil
 			}
 			return pendingIfRetryable(act(ctx, fresh), g.step.Cluster)
@@ -158,8 +158,8 @@ func (g disruptionGuard) prepareDisruption(
 
 // disruptionBlockers re-reads every cluster and returns why the targets may not be taken down now.
 func (g disruptionGuard) disruptionBlockers(ctx context.Context, targets []regions.ReplicaID) (clusterSnapshot, []string) {
-	fresh := g.observeAll(ctx, g.activeClusters())
-	missing := fresh.describeUnreachable(g.activeClusters())
+	fresh := g.run.observeAll(ctx, g.run.activeClusters())
+	missing := fresh.describeUnreachable(g.run.activeClusters())
 	if len(missing) == 0 {
 		missing = g.blockersInSnapshot(ctx, fresh, targets)
 	}
@@ -210,7 +210,7 @@ func isReplicaStuck(v clusterSnapshot, id regions.ReplicaID) bool {
 // of them recovers by itself, so repairing one is harmless and waiting would never end. The guard does wait for a replica that is merely
 // starting.
 func (g disruptionGuard) allDownReplicasFailing(v clusterSnapshot, others map[regions.ReplicaID]string, targets []regions.ReplicaID) bool {
-	quorum := regions.ObservedMembership(g.Topology, v.sortedStates(), regions.SurplusCountsAsMember).FaultTolerance().HasQuorum()
+	quorum := regions.ObservedMembership(g.run.Topology, v.sortedStates(), regions.SurplusCountsAsMember).FaultTolerance().HasQuorum()
 	for id := range others {
 		pod := planner.FindPod(v.states[id.Cluster], id)
 		if waits := !quorum && pod != nil && pod.Running() && !pod.Ready; !waits && !isFailingToStart(v, id) {
@@ -241,23 +241,23 @@ func describeStartingTargets(v clusterSnapshot, targets []regions.ReplicaID) []s
 // blockersInSnapshot returns why the targets may not be taken down. The targets and all down replicas count against maxUnavailable, and
 // the live layout must meet the survival goal. A new replica is added only while none is down, but a missing one is always recreated.
 func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapshot, targets []regions.ReplicaID) []string {
-	if !g.plan.Promise.InForce {
+	if !g.run.plan.Promise.InForce {
 		return nil // the survival goal applies only after initialisation
 	}
-	if unobserved := append(describeUnobservedSpecs(v), g.describeDeletedStatefulSets(v)...); len(unobserved) > 0 {
+	if unobserved := append(describeUnobservedSpecs(v), g.run.describeDeletedStatefulSets(v)...); len(unobserved) > 0 {
 		return unobserved
 	}
 	if g.policy.recovery {
 		return nil
 	}
-	others := g.expectedDown.filterProblems(g.unhealthyReplicas(ctx, v))
+	others := g.run.expectedDown.filterProblems(g.unhealthyReplicas(ctx, v))
 	for _, id := range targets {
 		delete(others, id)
 	}
 	if g.allDownReplicasFailing(v, others, targets) || g.restartsHungReplicas(v, targets) {
 		return nil
 	}
-	budget := g.Topology.Spec.Rollout.MaxUnavailable
+	budget := g.run.Topology.Spec.Rollout.MaxUnavailable
 	if len(others)+len(targets) > budget || len(targets) == 0 && len(others) > 0 {
 		return sortedReasons(others)
 	}
@@ -267,7 +267,7 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 	if missing := describeStartingTargets(v, targets); len(missing) > 0 {
 		return missing
 	}
-	return append(g.survivalGoalBlockers(v, others, targets), g.plan.NodeWaitConditions(g.step, v.sortedStates())...)
+	return append(g.survivalGoalBlockers(v, others, targets), g.run.plan.NodeWaitConditions(g.step, v.sortedStates())...)
 }
 
 // describeUnobservedSpecs lists the StatefulSets whose controller has not observed the latest generation, so that its next action is
@@ -288,13 +288,13 @@ func describeUnobservedSpecs(v clusterSnapshot) []string {
 // survivalGoalBlockers checks the survival goal against the members that the StatefulSets still specify, without the targets and the
 // unhealthy replicas.
 func (b stepBase) survivalGoalBlockers(v clusterSnapshot, others map[regions.ReplicaID]string, targets []regions.ReplicaID) []string {
-	members := regions.ObservedMembership(b.Topology, v.sortedStates(), regions.SurplusCountsAsGone)
-	members.Layout.Replication = b.plan.Promise.Replication
+	members := regions.ObservedMembership(b.run.Topology, v.sortedStates(), regions.SurplusCountsAsGone)
+	members.Layout.Replication = b.run.plan.Promise.Replication
 	if members.Layout.Model == regions.ModelNone || len(targets) == 0 {
 		return nil // adding a replica disrupts nothing
 	}
 	tolerance := members.FaultTolerance(slices.AppendSeq(slices.Clone(targets), maps.Keys(others))...)
-	if reason := planner.SurvivalGoalViolation(tolerance, b.plan.GoalDuringDisruption()); reason != "" {
+	if reason := planner.SurvivalGoalViolation(tolerance, b.run.plan.GoalDuringDisruption()); reason != "" {
 		return []string{fmt.Sprintf("enough ready replicas to meet the survival goal (with %s down, %s)", joinReplicaIDs(targets), reason)}
 	}
 	return nil

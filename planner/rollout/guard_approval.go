@@ -24,20 +24,20 @@ var errNeedsApproval = errors.New("the run is waiting for `quorate resume`, an a
 // pendingApproval returns the resume, approval or maintenance window that the step must wait for, or "". Only a pause stops a rollback,
 // or the repair of stuck or missing replicas.
 func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.ReplicaID) (WaitReason, string) {
-	states, rollout := g.statesWithMajorityApprovals(v), g.Topology.Spec.Rollout
-	if by := g.describePause(v); by != "" && !g.policy.ignorePause {
+	states, rollout := g.run.statesWithMajorityApprovals(v), g.run.Topology.Spec.Rollout
+	if by := g.run.describePause(v); by != "" && !g.policy.ignorePause {
 		return AwaitsResume, "`quorate resume`: " + by
 	}
-	if g.By.TakesBack != "" || allTargetsStuck(v, targets) || g.policy.recovery {
+	if g.run.By.TakesBack != "" || allTargetsStuck(v, targets) || g.policy.recovery {
 		return "", ""
 	}
 	region := g.policy.approvalRegion
-	if slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, region, g.Run) {
+	if slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, region, g.run.Run) {
 		return AwaitsApproval, fmt.Sprintf("`quorate approve %s` (required by rollout.approve)%s", region,
 			describeMinorityApproval(v.sortedStates(),
-				region, g.Run))
+				region, g.run.Run))
 	}
-	if opens := rollout.NextWindowStart(g.Now()); !opens.IsZero() {
+	if opens := rollout.NextWindowStart(g.run.Now()); !opens.IsZero() {
 		return AwaitsWindow, "the next maintenance window (rollout.windows), which opens at " + opens.Format(time.RFC3339)
 	}
 	return "", ""
@@ -82,14 +82,15 @@ func (g disruptionGuard) waitForApproval(ctx context.Context, targets []regions.
 	g.policy.ignorePause = false // a replacement that is still waiting here has not started, so a pause applies
 	var awaits WaitReason
 	return g.waiter().pollUntil(ctx, waitSpec{
-		clusters: g.activeClusters(), timeout: approvalTimeout, pollInterval: approvalPollInterval, interruptible: true, reason: &awaits,
-		nextCheckIn: func() time.Duration { return g.Topology.Spec.Rollout.NextWindowStart(g.Now()).Sub(g.Now()) },
+		clusters: g.run.activeClusters(), timeout: approvalTimeout, pollInterval: approvalPollInterval, interruptible: true,
+		reason:      &awaits,
+		nextCheckIn: func() time.Duration { return g.run.Topology.Spec.Rollout.NextWindowStart(g.run.Now()).Sub(g.run.Now()) },
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, _ error) {
-			fresh := g.observeAll(ctx, g.activeClusters())
+			fresh := g.run.observeAll(ctx, g.run.activeClusters())
 			if err := g.stopIfPaused(fresh); err != nil {
 				return nil, err
 			}
-			missing = fresh.describeUnreachable(g.activeClusters())
+			missing = fresh.describeUnreachable(g.run.activeClusters())
 			var reason string
 			if awaits, reason = g.pendingApproval(fresh, targets); awaits != "" {
 				missing = append(missing, reason)

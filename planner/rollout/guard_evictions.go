@@ -27,22 +27,22 @@ const evictionBlockRenewInterval = 30 * time.Second
 
 // needsEvictionBlock reports whether an action takes down replicas of an initialised database that spans other clusters.
 func (g disruptionGuard) needsEvictionBlock(targets []regions.ReplicaID) bool {
-	return len(targets) > 0 && g.plan.Promise.InForce && len(g.otherClusters()) > 0
+	return len(targets) > 0 && g.run.plan.Promise.InForce && len(g.otherClusters()) > 0
 }
 
 func (b stepBase) otherClusters() []string {
-	return slices.DeleteFunc(b.activeClusters(), func(cluster string) bool { return cluster == b.step.Cluster })
+	return slices.DeleteFunc(b.run.activeClusters(), func(cluster string) bool { return cluster == b.step.Cluster })
 }
 
 // holdEvictionBlock blocks evictions in the other clusters until the step and its health check have finished, or until
 // releaseEvictionBlock. It lists the evictions that are already in progress. A failure is only reported.
 func (b stepBase) holdEvictionBlock(ctx context.Context) []string {
 	clusters := b.otherClusters()
-	inProgress := b.blockEvictions(ctx, clusters)
-	b.evictionBlock.mu.Lock()
-	defer b.evictionBlock.mu.Unlock()
-	if b.evictionBlock.untilStep == "" {
-		b.evictionBlock.untilStep, b.evictionBlock.stop = b.step.ID, b.startEvictionBlockRenewal(ctx, clusters)
+	inProgress := b.run.blockEvictions(ctx, clusters)
+	b.run.evictionBlock.mu.Lock()
+	defer b.run.evictionBlock.mu.Unlock()
+	if b.run.evictionBlock.untilStep == "" {
+		b.run.evictionBlock.untilStep, b.run.evictionBlock.stop = b.step.ID, b.run.startEvictionBlockRenewal(ctx, clusters)
 	}
 	return inProgress
 }

@@ -103,7 +103,7 @@ func (p *reachabilityProofs) isFirstSkip() bool {
 // unreachableReplicas lists the other serving replicas that have not been reached from another cluster, if the step takes down or
 // removes a serving replica. Installations, repairs and recoveries never wait for this.
 func (g disruptionGuard) unreachableReplicas(ctx context.Context, v clusterSnapshot, targets []regions.ReplicaID) []string {
-	if !g.plan.Promise.InForce || g.policy.recovery || !g.reachabilityChecker().isEnabled(v) {
+	if !g.run.plan.Promise.InForce || g.policy.recovery || !g.reachabilityChecker().isEnabled(v) {
 		return nil
 	}
 	removes := g.step.Traits().Removes || g.step.Traits().PreparesRemoval
@@ -112,12 +112,12 @@ func (g disruptionGuard) unreachableReplicas(ctx context.Context, v clusterSnaps
 	}
 	var others []regions.ReplicaID
 	takesDown := false
-	for _, id := range replicasInRolloutOrder(g.Topology, v) {
+	for _, id := range replicasInRolloutOrder(g.run.Topology, v) {
 		switch pod := planner.FindPod(v.states[id.Cluster], id); {
 		case pod == nil || !pod.IsUp(): // counts against maxUnavailable
 		case slices.Contains(targets, id):
 			takesDown = true
-		case !removes || !g.expectedDown.containsReplica(id):
+		case !removes || !g.run.expectedDown.containsReplica(id):
 			others = append(others, id)
 		}
 	}
@@ -134,15 +134,15 @@ func (b stepBase) reachabilityChecker() reachabilityChecker { return reachabilit
 
 // isEnabled reports whether the deployment has load balancers, or should have.
 func (r reachabilityChecker) isEnabled(v clusterSnapshot) bool {
-	return r.Topology.MayHaveLoadBalancers() && slices.ContainsFunc(v.sortedStates(), func(s regions.ClusterState) bool {
+	return r.run.Topology.MayHaveLoadBalancers() && slices.ContainsFunc(v.sortedStates(), func(s regions.ClusterState) bool {
 		return len(s.LoadBalancers) > 0 || s.Record.LoadBalancers != nil
 	})
 }
 
 // describeUnreached checks the replicas in parallel, and returns what to wait for. v must be a fresh read of all clusters.
 func (r reachabilityChecker) describeUnreached(ctx context.Context, v clusterSnapshot, ids []regions.ReplicaID) []string {
-	missing, required := make([]string, len(ids)), loadbalancer.AreRequired(r.Topology, v.sortedStates())
-	group := r.Clock.Group()
+	missing, required := make([]string, len(ids)), loadbalancer.AreRequired(r.run.Topology, v.sortedStates())
+	group := r.run.Clock.Group()
 	group.SetLimit(maxParallelWrites)
 	for i, id := range ids {
 		group.Go(func() error { missing[i] = r.checkReplica(ctx, v, id, required); return nil })
@@ -161,13 +161,13 @@ func (r reachabilityChecker) checkReplica(ctx context.Context, v clusterSnapshot
 		return fmt.Sprintf("the load balancer of %s, which %s (`quorate apply` repairs it)", id, problem)
 	}
 	path := describePath(state, *pod)
-	if r.reachability.isProven(id, path) {
+	if r.run.reachability.isProven(id, path) {
 		return ""
 	}
 	if mismatch := r.dnsChecker().describeRecordMismatch(ctx, state, *pod); mismatch != "" {
 		return mismatch
 	}
-	if ttl := time.Duration(dns.TTL(r.Topology)) * time.Second; r.reachability.mayBeCached(id, r.Now(), ttl) {
+	if ttl := time.Duration(dns.TTL(r.run.Topology)) * time.Second; r.run.reachability.mayBeCached(id, r.run.Now(), ttl) {
 		return fmt.Sprintf("cached DNS records of %s to expire (TTL %s)", id, ttl)
 	}
 	return r.proveReachable(ctx, v, id, path)
@@ -188,7 +188,7 @@ func describeUnusableLoadBalancer(lb *regions.LoadBalancerState, required bool) 
 // proveReachable tries one replica of each other cluster until one reaches the target.
 func (r reachabilityChecker) proveReachable(ctx context.Context, v clusterSnapshot, id regions.ReplicaID, path string) string {
 	sources := probeSources(v, id.Cluster)
-	if len(sources) == 0 || r.Profile.Hooks.Who == nil { // without the hook, plans only allow a switch back to mode flat
+	if len(sources) == 0 || r.run.Profile.Hooks.Who == nil { // without the hook, plans only allow a switch back to mode flat
 		r.noteSkippedCheck(len(sources) == 0)
 		return ""
 	}
@@ -202,7 +202,7 @@ func (r reachabilityChecker) proveReachable(ctx context.Context, v clusterSnapsh
 		if failure = connectivityCheckStep(r).expectIdentity(ctx, probe, want); failure != "" {
 			continue
 		}
-		if other, added := r.reachability.addProof(id, reachabilityProof{path, want}); !added {
+		if other, added := r.run.reachability.addProof(id, reachabilityProof{path, want}); !added {
 			return fmt.Sprintf("%s and %s to report different identities (check their load balancers and hooks.memberIdentity)", id, other)
 		}
 		return ""
@@ -215,8 +215,8 @@ func (r reachabilityChecker) noteSkippedCheck(noSource bool) {
 	if noSource {
 		reason = "no other cluster has a running replica"
 	}
-	if r.reachability.isFirstSkip() {
-		r.emitEvent(r.newStepEvent(EventNote, r.step, "skipping the reachability check from another cluster, because "+reason))
+	if r.run.reachability.isFirstSkip() {
+		r.emitNote("skipping the reachability check from another cluster, because " + reason)
 	}
 }
 
@@ -224,12 +224,12 @@ func (r reachabilityChecker) noteSkippedCheck(noSource bool) {
 // checked, so the loopback address is tried first.
 func (r reachabilityChecker) queryOwnIdentity(ctx context.Context, v clusterSnapshot, id regions.ReplicaID) (string, error) {
 	client := connectivityCheckStep(r)
-	if r.Topology.InClusterDNSServer() == nil {
+	if r.run.Topology.InClusterDNSServer() == nil {
 		if identity, err := client.queryIdentityAt(ctx, id, "127.0.0.1"); err == nil {
 			return identity, nil
 		}
 	}
-	return client.queryIdentityAt(ctx, id, planner.CurrentHostname(r.Topology, v.states[id.Cluster], id))
+	return client.queryIdentityAt(ctx, id, planner.CurrentHostname(r.run.Topology, v.states[id.Cluster], id))
 }
 
 // probeSources returns one running replica of each cluster except the given one, preferably a ready one.

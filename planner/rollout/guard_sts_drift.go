@@ -106,7 +106,7 @@ func (x *planExecution) abortOnStatefulSetDrift(ctx context.Context, abort conte
 // because a watch may lag behind the run's own writes.
 func (x *planExecution) pinDriftedStatefulSet(ctx context.Context, cluster, pool string) error {
 	p := stepBase{
-		planExecution: x, step: planner.Step{ID: cluster + "/hold/" + pool, Cluster: cluster, Summary: "Pin the partition of StatefulSet " +
+		run: x, step: planner.Step{ID: cluster + "/hold/" + pool, Cluster: cluster, Summary: "Pin the partition of StatefulSet " +
 			cluster + "/" + pool},
 	}.statefulSetClient()
 	var drift error
@@ -177,7 +177,7 @@ func (x *planExecution) verifyFinalState(ctx context.Context) error {
 		return nil // this run updates no replicas
 	}
 	clusters := x.activeClusters()
-	step := stepBase{planExecution: x, step: planner.Step{ID: "last-look", Summary: "Verify the revision and image of every replica"}}
+	step := stepBase{run: x, step: planner.Step{ID: "last-look", Summary: "Verify the revision and image of every replica"}}
 	err := step.waiter().waitWithFreshRead(ctx, waitSpec{
 		clusters: clusters, timeout: x.waitTimeout(),
 		pending: func(_ context.Context, v clusterSnapshot) ([]string, error) {

@@ -63,20 +63,20 @@ func (l *deploymentLock) isHeldBy(has func(cluster string) bool) bool {
 type resetLockStep struct{ stepBase }
 
 func (s resetLockStep) performStep(ctx context.Context) error {
-	if s.Fence == nil {
+	if s.run.Fence == nil {
 		return nil
 	}
-	epoch := s.lock.currentEpoch()
-	term := regions.Term{Epoch: epoch, Electorate: regions.LockQuorum{Voters: regions.DeclaredLockVoters(s.Topology)}.WithEpoch(epoch)}
+	epoch := s.run.lock.currentEpoch()
+	term := regions.Term{Epoch: epoch, Electorate: regions.LockQuorum{Voters: regions.DeclaredLockVoters(s.run.Topology)}.WithEpoch(epoch)}
 	return s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
 		if err := s.journalIntent(s.step.Summary, seen); err != nil {
 			return err
 		}
-		for _, cluster := range s.activeClusters() {
-			if err := s.lock.checkHeld(); err != nil {
+		for _, cluster := range s.run.activeClusters() {
+			if err := s.run.lock.checkHeld(); err != nil {
 				return err
 			}
-			if err := s.Fence.SetTerm(ctx, cluster, s.Run, term); err != nil {
+			if err := s.run.Fence.SetTerm(ctx, cluster, s.run.Run, term); err != nil {
 				return fmt.Errorf("cannot write the lock quorum to the Lease in %s: %w", cluster, err)
 			}
 		}

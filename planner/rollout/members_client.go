@@ -33,7 +33,7 @@ const memberPollInterval = 500 * time.Millisecond
 // requiresMemberList wraps an action's constructor so that it returns nil if the profile cannot list members.
 func requiresMemberList(run func(stepBase) stepAction) func(stepBase) stepAction {
 	return func(b stepBase) stepAction {
-		if b.Profile.Members.List == nil {
+		if b.run.Profile.Members.List == nil {
 			return nil
 		}
 		return run(b)
@@ -43,11 +43,11 @@ func requiresMemberList(run func(stepBase) stepAction) func(stepBase) stepAction
 // readyPeers returns one ready, remaining replica of every cluster. If there is none at all, as during a corruption alarm, it returns
 // running ones instead.
 func (r memberClient) readyPeers(seen clusterSnapshot) []regions.ReplicaID {
-	unready := r.Profile.Members.Recovery != nil && r.hasNoReadyPeer(seen)
+	unready := r.run.Profile.Members.Recovery != nil && r.hasNoReadyPeer(seen)
 	var out []regions.ReplicaID
-	for _, cluster := range r.activeClusters() {
+	for _, cluster := range r.run.activeClusters() {
 		state := seen.states[cluster]
-		remaining := r.expectedDown.requiredReplicas(state)
+		remaining := r.run.expectedDown.requiredReplicas(state)
 		at := slices.IndexFunc(remaining, func(id regions.ReplicaID) bool {
 			pod := planner.FindPod(state, id)
 			return pod != nil && (pod.IsUp() || unready && pod.Running())
@@ -60,8 +60,8 @@ func (r memberClient) readyPeers(seen clusterSnapshot) []regions.ReplicaID {
 }
 
 func (r memberClient) hasNoReadyPeer(seen clusterSnapshot) bool {
-	return !slices.ContainsFunc(r.activeClusters(), func(cluster string) bool {
-		_, found := r.expectedDown.firstReadyRequired(seen.states[cluster])
+	return !slices.ContainsFunc(r.run.activeClusters(), func(cluster string) bool {
+		_, found := r.run.expectedDown.firstReadyRequired(seen.states[cluster])
 		return found
 	})
 }
@@ -74,9 +74,9 @@ func (r memberClient) listMembers(ctx context.Context, seen clusterSnapshot) (re
 // listMembersOutsideRegion queries only the other regions, if the database has replicas there. A partitioned region may report a change
 // that the others never receive.
 func (r memberClient) listMembersOutsideRegion(ctx context.Context, seen clusterSnapshot, region string) (regions.DatabaseMembers, error) {
-	inRegion := func(id regions.ReplicaID) bool { return r.Topology.RegionOf(id.Cluster) == region }
+	inRegion := func(id regions.ReplicaID) bool { return r.run.Topology.RegionOf(id.Cluster) == region }
 	peers := r.readyPeers(seen)
-	if slices.ContainsFunc(r.Topology.Replicas(), func(other regions.Replica) bool { return !inRegion(other.ID) }) {
+	if slices.ContainsFunc(r.run.Topology.Replicas(), func(other regions.Replica) bool { return !inRegion(other.ID) }) {
 		peers = slices.DeleteFunc(peers, inRegion)
 	}
 	return r.listMembersFrom(ctx, seen, peers)
@@ -87,7 +87,7 @@ func (r memberClient) listMembersFrom(ctx context.Context, seen clusterSnapshot,
 ) {
 	r.alarms = r.alarms || r.hasNoReadyPeer(seen) // the answer of an unready member only counts if it proves a quorum
 	reported, errs := make([]regions.DatabaseMembers, len(peers)), make([]error, len(peers))
-	group := r.Clock.Group()
+	group := r.run.Clock.Group()
 	for i, id := range peers {
 		group.Go(func() error { reported[i], errs[i] = r.queryMembers(ctx, id); return nil })
 	}
@@ -106,12 +106,12 @@ func (r memberClient) listMembersFrom(ctx context.Context, seen clusterSnapshot,
 }
 
 func (r memberClient) queryMembers(ctx context.Context, id regions.ReplicaID) (regions.DatabaseMembers, error) {
-	config := r.Profile.Members
+	config := r.run.Profile.Members
 	if !r.alarms {
 		config.Recovery = nil
 	}
-	watched, _ := r.watchCache.latestSnapshot()
-	return planner.QueryMembers(r.Topology, config, func(hook kustomize.Hook) (string, error) {
+	watched, _ := r.run.watchCache.latestSnapshot()
+	return planner.QueryMembers(r.run.Topology, config, func(hook kustomize.Hook) (string, error) {
 		result, err := r.databaseClient().runHook(ctx, id, hook)
 		if err == nil && result.ExitCode != 0 {
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, describeCommandFailure(result))
@@ -139,10 +139,10 @@ func (r memberClient) pollMembers(ctx context.Context, limit time.Duration, do f
 // pollAllClusters is pollMembers without the member list.
 func (b stepBase) pollAllClusters(ctx context.Context, limit time.Duration, do func(context.Context, clusterSnapshot) error) error {
 	return b.waiter().pollUntil(ctx, waitSpec{
-		clusters: b.activeClusters(), timeout: limit, pollInterval: memberPollInterval,
+		clusters: b.run.activeClusters(), timeout: limit, pollInterval: memberPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := b.observeAll(ctx, b.activeClusters())
-			if missing := seen.describeUnreachable(b.activeClusters()); len(missing) > 0 {
+			seen := b.run.observeAll(ctx, b.run.activeClusters())
+			if missing := seen.describeUnreachable(b.run.activeClusters()); len(missing) > 0 {
 				return missing, nil
 			}
 			return pendingIfRetryable(do(ctx, seen), b.step.Cluster)
@@ -179,7 +179,7 @@ func (r memberClient) runMemberCommandIn(
 	ctx context.Context, replicas []regions.ReplicaID, hook kustomize.Hook, subject *regions.ReplicaID, members []string,
 ) (string, error) {
 	if subject != nil {
-		hook = hook.WithPlaceholders(hooks.PlaceholderReplicaID, r.Topology.ExpandReplicaID(hooks.PlaceholderReplicaID, *subject))
+		hook = hook.WithPlaceholders(hooks.PlaceholderReplicaID, r.run.Topology.ExpandReplicaID(hooks.PlaceholderReplicaID, *subject))
 	}
 	var pending error = pendingError("a ready replica in which to run the membership command")
 	for _, id := range replicas {
@@ -187,20 +187,20 @@ func (r memberClient) runMemberCommandIn(
 		if subject != nil {
 			host = r.databaseClient().declaredHost(*subject)
 		}
-		argv, err := hook.CommandForAll(host, r.Profile.SeedPort, members)
+		argv, err := hook.CommandForAll(host, r.run.Profile.SeedPort, members)
 		if err != nil {
 			return "", err
 		}
 		result, err := r.databaseClient().execInReplica(ctx, id, argv, hook.TimeoutDuration())
 		switch output := result.Stderr + result.Stdout; {
-		case r.lock.checkNotLost() != nil:
-			return "", r.lock.checkNotLost()
+		case r.run.lock.checkNotLost() != nil:
+			return "", r.run.lock.checkNotLost()
 		case err != nil:
 			pending = pendingError(fmt.Sprintf("pod %s to accept the membership command (retrying after an error: %s)", id,
 				describeClusterError(err)))
 		case result.Succeeded(hook):
 			return result.Stdout, nil
-		case r.Profile.Members.IsRetryable(output):
+		case r.run.Profile.Members.IsRetryable(output):
 			pending = pendingError("the database to accept the membership change (" + describeCommandFailure(result) + ")")
 		default:
 			return "", fmt.Errorf("the database rejected the membership command in pod %s: exit code %d: %s", id, result.ExitCode,
@@ -246,7 +246,7 @@ func unidentifiedDeadMembers(members regions.DatabaseMembers, seen clusterSnapsh
 func (b stepBase) recordMembershipChange(ctx context.Context, id regions.ReplicaID, kind regions.MembershipChangeKind,
 	change func(*regions.MembershipChange),
 ) error {
-	err := b.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
+	err := b.run.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
 		move := regions.MembershipChange{Replica: id}
 		if earlier := r.MembershipChangeOf(id); earlier != nil && !earlier.Ended {
 			move.Members, move.Disks = slices.Clone(earlier.Members), slices.Clone(earlier.Disks)
@@ -264,7 +264,7 @@ func (b stepBase) recordMembershipChange(ctx context.Context, id regions.Replica
 
 // clearMembershipChange removes a replica's entry, and applies also in the same write.
 func (b stepBase) clearMembershipChange(ctx context.Context, id regions.ReplicaID, also func(*regions.StateConfigMap)) error {
-	err := b.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
+	err := b.run.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
 		r.FinishMembershipChange(id)
 		also(r)
 		return nil

@@ -29,7 +29,7 @@ func (s stepBase) syncUpdatedMemberAddresses(ctx context.Context) error {
 	if err := s.waitForMemberList(ctx); err != nil {
 		return err
 	}
-	seen := s.observeAll(ctx, s.activeClusters())
+	seen := s.run.observeAll(ctx, s.run.activeClusters())
 	return s.syncMemberAddresses(ctx, seen, updatedReplicas(seen))
 }
 
@@ -38,12 +38,12 @@ const electionPollInterval = time.Second
 // waitForMemberList waits until the database lists its members, which requires a leader.
 func (s stepBase) waitForMemberList(ctx context.Context) error {
 	pending := func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-		seen := s.observeAll(ctx, s.activeClusters())
+		seen := s.run.observeAll(ctx, s.run.activeClusters())
 		for _, id := range updatedReplicas(seen) {
 			if !planner.FindPod(seen.states[id.Cluster], id).IsUp() {
 				continue
 			}
-			if _, err := s.databaseClient().execOnAnyPeer(ctx, seen, id, s.Profile.Members.Address.Ask, ""); err != nil {
+			if _, err := s.databaseClient().execOnAnyPeer(ctx, seen, id, s.run.Profile.Members.Address.Ask, ""); err != nil {
 				return []string{"the database to list its members: " + err.Error()}, nil
 			}
 			return nil, nil
@@ -51,14 +51,14 @@ func (s stepBase) waitForMemberList(ctx context.Context) error {
 		return nil, nil // no updated replica is up, so there is no address to register
 	}
 	return s.waiter().pollUntil(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: s.waitTimeout(),
+		clusters: s.run.activeClusters(), timeout: s.waitTimeout(),
 		pollInterval: electionPollInterval, pending: pending,
 	})
 }
 
 // managesMemberAddresses reports whether the profile registers member addresses and the database is initialised.
 func (s stepBase) managesMemberAddresses() bool {
-	return s.Profile.Members.Address != nil && s.plan.Promise.InForce
+	return s.run.Profile.Members.Address != nil && s.run.plan.Promise.InForce
 }
 
 func updatedReplicas(seen clusterSnapshot) []regions.ReplicaID {
@@ -79,7 +79,7 @@ func (s stepBase) syncMemberAddresses(ctx context.Context, seen clusterSnapshot,
 	if !s.managesMemberAddresses() || len(ids) == 0 {
 		return nil
 	}
-	list, err := s.databaseClient().execOnAnyPeer(ctx, seen, ids[0], s.Profile.Members.Address.Ask, "")
+	list, err := s.databaseClient().execOnAnyPeer(ctx, seen, ids[0], s.run.Profile.Members.Address.Ask, "")
 	for _, id := range ids {
 		failed := err
 		if failed == nil {
@@ -89,9 +89,9 @@ func (s stepBase) syncMemberAddresses(ctx context.Context, seen clusterSnapshot,
 			return fmt.Errorf("cannot update the member address of %s: %w", id, failed)
 		}
 		if failed != nil {
-			s.emitEvent(s.newStepEvent(EventNote, s.step, fmt.Sprintf("cannot update the member address of %s now. The address will be "+
+			s.emitNote(fmt.Sprintf("cannot update the member address of %s now. The address will be "+
 				"updated "+
-				"once the pod is running. Cause: %v", id, failed)))
+				"once the pod is running. Cause: %v", id, failed))
 		}
 	}
 	return nil
@@ -99,13 +99,13 @@ func (s stepBase) syncMemberAddresses(ctx context.Context, seen clusterSnapshot,
 
 // updateMemberAddress does nothing if the member list already has the right address.
 func (s stepBase) updateMemberAddress(ctx context.Context, seen clusterSnapshot, id regions.ReplicaID, list string) error {
-	config, db := s.Profile.Members.Address, s.databaseClient()
+	config, db := s.run.Profile.Members.Address, s.databaseClient()
 	member, correct, err := s.checkMemberAddress(seen, id, list)
 	if err != nil || correct {
 		return err
 	}
 	s.step.Cluster = id.Cluster // journal the replica's cluster, not the step's
-	detail := fmt.Sprintf("update the member address of %s to %s", id, config.DesiredAddress(db.declaredHost(id), s.Profile.SeedPort))
+	detail := fmt.Sprintf("update the member address of %s to %s", id, config.DesiredAddress(db.declaredHost(id), s.run.Profile.SeedPort))
 	if err := s.journalIntent(detail, seen); err != nil {
 		return err
 	}
@@ -117,9 +117,9 @@ func (s stepBase) updateMemberAddress(ctx context.Context, seen clusterSnapshot,
 
 // checkMemberAddress finds a replica in the member list by name or, with the user's own manifests, by address.
 func (s stepBase) checkMemberAddress(seen clusterSnapshot, id regions.ReplicaID, list string) (member string, correct bool, err error) {
-	config := *s.Profile.Members.Address
-	if s.Topology.Spec.Base != "" {
-		members, err := planner.ReadMembers(s.Topology, *s.Profile.Members.List, list, seen.sortedStates()...)
+	config := *s.run.Profile.Members.Address
+	if s.run.Topology.Spec.Base != "" {
+		members, err := planner.ReadMembers(s.run.Topology, *s.run.Profile.Members.List, list, seen.sortedStates()...)
 		if err != nil {
 			return "", false, err
 		}
@@ -128,7 +128,7 @@ func (s stepBase) checkMemberAddress(seen clusterSnapshot, id regions.ReplicaID,
 		}
 		config.Key, config.KeyValue = config.Member, members.ForReplica(id)[0].ID
 	}
-	return answers.CheckMemberAddress(config, list, s.databaseClient().declaredHost(id), s.Profile.SeedPort)
+	return answers.CheckMemberAddress(config, list, s.databaseClient().declaredHost(id), s.run.Profile.SeedPort)
 }
 
 // execOnAnyPeer runs a hook with {host} set to the subject's stable DNS name and {target} to member. It tries one replica of each cluster
@@ -136,12 +136,12 @@ func (s stepBase) checkMemberAddress(seen clusterSnapshot, id regions.ReplicaID,
 func (d databaseClient) execOnAnyPeer(ctx context.Context, seen clusterSnapshot, subject regions.ReplicaID, hook kustomize.Hook,
 	member string,
 ) (string, error) {
-	argv, err := hook.CommandFor(d.declaredHost(subject), d.Profile.SeedPort, member)
+	argv, err := hook.CommandFor(d.declaredHost(subject), d.run.Profile.SeedPort, member)
 	if err != nil {
 		return "", err
 	}
 	failed := errNoReadyReplica
-	for _, cluster := range d.activeClusters() {
+	for _, cluster := range d.run.activeClusters() {
 		id, found := firstReadyReplica(seen.states[cluster])
 		if !found {
 			continue

@@ -27,7 +27,7 @@ func (removalPausedError) Is(target error) bool {
 
 // nextRemovalStep returns the first step, from this one on, that starts to remove or replace a member, or nil.
 func (b stepBase) nextRemovalStep() *planner.Step {
-	remaining := b.plan.Steps[max(b.stepNumbers[b.step.ID]-1, 0):]
+	remaining := b.run.plan.Steps[max(b.run.stepNumbers[b.step.ID]-1, 0):]
 	if i := slices.IndexFunc(remaining, planner.Step.StopsOnPause); i >= 0 {
 		return &remaining[i]
 	}
@@ -36,7 +36,7 @@ func (b stepBase) nextRemovalStep() *planner.Step {
 
 // stopIfPaused returns a removalPausedError if the deployment is paused and the plan still removes or replaces a member.
 func (b stepBase) stopIfPaused(seen clusterSnapshot) error {
-	by, removal := b.describePause(seen), b.nextRemovalStep()
+	by, removal := b.run.describePause(seen), b.nextRemovalStep()
 	if by == "" || removal == nil {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (b stepBase) stopIfPaused(seen clusterSnapshot) error {
 		return removalPausedError{by, "no further replica is replaced while paused; " + toContinue}
 	}
 	restore := "restore the replica count in the topology file"
-	if len(b.plan.Leavers) > 0 {
+	if len(b.run.plan.Leavers) > 0 {
 		restore = "restore the removed cluster and the replica counts in the topology file"
 	}
 	return removalPausedError{by, toContinue + ". To cancel the removal instead: (1) " + restore + "; (2) run `quorate apply` from any " +

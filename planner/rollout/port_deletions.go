@@ -17,7 +17,7 @@ type DeletionObserver interface {
 // waitForDeletion waits until none of the objects of the step's cluster is terminating. The API server acknowledges a delete at once, but
 // a finalizer can hold the object forever.
 func (b stepBase) waitForDeletion(ctx context.Context, refs ...regions.ObjectRef) error {
-	if b.Deletions == nil || len(refs) == 0 {
+	if b.run.Deletions == nil || len(refs) == 0 {
 		return nil
 	}
 	return withHintIfTimedOut(b.waiter().pollUntil(ctx, waitSpec{
@@ -25,7 +25,7 @@ func (b stepBase) waitForDeletion(ctx context.Context, refs ...regions.ObjectRef
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
 			var pending []regions.ObjectRef
 			for _, ref := range refs {
-				terminating, finalizers, err := b.Deletions.Terminating(ctx, b.step.Cluster, ref)
+				terminating, finalizers, err := b.run.Deletions.Terminating(ctx, b.step.Cluster, ref)
 				if err != nil {
 					return nil, fmt.Errorf("cannot check that %s in %s is deleted: %w", ref, b.step.Cluster, err)
 				}

@@ -17,20 +17,20 @@ const (
 // stopWaitingForUnreachableCluster ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user
 // has to start that plan (RunConfig.ByHand), the wait continues and its messages say so.
 func (w waiter) stopWaitingForUnreachableCluster(ctx context.Context, until waitSpec) error {
-	if w.GoesOn == nil {
+	if w.run.GoesOn == nil {
 		return nil
 	}
 	timeout := outageCheckInterval
-	if w.ByHand {
+	if w.run.ByHand {
 		timeout = outageAdviceDelay
 	}
-	cluster, err := w.watchCache.outages.findLongOutage(until.clusters, w.Now(), timeout)
+	cluster, err := w.run.watchCache.outages.findLongOutage(until.clusters, w.run.Now(), timeout)
 	if err == nil {
 		return nil
 	}
-	canContinue := w.GoesOn(ctx, cluster)
-	w.watchCache.outages.setSkippable(cluster, canContinue)
-	if !canContinue || w.ByHand {
+	canContinue := w.run.GoesOn(ctx, cluster)
+	w.run.watchCache.outages.setSkippable(cluster, canContinue)
+	if !canContinue || w.run.ByHand {
 		return nil
 	}
 	return fmt.Errorf("stopped waiting for cluster %s, which has been unreachable for more than %s. You can re-run the command now, to "+
@@ -39,7 +39,7 @@ func (w waiter) stopWaitingForUnreachableCluster(ctx context.Context, until wait
 
 // addOutageAdvice extends the message of a wait for an unreachable cluster with its deadline and the user's options.
 func (w waiter) addOutageAdvice(e *Event, until waitSpec, began time.Time) {
-	unreachable, canContinue := w.watchCache.outages.anyUnreachable(until.clusters)
+	unreachable, canContinue := w.run.watchCache.outages.anyUnreachable(until.clusters)
 	if !unreachable {
 		return
 	}
@@ -48,7 +48,7 @@ func (w waiter) addOutageAdvice(e *Event, until waitSpec, began time.Time) {
 	switch {
 	case canContinue:
 		e.Message += ", until " + end + ". To continue without this cluster now, interrupt the run and re-run the command"
-	case w.GoesOn != nil && !w.ByHand:
+	case w.run.GoesOn != nil && !w.run.ByHand:
 		e.Message += ", until " + end + " at the latest. The run continues without this cluster as soon as that is safe"
 	default:
 		e.Message += ", until " + end + ". If the cluster is still unreachable then, the run stops; re-run the command to continue"

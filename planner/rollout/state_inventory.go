@@ -14,7 +14,7 @@ import (
 // recordInventory writes the union of the old and the new inventory before
 // anything is applied, so that a crash orphans nothing.
 func (a applyStep) recordInventory(ctx context.Context) error {
-	v := a.observeAll(ctx, a.activeClusters())
+	v := a.run.observeAll(ctx, a.run.activeClusters())
 	if err := v.firstError(); err != nil {
 		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
@@ -22,31 +22,31 @@ func (a applyStep) recordInventory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	declared, _ := a.Topology.ClusterByName(a.step.Cluster)
-	desired := a.Desired[a.step.Cluster]
-	err = a.Records.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
+	declared, _ := a.run.Topology.ClusterByName(a.step.Cluster)
+	desired := a.run.Desired[a.step.Cluster]
+	err = a.run.Records.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
 		r.Inventory = mergeInventory(planner.OwnedObjects(r.Inventory, declared.Namespace, desired), desired)
-		r.Database.Slots, r.Database.Zone = a.Slots, a.Topology.Spec.DNS.Zone
-		r.NonVoting, r.StaleConfig = regions.NonVotingPoolsOf(a.Topology), r.StaleConfig.StillRunning(v.states[a.step.Cluster])
+		r.Database.Slots, r.Database.Zone = a.run.Slots, a.run.Topology.Spec.DNS.Zone
+		r.NonVoting, r.StaleConfig = regions.NonVotingPoolsOf(a.run.Topology), r.StaleConfig.StillRunning(v.states[a.step.Cluster])
 		r.Database.Released = stillReleasedPools(v.states[a.step.Cluster], r.Database.Released)
-		if regions.IsClusterEmptied(a.Topology, a.step.Cluster, v.sortedStates()) {
-			emptiedClusterRepair{a.planExecution, a.step.Cluster}.recordExpectedReplicas(r)
+		if regions.IsClusterEmptied(a.run.Topology, a.step.Cluster, v.sortedStates()) {
+			emptiedClusterRepair{a.run, a.step.Cluster}.recordExpectedReplicas(r)
 		}
 		if clusterID != "" {
 			r.Database.ClusterID = clusterID
 		}
-		if a.plan.Promise.InForce && r.Database.Installed == "" {
-			r.Database.Installed = a.Run
+		if a.run.plan.Promise.InForce && r.Database.Installed == "" {
+			r.Database.Installed = a.run.Run
 		}
-		if !a.plan.Promise.InForce {
-			r.Database.Unverified = a.Run // until it is installed; otherwise the next run might find nothing to do
+		if !a.run.plan.Promise.InForce {
+			r.Database.Unverified = a.run.Run // until it is installed; otherwise the next run might find nothing to do
 		}
-		for _, name := range planner.StaleClusterEntries(a.Topology, *r, regions.ClustersMissingFromTopology(a.Topology,
+		for _, name := range planner.StaleClusterEntries(a.run.Topology, *r, regions.ClustersMissingFromTopology(a.run.Topology,
 			v.sortedStates())) {
 			r.ForgetCluster(name)
 		}
-		r.ReplicaIDs = regions.UpdatedReplicaIDs(a.Topology, r.ReplicaIDs, v.sortedStates())
-		syncTombstones(r, a.Topology, v)
+		r.ReplicaIDs = regions.UpdatedReplicaIDs(a.run.Topology, r.ReplicaIDs, v.sortedStates())
+		syncTombstones(r, a.run.Topology, v)
 		return recordClusterUIDs(r, v)
 	})
 	if err != nil {
@@ -64,7 +64,7 @@ func (x *planExecution) recordNewClusters(ctx context.Context) error {
 	if !x.plan.Promise.InForce || !slices.ContainsFunc(x.plan.Objects, creates) {
 		return nil
 	}
-	v := stepBase{planExecution: x}.observeAll(ctx, x.activeClusters())
+	v := x.observeAll(ctx, x.activeClusters())
 	if err := v.firstError(); err != nil {
 		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}

@@ -35,7 +35,7 @@ func (x *planExecution) markVerificationDone(ctx context.Context) error {
 		x.plan.HasStep(func(t planner.Traits) bool { return t.Replicas == planner.EffectChecks })) {
 		return nil
 	}
-	step := stepBase{planExecution: x, step: planner.Step{ID: "verified"}}
+	step := stepBase{run: x, step: planner.Step{ID: "verified"}}
 	if err := step.syncUpdatedMemberAddresses(ctx); err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (x *planExecution) markVerificationDone(ctx context.Context) error {
 // killed run may not have got that far.
 func (s stepBase) waitForAllDNSRecords(ctx context.Context) error {
 	return s.waiter().waitWithFreshRead(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: s.waitTimeout(), pollInterval: dnsPollInterval,
+		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: dnsPollInterval,
 		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
 			return sortedReasons(s.dnsChecker().findRecordMismatches(ctx, v, downReplicaReasons(v))), nil
 		},

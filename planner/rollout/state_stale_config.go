@@ -23,10 +23,10 @@ func (a applyStep) trackStaleConfig(ctx context.Context, write func() error) err
 }
 
 func (a applyStep) recordStaleConfig(ctx context.Context) error {
-	seen := a.observeAll(ctx, []string{a.step.Cluster})
+	seen := a.run.observeAll(ctx, []string{a.step.Cluster})
 	err := seen.firstError()
 	if err == nil {
-		err = a.Records.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
+		err = a.run.Records.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
 			for _, pod := range seen.states[a.step.Cluster].Pods {
 				r.StaleConfig = r.StaleConfig.With(pod, a.step.Payload.ChangedConfig[pod.ID.Pool])
 			}

@@ -39,13 +39,13 @@ func (a applyStep) performStep(ctx context.Context) error {
 		if err := a.applyStatefulSet(ctx, object); err != nil {
 			return err
 		}
-		a.markApplied(a.step.Cluster, planner.RefOf(object).Name)
+		a.run.markApplied(a.step.Cluster, planner.RefOf(object).Name)
 	}
 	return nil
 }
 
 func (a applyStep) applyInParallel(ctx context.Context, objects []map[string]any) error {
-	group := a.Clock.Group()
+	group := a.run.Clock.Group()
 	group.SetLimit(maxParallelWrites)
 	for _, object := range objects {
 		group.Go(func() error { return a.applyObject(ctx, object) })
@@ -55,7 +55,7 @@ func (a applyStep) applyInParallel(ctx context.Context, objects []map[string]any
 
 // desiredObjects returns the step's objects in overlay order.
 func (a applyStep) desiredObjects() (statefulSets, others []map[string]any) {
-	for _, object := range a.Desired[a.step.Cluster] {
+	for _, object := range a.run.Desired[a.step.Cluster] {
 		ref := planner.RefOf(object)
 		switch {
 		case !slices.Contains(a.step.Payload.Objects, ref):
@@ -71,7 +71,7 @@ func (a applyStep) desiredObjects() (statefulSets, others []map[string]any) {
 func (a applyStep) applyObject(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	if slices.Contains(a.step.Payload.Anew, ref) {
-		if err := a.Objects.Delete(ctx, a.step.Cluster, ref); err != nil {
+		if err := a.run.Objects.Delete(ctx, a.step.Cluster, ref); err != nil {
 			return fmt.Errorf("cannot delete %s in %s to recreate it: %w", ref, a.step.Cluster, err)
 		}
 		if err := a.waitForDeletion(ctx, ref); err != nil {
@@ -84,7 +84,7 @@ func (a applyStep) applyObject(ctx context.Context, object map[string]any) error
 			takeover.Managers = forced.Managers
 		}
 	}
-	if err := a.Objects.Apply(ctx, a.step.Cluster, object, takeover); err != nil {
+	if err := a.run.Objects.Apply(ctx, a.step.Cluster, object, takeover); err != nil {
 		return withRejectionHint(fmt.Errorf("cannot apply %s in %s: %w", ref, a.step.Cluster, err))
 	}
 	return a.journalWrite(ref.String(), "")
@@ -113,7 +113,7 @@ func (r pruneStep) performStep(ctx context.Context) error {
 		return err
 	}
 	for _, ref := range r.step.Payload.Objects {
-		if err := r.deleteManagedObject(ctx, ref); err != nil && r.plan.Destroys {
+		if err := r.deleteManagedObject(ctx, ref); err != nil && r.run.plan.Destroys {
 			return withHintIfDenied(err, hintIfDestroyDenied)
 		} else if err != nil {
 			return withHintIfDenied(err, hintIfDeleteDenied)
@@ -122,7 +122,7 @@ func (r pruneStep) performStep(ctx context.Context) error {
 	if err := r.waitForDeletion(ctx, r.step.Payload.Objects...); err != nil {
 		return err
 	}
-	return r.Records.Update(ctx, r.step.Cluster, func(record *regions.StateConfigMap) error {
+	return r.run.Records.Update(ctx, r.step.Cluster, func(record *regions.StateConfigMap) error {
 		record.Inventory = slices.DeleteFunc(slices.Clone(record.Inventory), func(ref regions.ObjectRef) bool {
 			return slices.Contains(r.step.Payload.Objects, ref)
 		})
@@ -132,12 +132,12 @@ func (r pruneStep) performStep(ctx context.Context) error {
 
 // deleteManagedObject deletes an object in the step's cluster, unless it now has another manager.
 func (b stepBase) deleteManagedObject(ctx context.Context, ref regions.ObjectRef) error {
-	err := b.Objects.Delete(ctx, b.step.Cluster, ref)
+	err := b.run.Objects.Delete(ctx, b.step.Cluster, ref)
 	if foreign, ok := errors.AsType[interface {
 		error
 		ManagedBy() []string
 	}](err); ok {
-		b.emitEvent(Event{
+		b.run.emitEvent(Event{
 			Type: EventNote, Cluster: b.step.Cluster, Message: fmt.Sprintf("not deleting %s, because it now has another manager: %v",
 				ref, foreign),
 		})

@@ -10,7 +10,8 @@ import (
 
 // stepBase is embedded by every stepAction, and provides defaults for its optional methods.
 type stepBase struct {
-	*planExecution
+	// run is not embedded, because the compiler would generate a wrapper for each of its methods in each step type.
+	run  *planExecution
 	step planner.Step
 }
 
@@ -18,8 +19,8 @@ func (stepBase) isAlreadyDone(context.Context) (bool, string) { return false, ""
 
 // journalIntent journals the next action, and the resource versions that it is based on.
 func (b stepBase) journalIntent(detail string, seen clusterSnapshot) error {
-	b.history.waitForStepRecorded(b.step.ID)
-	return b.Journal.Append(journal.Entry{
+	b.run.history.waitForStepRecorded(b.step.ID)
+	return b.run.Journal.Append(journal.Entry{
 		Event: journal.StepIntended, Step: b.step.ID, Kind: string(b.step.Kind),
 		Cluster: b.step.Cluster, Detail: detail, Seen: seen.resourceVersions(),
 	})
@@ -27,7 +28,7 @@ func (b stepBase) journalIntent(detail string, seen clusterSnapshot) error {
 
 // journalWrite journals a write that a cluster acknowledged.
 func (b stepBase) journalWrite(object, resourceVersion string) error {
-	return b.Journal.Append(journal.Entry{
+	return b.run.Journal.Append(journal.Entry{
 		Event: journal.StepWrote, Step: b.step.ID, Kind: string(b.step.Kind),
 		Cluster: b.step.Cluster, Object: object, ResourceVersion: resourceVersion,
 	})
@@ -35,12 +36,17 @@ func (b stepBase) journalWrite(object, resourceVersion string) error {
 
 func (stepBase) verifyStep(context.Context) error { return nil }
 
+// emitNote emits an [EventNote] for the step.
+func (b stepBase) emitNote(message string) {
+	b.run.emitEvent(b.run.newStepEvent(EventNote, b.step, message))
+}
+
 // waitTimeout returns the step's own timeout, or else the topology's.
 func (b stepBase) waitTimeout() time.Duration {
 	if within, err := time.ParseDuration(b.step.Payload.Within); err == nil {
 		return within
 	}
-	return b.planExecution.waitTimeout()
+	return b.run.waitTimeout()
 }
 
 func (b stepBase) waiter() waiter                       { return waiter{b} }

@@ -17,7 +17,7 @@ const certReloadInterval = 10 * time.Second
 type certificatesStep struct{ stepBase }
 
 func (c certificatesStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := c.observeAll(ctx, c.clustersToRead())
+	v := c.run.observeAll(ctx, c.clustersToRead())
 	if len(v.describeUnreachable(c.clustersToRead())) > 0 || c.updateReason(v) != "" || c.hasUnverifiedCertificates(v) {
 		return false, ""
 	}
@@ -26,10 +26,10 @@ func (c certificatesStep) isAlreadyDone(ctx context.Context) (bool, string) {
 
 func (c certificatesStep) updateReason(v clusterSnapshot) string {
 	current := v.states[c.step.Cluster].Certificates
-	if c.Topology.HasExternalCertificates() {
+	if c.run.Topology.HasExternalCertificates() {
 		return c.externalUpdateReason(v)
 	}
-	if why := certificates.ClusterRenewalReason(c.Topology, c.step.Cluster, current, c.Now()); why != "" || current == nil {
+	if why := certificates.ClusterRenewalReason(c.run.Topology, c.step.Cluster, current, c.run.Now()); why != "" || current == nil {
 		return why
 	}
 	switch wanted := c.step.Payload; {
@@ -42,11 +42,11 @@ func (c certificatesStep) updateReason(v clusterSnapshot) string {
 }
 
 func (c certificatesStep) performStep(ctx context.Context) error {
-	v := c.observeAll(ctx, c.clustersToRead())
+	v := c.run.observeAll(ctx, c.clustersToRead())
 	if err := c.journalIntent(c.step.Summary, v); err != nil {
 		return err
 	}
-	if c.Topology.HasExternalCertificates() {
+	if c.run.Topology.HasExternalCertificates() {
 		var err error
 		if v, err = c.waitForExternalCertificates(ctx); err != nil {
 			return err
@@ -60,17 +60,17 @@ func (c certificatesStep) performStep(ctx context.Context) error {
 	if err := c.writeCertificates(ctx, v); err != nil {
 		return err
 	}
-	return c.journalWrite("Secret/"+regions.CertificatesName(c.Topology.Metadata.Name), "")
+	return c.journalWrite("Secret/"+regions.CertificatesName(c.run.Topology.Metadata.Name), "")
 }
 
 func (c certificatesStep) writeCertificates(ctx context.Context, v clusterSnapshot) error {
 	switch cluster := c.step.Cluster; {
 	case c.step.Payload.Trust:
-		return c.HandingOn.Trust(ctx, cluster, certificates.StateAfterTrustUpdate(c.Topology, cluster, c.orderedStates(v)))
-	case regions.DistributesCertificates(c.Topology):
-		return c.HandingOn.HandOn(ctx, cluster, certificates.StateAfterDistribution(c.Topology, cluster, c.orderedStates(v)))
+		return c.run.HandingOn.Trust(ctx, cluster, certificates.StateAfterTrustUpdate(c.run.Topology, cluster, c.orderedStates(v)))
+	case regions.DistributesCertificates(c.run.Topology):
+		return c.run.HandingOn.HandOn(ctx, cluster, certificates.StateAfterDistribution(c.run.Topology, cluster, c.orderedStates(v)))
 	default:
-		return c.Certificates.Issue(ctx, cluster, c.step.Payload.Generation)
+		return c.run.Certificates.Issue(ctx, cluster, c.step.Payload.Generation)
 	}
 }
 
@@ -95,7 +95,7 @@ func (c certificatesStep) waitUntilPresented(ctx context.Context, trusted *strin
 	return c.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: c.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := c.observeAll(ctx, clusters)
+			v := c.run.observeAll(ctx, clusters)
 			missing := v.describeUnreachable(clusters)
 			if why := c.updateReason(v); len(missing) == 0 && why != "" && !c.trustsRequiredCAs(v) {
 				missing = append(missing, fmt.Sprintf("the certificates in %s to be updated (normally takes seconds; reason for the "+
@@ -119,15 +119,15 @@ func (c certificatesStep) waitUntilPresented(ctx context.Context, trusted *strin
 func (c certificatesStep) checkPresentedOrReload(
 	ctx context.Context, id regions.ReplicaID, state regions.CertificatesState, reloaded map[regions.ReplicaID]time.Time,
 ) []string {
-	presented, err := c.Certificates.Shown(ctx, id, state)
+	presented, err := c.run.Certificates.Shown(ctx, id, state)
 	if err != nil {
 		return []string{fmt.Sprintf("pod %s to present its certificate (retrying after an error: %v)", id, err)}
 	}
 	if presented {
 		return nil
 	}
-	if reload := c.Profile.Certificates.Reload; len(reload) > 0 && c.Now().Sub(reloaded[id]) >= certReloadInterval {
-		reloaded[id] = c.Now()
+	if reload := c.run.Profile.Certificates.Reload; len(reload) > 0 && c.run.Now().Sub(reloaded[id]) >= certReloadInterval {
+		reloaded[id] = c.run.Now()
 		if _, err := c.databaseClient().execInReplica(ctx, id, reload, certReloadInterval); err != nil {
 			return []string{fmt.Sprintf("pod %s to reload its certificate (retrying after an error: %v)", id, err)}
 		}

@@ -15,8 +15,8 @@ import (
 
 // clustersToRead returns all clusters if the certificates are issued externally, because they are compared across clusters.
 func (c certificatesStep) clustersToRead() []string {
-	if c.Topology.HasExternalCertificates() {
-		return c.activeClusters()
+	if c.run.Topology.HasExternalCertificates() {
+		return c.run.activeClusters()
 	}
 	return []string{c.step.Cluster}
 }
@@ -25,9 +25,9 @@ func (c certificatesStep) clustersToRead() []string {
 // others depend on them.
 func (c certificatesStep) orderedStates(v clusterSnapshot) []regions.ClusterState {
 	var out []regions.ClusterState
-	for _, cluster := range c.activeClusters() {
+	for _, cluster := range c.run.activeClusters() {
 		state := v.states[cluster]
-		if state.Record.Trust.Unproven == c.Run {
+		if state.Record.Trust.Unproven == c.run.Run {
 			state.Record.Trust.Unproven = ""
 		}
 		out = append(out, state)
@@ -42,10 +42,10 @@ func (c certificatesStep) externalUpdateReason(v clusterSnapshot) string {
 	switch {
 	case c.step.Payload.Trust:
 		changed = certificates.TrustChanged
-	case regions.DistributesCertificates(c.Topology):
+	case regions.DistributesCertificates(c.run.Topology):
 		changed = certificates.WasReissued // other steps change the CA bundle
 	}
-	if len(c.pendingIssuance(states, false)) > 0 || changed(c.Topology, c.step.Cluster, states) {
+	if len(c.pendingIssuance(states, false)) > 0 || changed(c.run.Topology, c.step.Cluster, states) {
 		return "new certificates were issued"
 	}
 	return ""
@@ -54,7 +54,7 @@ func (c certificatesStep) externalUpdateReason(v clusterSnapshot) string {
 // trustsRequiredCAs reports whether a step that adds CAs to the bundle has done so, even if some could be dropped by now.
 func (c certificatesStep) trustsRequiredCAs(v clusterSnapshot) bool {
 	states := c.orderedStates(v)
-	return c.step.Payload.Trust && len(c.describeUnissued(states)) == 0 && certificates.TrustsAllRequiredCAs(c.Topology, c.step.Cluster,
+	return c.step.Payload.Trust && len(c.describeUnissued(states)) == 0 && certificates.TrustsAllRequiredCAs(c.run.Topology, c.step.Cluster,
 		states)
 }
 
@@ -63,7 +63,7 @@ func (c certificatesStep) trustsRequiredCAs(v clusterSnapshot) bool {
 func (c certificatesStep) describeUnissued(states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
-		for _, file := range certificates.PendingFiles(c.Topology, s.Cluster, states) {
+		for _, file := range certificates.PendingFiles(c.run.Topology, s.Cluster, states) {
 			out = append(out, c.describePendingCertificate(s, file))
 		}
 	}
@@ -71,7 +71,7 @@ func (c certificatesStep) describeUnissued(states []regions.ClusterState) []stri
 }
 
 func (c certificatesStep) describePendingCertificate(s regions.ClusterState, file string) string {
-	name := regions.IssuedSecretName(c.Topology.Metadata.Name, file)
+	name := regions.IssuedSecretName(c.run.Topology.Metadata.Name, file)
 	if why := s.Certificates.Brought.Issuing[file]; why != "" {
 		return fmt.Sprintf("certificate %s to be issued in %s (Certificate/%s: %s)", file, s.Cluster, name, regions.SafeValue(why))
 	}
@@ -102,15 +102,15 @@ func (c certificatesStep) waitForExternalCertificates(ctx context.Context) (v cl
 	var states []regions.ClusterState
 	waited := false
 	err = c.waiter().pollUntil(ctx, waitSpec{
-		clusters: c.activeClusters(), timeout: c.waitTimeout(),
+		clusters: c.run.activeClusters(), timeout: c.waitTimeout(),
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v = c.observeAll(ctx, c.activeClusters())
+			v = c.run.observeAll(ctx, c.run.activeClusters())
 			states = c.orderedStates(v)
-			unusable = planner.CertificateProblems(c.Topology, c.Slots, c.step.Cluster, states, c.Now())
-			missing := append(v.describeUnreachable(c.activeClusters()), c.pendingIssuance(states, len(unusable) > 0)...)
+			unusable = planner.CertificateProblems(c.run.Topology, c.run.Slots, c.step.Cluster, states, c.run.Now())
+			missing := append(v.describeUnreachable(c.run.activeClusters()), c.pendingIssuance(states, len(unusable) > 0)...)
 			waited = waited || len(missing) > 0
-			if regions.DistributesCertificates(c.Topology) && !c.step.Payload.Trust && len(missing) == 0 {
-				missing = planner.DistributionBlockers(c.Topology, c.step.Cluster, states, c.Now())
+			if regions.DistributesCertificates(c.run.Topology) && !c.step.Payload.Trust && len(missing) == 0 {
+				missing = planner.DistributionBlockers(c.run.Topology, c.step.Cluster, states, c.run.Now())
 			}
 			return missing, nil
 		},
@@ -119,8 +119,8 @@ func (c certificatesStep) waitForExternalCertificates(ctx context.Context) (v cl
 		err = errors.New("the certificates in " + c.step.Cluster + " are not usable: " + strings.Join(unusable, "; "))
 	}
 	// The plan could not warn about this.
-	if warning := planner.CAExpiryWarning(c.Topology, c.step.Cluster, states); err == nil && waited && warning != "" {
-		c.emitEvent(c.newStepEvent(EventNote, c.step, warning))
+	if warning := planner.CAExpiryWarning(c.run.Topology, c.step.Cluster, states); err == nil && waited && warning != "" {
+		c.emitNote(warning)
 	}
 	return v, err
 }
@@ -137,15 +137,15 @@ func (c certificatesStep) pendingIssuance(states []regions.ClusterState, unusabl
 // reloadCABundle waits until every TLS replica has received the CA bundle, and then makes it reload. The certificate that a replica
 // presents proves nothing here, since it may be unchanged.
 func (c certificatesStep) reloadCABundle(ctx context.Context) error {
-	reload := c.Profile.Certificates.Reload
-	if !c.Topology.HasExternalCertificates() || c.Files == nil || len(reload) == 0 {
+	reload := c.run.Profile.Certificates.Reload
+	if !c.run.Topology.HasExternalCertificates() || c.run.Files == nil || len(reload) == 0 {
 		return nil
 	}
 	done := map[regions.ReplicaID]string{}
 	return c.waiter().pollUntil(ctx, waitSpec{
 		clusters: []string{c.step.Cluster}, timeout: c.waitTimeout(), pollInterval: certReloadInterval / 10,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := c.observeAll(ctx, []string{c.step.Cluster})
+			v := c.run.observeAll(ctx, []string{c.step.Cluster})
 			missing := v.describeUnreachable([]string{c.step.Cluster})
 			state := v.states[c.step.Cluster]
 			if len(missing) > 0 || state.Certificates == nil {
@@ -155,7 +155,7 @@ func (c certificatesStep) reloadCABundle(ctx context.Context) error {
 				if done[id] == state.Certificates.Trusted {
 					continue
 				}
-				arrived, err := c.Files.Arrived(ctx, id, *state.Certificates)
+				arrived, err := c.run.Files.Arrived(ctx, id, *state.Certificates)
 				if err == nil && arrived {
 					_, err = c.databaseClient().execInReplica(ctx, id, reload, certReloadInterval)
 				}

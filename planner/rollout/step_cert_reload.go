@@ -9,11 +9,11 @@ import (
 type reloadCertificatesStep struct{ stepBase }
 
 func (r reloadCertificatesStep) performStep(ctx context.Context) error {
-	if err := r.journalIntent(r.step.Summary, r.observeAll(ctx, r.activeClusters())); err != nil {
+	if err := r.journalIntent(r.step.Summary, r.run.observeAll(ctx, r.run.activeClusters())); err != nil {
 		return err
 	}
 	for _, id := range r.step.Payload.Targets {
-		result, err := r.databaseClient().execInReplica(ctx, id, r.Profile.Certificates.Reload, certReloadInterval)
+		result, err := r.databaseClient().execInReplica(ctx, id, r.run.Profile.Certificates.Reload, certReloadInterval)
 		if err == nil && result.ExitCode != 0 {
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
 		}

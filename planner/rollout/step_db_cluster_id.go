@@ -13,14 +13,14 @@ import (
 type recordClusterIDStep struct{ stepBase }
 
 func newRecordClusterIDAction(base stepBase) stepAction {
-	if base.Profile.Hooks.ClusterID == nil {
+	if base.run.Profile.Hooks.ClusterID == nil {
 		return nil
 	}
 	return recordClusterIDStep{base}
 }
 
 func (r recordClusterIDStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := r.observeAll(ctx, r.activeClusters())
+	v := r.run.observeAll(ctx, r.run.activeClusters())
 	id, err := recordedClusterID(v)
 	if err != nil || id == "" || v.firstError() != nil {
 		return false, ""
@@ -47,14 +47,14 @@ func (r recordClusterIDStep) performStep(ctx context.Context) error {
 // waitForAgreedClusterID waits until one replica of every cluster reports the same ID.
 func (r recordClusterIDStep) waitForAgreedClusterID(ctx context.Context) (id string, seen clusterSnapshot, err error) {
 	err = r.waiter().pollUntil(ctx, waitSpec{
-		clusters: r.activeClusters(), timeout: r.waitTimeout(), pollInterval: time.Second,
+		clusters: r.run.activeClusters(), timeout: r.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen = r.observeAll(ctx, r.activeClusters())
+			seen = r.run.observeAll(ctx, r.run.activeClusters())
 			recorded, err := recordedClusterID(seen)
 			if err != nil {
 				return nil, err
 			}
-			if missing := seen.describeUnreachable(r.activeClusters()); len(missing) > 0 {
+			if missing := seen.describeUnreachable(r.run.activeClusters()); len(missing) > 0 {
 				return missing, nil
 			}
 			reported, missing, err := r.databaseClient().agreedClusterID(ctx, seen, recorded)

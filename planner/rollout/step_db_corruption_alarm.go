@@ -14,7 +14,7 @@ type disarmCorruptionStep struct{ stepBase }
 
 // performStep repeats the command until the alarm is gone. The command clears every alarm, so no current member may have one.
 func (s disarmCorruptionStep) performStep(ctx context.Context) error {
-	config := s.Profile.Members.Recovery
+	config := s.run.Profile.Members.Recovery
 	return s.memberClient().withAlarms().pollMembers(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot,
 		members regions.DatabaseMembers,
 	) error {
@@ -47,7 +47,7 @@ func (s disarmCorruptionStep) performStep(ctx context.Context) error {
 func (s disarmCorruptionStep) verifyStep(ctx context.Context) error {
 	return s.pollAllClusters(ctx, s.waitTimeout(), func(_ context.Context, seen clusterSnapshot) error {
 		for _, state := range seen.sortedStates() {
-			for _, id := range s.expectedDown.requiredReplicas(state) {
+			for _, id := range s.run.expectedDown.requiredReplicas(state) {
 				if pod := planner.FindPod(state, id); pod != nil && pod.Running() && !pod.Ready && !pod.IsCrashLooping() {
 					return pendingError("pod " + id.String() + " to become ready after the alarm was cleared")
 				}
@@ -64,5 +64,5 @@ func (b stepBase) failIfCorrupt(members regions.DatabaseMembers) error {
 		return nil
 	}
 	return stalePlanError(fmt.Sprintf("alarm %s is active for member %s (%s); `quorate status` lists the recovery steps",
-		b.Profile.Members.Recovery.Advice.Alarm, members[at].ID, regions.SafeValue(members[at].Host)))
+		b.run.Profile.Members.Recovery.Advice.Alarm, members[at].ID, regions.SafeValue(members[at].Host)))
 }

@@ -26,7 +26,7 @@ func (i initDatabaseStep) performStep(ctx context.Context) error {
 		return err
 	}
 	if err := i.databaseClient().updateDatabaseRecord(ctx, func(d *regions.DatabaseRecord) {
-		d.IntentRun, d.IntentReplica = i.Run, i.targetReplica().String()
+		d.IntentRun, d.IntentReplica = i.run.Run, i.targetReplica().String()
 	}); err != nil {
 		return err
 	}
@@ -38,16 +38,16 @@ func (i initDatabaseStep) performStep(ctx context.Context) error {
 func (i initDatabaseStep) waitUntilSafeToInit(ctx context.Context) (clusterSnapshot, error) {
 	var seen clusterSnapshot
 	err := i.waiter().pollUntil(ctx, waitSpec{
-		clusters: i.activeClusters(), timeout: i.waitTimeout(), pollInterval: guardPollInterval,
+		clusters: i.run.activeClusters(), timeout: i.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen = i.observeAll(ctx, i.activeClusters())
+			seen = i.run.observeAll(ctx, i.run.activeClusters())
 			for _, state := range seen.sortedStates() {
 				if err := i.refuseSecondDatabase(state); err != nil {
 					return nil, err
 				}
 			}
-			missing := seen.describeUnreachable(i.activeClusters())
-			if len(missing) > 0 || i.plan.Promise.InForce {
+			missing := seen.describeUnreachable(i.run.activeClusters())
+			if len(missing) > 0 || i.run.plan.Promise.InForce {
 				return missing, nil
 			}
 			return i.describeNotRunning(ctx, seen), nil
@@ -63,7 +63,7 @@ func (i initDatabaseStep) waitUntilSafeToInit(ctx context.Context) (clusterSnaps
 func (i initDatabaseStep) describeNotRunning(ctx context.Context, v clusterSnapshot) []string {
 	var missing []string
 	var running []regions.ReplicaID
-	for _, r := range i.Topology.Replicas() {
+	for _, r := range i.run.Topology.Replicas() {
 		if blocker := planner.ReadinessBlocker(v.states[r.ID.Cluster], r.ID, planner.ConditionRunning); blocker != "" {
 			missing = append(missing, blocker)
 			continue
@@ -87,27 +87,27 @@ func (i initDatabaseStep) refuseSecondDatabase(state regions.ClusterState) error
 }
 
 func (i initDatabaseStep) runInitCommand(ctx context.Context) error {
-	hook := i.Profile.Hooks.Init
+	hook := i.run.Profile.Hooks.Init
 	result, err := i.databaseClient().runHook(ctx, i.targetReplica(), *hook)
 	if err != nil {
 		return fmt.Errorf("cannot initialise the database in pod %s: %w", i.targetReplica(), err)
 	}
 	if !result.Succeeded(*hook) {
 		return fmt.Errorf("cannot initialise the database in pod %s: %s: exit code %d: %s", i.targetReplica(),
-			hooks.DescribeCommand(hook.Command(i.databaseClient().advertisedHost(i.targetReplica()), i.Profile.SeedPort)), result.ExitCode,
-			firstLine(result.Stderr+result.Stdout))
+			hooks.DescribeCommand(hook.Command(i.databaseClient().advertisedHost(i.targetReplica()), i.run.Profile.SeedPort)),
+			result.ExitCode, firstLine(result.Stderr+result.Stdout))
 	}
 	return i.journalWrite("database", "")
 }
 
 // verifyStep reads the database's own cluster ID and records it in every cluster.
 func (i initDatabaseStep) verifyStep(ctx context.Context) error {
-	if i.Profile.Hooks.ClusterID == nil {
+	if i.run.Profile.Hooks.ClusterID == nil {
 		return nil
 	}
 	clusterID := ""
 	err := i.waiter().pollUntil(ctx, waitSpec{
-		clusters: i.activeClusters(), timeout: i.waitTimeout(), pollInterval: time.Second,
+		clusters: i.run.activeClusters(), timeout: i.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			reported, missing := i.databaseClient().queryClusterID(ctx, i.targetReplica())
 			if missing != "" {

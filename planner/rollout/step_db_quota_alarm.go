@@ -20,17 +20,17 @@ type disarmQuotaAlarmStep struct {
 }
 
 func newDisarmAlarmAction(b stepBase) stepAction {
-	if b.step.Payload.Replaces && b.Profile.Members.Recovery != nil {
+	if b.step.Payload.Replaces && b.run.Profile.Members.Recovery != nil {
 		return disarmCorruptionStep{b}
 	}
-	if b.Profile.Hooks.Space == nil || b.Profile.Hooks.Gate == nil {
+	if b.run.Profile.Hooks.Space == nil || b.run.Profile.Hooks.Gate == nil {
 		return nil
 	}
-	return disarmQuotaAlarmStep{b, *b.Profile.Hooks.Space}
+	return disarmQuotaAlarmStep{b, *b.run.Profile.Hooks.Space}
 }
 
 func (s disarmQuotaAlarmStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	members, missing := s.queryMemberSizes(ctx, s.observeAll(ctx, s.activeClusters()))
+	members, missing := s.queryMemberSizes(ctx, s.run.observeAll(ctx, s.run.activeClusters()))
 	return len(missing) == 0 && !slices.ContainsFunc(members, answers.HasQuotaAlarm), "the alarm is not active"
 }
 
@@ -38,7 +38,7 @@ func (s disarmQuotaAlarmStep) isAlreadyDone(ctx context.Context) (bool, string) 
 func (s disarmQuotaAlarmStep) queryMemberSizes(ctx context.Context, v clusterSnapshot) (members []answers.QuotaUsage, missing []string) {
 	states := v.sortedStates()
 	reported := make([][]answers.QuotaUsage, len(states))
-	group := s.Clock.Group()
+	group := s.run.Clock.Group()
 	for i, state := range states {
 		if id, found := firstReadyReplica(state); found {
 			group.Go(func() error {
@@ -49,8 +49,8 @@ func (s disarmQuotaAlarmStep) queryMemberSizes(ctx context.Context, v clusterSna
 		}
 	}
 	_ = group.Wait() // the goroutines return no errors
-	members, missing = planner.WithConfiguredQuotas(s.Topology, s.Profile, answers.MajorityQuotaUsage(reported), states...),
-		v.describeUnreachable(s.activeClusters())
+	members, missing = planner.WithConfiguredQuotas(s.run.Topology, s.run.Profile, answers.MajorityQuotaUsage(reported), states...),
+		v.describeUnreachable(s.run.activeClusters())
 	for _, host := range s.healthChecker().expectedHosts(v) {
 		if !slices.ContainsFunc(members, func(m answers.QuotaUsage) bool { return m.Host == host }) {
 			missing = append(missing, "member "+host+" to report its database size")
@@ -62,9 +62,9 @@ func (s disarmQuotaAlarmStep) queryMemberSizes(ctx context.Context, v clusterSna
 // performStep checks health last, because the command clears every alarm and so there must be no other.
 func (s disarmQuotaAlarmStep) performStep(ctx context.Context) error {
 	return s.waiter().pollUntil(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: s.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
+		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := s.observeAll(ctx, s.activeClusters())
+			v := s.run.observeAll(ctx, s.run.activeClusters())
 			members, missing := s.queryMemberSizes(ctx, v)
 			if len(missing) > 0 || !slices.ContainsFunc(members, answers.HasQuotaAlarm) {
 				return missing, nil

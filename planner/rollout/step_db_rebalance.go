@@ -14,7 +14,7 @@ import (
 type waitForRebalanceStep struct{ stepBase }
 
 func newRebalanceAction(base stepBase) stepAction {
-	if base.Profile.Hooks.Placement == nil {
+	if base.run.Profile.Hooks.Placement == nil {
 		return nil
 	}
 	return waitForRebalanceStep{base}
@@ -22,21 +22,21 @@ func newRebalanceAction(base stepBase) stepAction {
 
 // performStep fails only if rebalancing stalls: the timeout restarts whenever the number of remaining ranges reaches a new low.
 func (p waitForRebalanceStep) performStep(ctx context.Context) error {
-	s := &rebalanceProgress{waitForRebalanceStep: p, began: p.Now(), fewestLeft: math.MaxInt}
+	s := &rebalanceProgress{waitForRebalanceStep: p, began: p.run.Now(), fewestLeft: math.MaxInt}
 	for s.fewestLeft > 0 {
 		err := p.waiter().pollUntil(ctx, waitSpec{
-			clusters: p.activeClusters(), timeout: p.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
+			clusters: p.run.activeClusters(), timeout: p.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
 			pending: s.checkProgress,
 		})
 		switch {
-		case err != nil && ctx.Err() == nil && !p.isStopRequested(ctx):
+		case err != nil && ctx.Err() == nil && !p.run.isStopRequested(ctx):
 			return fmt.Errorf("%w. Until rebalancing finishes, the database does not tolerate the loss of a region. Check whether full "+
 				"disks or the database's placement constraints block rebalancing. Then re-run the command", err)
 		case err != nil:
 			return err
 		}
 	}
-	p.rebalancedRules.Store(&p.step.Payload.Rules)
+	p.run.rebalancedRules.Store(&p.step.Payload.Rules)
 	return nil
 }
 
@@ -49,12 +49,12 @@ type rebalanceProgress struct {
 
 // checkProgress backs off over time, because the query reads the location of every range.
 func (s *rebalanceProgress) checkProgress(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-	if now := s.Now(); len(s.missing) > 0 && now.Sub(s.lastChecked) < min(now.Sub(s.began)/10, maxProgressPollInterval) {
+	if now := s.run.Now(); len(s.missing) > 0 && now.Sub(s.lastChecked) < min(now.Sub(s.began)/10, maxProgressPollInterval) {
 		return s.missing, nil
 	}
-	s.lastChecked = s.Now()
-	hook := s.Profile.Hooks.Placement.Hook
-	stdout, err := s.databaseClient().runQueryHook(ctx, s.observeAll(ctx, s.activeClusters()), hook)
+	s.lastChecked = s.run.Now()
+	hook := s.run.Profile.Hooks.Placement.Hook
+	stdout, err := s.databaseClient().runQueryHook(ctx, s.run.observeAll(ctx, s.run.activeClusters()), hook)
 	var now regions.RangePlacement
 	if err == nil {
 		now, err = answers.ReadPlacement(hook, stdout)

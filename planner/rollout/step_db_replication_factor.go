@@ -15,7 +15,7 @@ import (
 type setReplicationFactorStep struct{ stepBase }
 
 func newReplicationAction(base stepBase) stepAction {
-	if base.Profile.Hooks.Replication == nil {
+	if base.run.Profile.Hooks.Replication == nil {
 		return nil
 	}
 	return setReplicationFactorStep{base}
@@ -26,13 +26,13 @@ func (r setReplicationFactorStep) isAlreadyDone(ctx context.Context) (bool, stri
 	if err != nil || voters < r.step.Payload.Voters {
 		return false, ""
 	}
-	return true, fmt.Sprintf("%s already has replication factor %d", r.Profile.Hooks.Replication.Default, voters)
+	return true, fmt.Sprintf("%s already has replication factor %d", r.run.Profile.Hooks.Replication.Default, voters)
 }
 
 // queryReplicationFactor returns the default number of voters. If the query fails, missing says what to wait for.
 func (r setReplicationFactorStep) queryReplicationFactor(ctx context.Context) (voters int, missing string, err error) {
-	config := r.Profile.Hooks.Replication
-	stdout, err := r.databaseClient().runQueryHook(ctx, r.observeAll(ctx, r.activeClusters()), config.Show)
+	config := r.run.Profile.Hooks.Replication
+	stdout, err := r.databaseClient().runQueryHook(ctx, r.run.observeAll(ctx, r.run.activeClusters()), config.Show)
 	var rules []regions.ReplicationRule
 	if err == nil {
 		rules, err = answers.ReadReplication(*config, stdout)
@@ -44,24 +44,24 @@ func (r setReplicationFactorStep) queryReplicationFactor(ctx context.Context) (v
 }
 
 func (r setReplicationFactorStep) performStep(ctx context.Context) error {
-	v := r.observeAll(ctx, r.activeClusters())
+	v := r.run.observeAll(ctx, r.run.activeClusters())
 	if err := r.journalIntent(r.step.Summary, v); err != nil {
 		return err
 	}
-	r.recordReplicationStatus(v, false) // the data is under-replicated from now on
-	return r.databaseClient().runMutatingHook(ctx, v, r.Profile.Hooks.Replication.Set, strconv.Itoa(r.step.Payload.Voters))
+	r.run.recordReplicationStatus(v, false) // the data is under-replicated from now on
+	return r.databaseClient().runMutatingHook(ctx, v, r.run.Profile.Hooks.Replication.Set, strconv.Itoa(r.step.Payload.Voters))
 }
 
 func (r setReplicationFactorStep) verifyStep(ctx context.Context) error {
 	return r.waiter().pollUntil(ctx, waitSpec{
-		clusters: r.activeClusters(), timeout: r.waitTimeout(), pollInterval: time.Second,
+		clusters: r.run.activeClusters(), timeout: r.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			voters, missing, err := r.queryReplicationFactor(ctx)
 			switch {
 			case err != nil:
 				return []string{missing}, nil
 			case voters < r.step.Payload.Voters:
-				return []string{fmt.Sprintf("%s to have replication factor %d (currently %d)", r.Profile.Hooks.Replication.Default,
+				return []string{fmt.Sprintf("%s to have replication factor %d (currently %d)", r.run.Profile.Hooks.Replication.Default,
 					r.step.Payload.Voters, voters)}, nil
 			}
 			return nil, nil

@@ -11,13 +11,13 @@ import (
 type applySettingsStep struct{ stepBase }
 
 func (s applySettingsStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	unset, err := s.findUnsetSettings(ctx, s.observeAll(ctx, s.activeClusters()))
+	unset, err := s.findUnsetSettings(ctx, s.run.observeAll(ctx, s.run.activeClusters()))
 	return err == nil && len(unset) == 0, "all database settings are already set"
 }
 
 func (s applySettingsStep) findUnsetSettings(ctx context.Context, v clusterSnapshot) ([]kustomize.Setting, error) {
 	var out []kustomize.Setting
-	for _, setting := range s.Profile.Settings {
+	for _, setting := range s.run.Profile.Settings {
 		stdout, err := s.databaseClient().runQueryHook(ctx, v, setting.Show)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read a database setting: %w", err)
@@ -30,7 +30,7 @@ func (s applySettingsStep) findUnsetSettings(ctx context.Context, v clusterSnaps
 }
 
 func (s applySettingsStep) performStep(ctx context.Context) error {
-	v := s.observeAll(ctx, s.activeClusters())
+	v := s.run.observeAll(ctx, s.run.activeClusters())
 	unset, err := s.findUnsetSettings(ctx, v)
 	if err != nil {
 		return err

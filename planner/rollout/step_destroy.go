@@ -18,7 +18,7 @@ func (s deleteStatefulSetsStep) performStep(ctx context.Context) error {
 		err := s.waiter().pollUntil(ctx, waitSpec{
 			clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(), pollInterval: guardPollInterval,
 			pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-				seen := s.observeAll(ctx, []string{s.step.Cluster})
+				seen := s.run.observeAll(ctx, []string{s.step.Cluster})
 				if missing := seen.describeUnreachable([]string{s.step.Cluster}); len(missing) > 0 {
 					return missing, nil
 				}
@@ -56,7 +56,7 @@ func (s deleteStatefulSetsStep) deleteOrphanedPods(ctx context.Context, seen clu
 }
 
 func (s deleteStatefulSetsStep) deleteStatefulSet(ctx context.Context, seen clusterSnapshot, sts regions.StatefulSetState) error {
-	if !s.plan.HasStep(func(t planner.Traits) bool { return t.Erases }) {
+	if !s.run.plan.HasStep(func(t planner.Traits) bool { return t.Erases }) {
 		targets := slices.DeleteFunc(slices.Clone(s.step.Payload.Targets), func(id regions.ReplicaID) bool {
 			return planner.IsRetainedByMembershipChange(seen.states[id.Cluster], id)
 		})
@@ -67,7 +67,7 @@ func (s deleteStatefulSetsStep) deleteStatefulSet(ctx context.Context, seen clus
 	if err := s.journalIntent("delete StatefulSet/"+sts.Name, seen); err != nil {
 		return err
 	}
-	if err := s.Removal.End(ctx, s.step.Cluster, sts); err != nil {
+	if err := s.run.Removal.End(ctx, s.step.Cluster, sts); err != nil {
 		return fmt.Errorf("cannot delete StatefulSet %s in %s: %w", sts.Name, s.step.Cluster, err)
 	}
 	return s.journalWrite("StatefulSet/"+sts.Name, "")
@@ -103,7 +103,7 @@ func (e deleteDataStep) performStep(ctx context.Context) error {
 		switch {
 		case ref.IsBuiltinKind("PersistentVolumeClaim"):
 			pvcs = append(pvcs, ref)
-		case ref.IsBuiltinKind("ConfigMap") && ref.Name == regions.StateConfigMapName(e.plan.Deployment):
+		case ref.IsBuiltinKind("ConfigMap") && ref.Name == regions.StateConfigMapName(e.run.plan.Deployment):
 			stateConfigMaps = append(stateConfigMaps, ref)
 		default:
 			others = append(others, ref)
@@ -127,7 +127,7 @@ func (e deleteDataStep) deleteVolumes(ctx context.Context, pvcs []regions.Object
 		return err
 	}
 	for _, ref := range pvcs {
-		if err := e.Removal.EraseClaim(ctx, e.step.Cluster, ref.Name); err != nil {
+		if err := e.run.Removal.EraseClaim(ctx, e.step.Cluster, ref.Name); err != nil {
 			return fmt.Errorf("cannot delete %s in %s: %w", ref, e.step.Cluster, err)
 		}
 		if err := e.journalWrite(ref.String(), ""); err != nil {
@@ -152,7 +152,7 @@ func (e deleteDataStep) deleteObjectsAndWait(ctx context.Context, refs []regions
 }
 
 func (e deleteDataStep) deleteObject(ctx context.Context, ref regions.ObjectRef) error {
-	if ref.IsBuiltinKind("Secret") && slices.Contains(certificates.CertManagerSecretNames(e.Topology), ref.Name) {
+	if ref.IsBuiltinKind("Secret") && slices.Contains(certificates.CertManagerSecretNames(e.run.Topology), ref.Name) {
 		return e.deleteIssuedSecret(ctx, ref)
 	}
 	return e.deleteManagedObject(ctx, ref)
@@ -160,12 +160,12 @@ func (e deleteDataStep) deleteObject(ctx context.Context, ref regions.ObjectRef)
 
 // deleteIssuedSecret deletes a Secret that cert-manager populated, or reports why it remains.
 func (e deleteDataStep) deleteIssuedSecret(ctx context.Context, ref regions.ObjectRef) error {
-	why, err := e.HandingOn.EraseIssued(ctx, e.step.Cluster, ref.Name)
+	why, err := e.run.HandingOn.EraseIssued(ctx, e.step.Cluster, ref.Name)
 	if err != nil {
 		return fmt.Errorf("cannot delete %s in %s: %w", ref, e.step.Cluster, err)
 	}
 	if why != "" {
-		e.emitEvent(Event{
+		e.run.emitEvent(Event{
 			Type: EventNote, Cluster: e.step.Cluster, Message: fmt.Sprintf("%s was not deleted and still contains a private key of the "+
 				"replicas: %s", ref, why),
 		})

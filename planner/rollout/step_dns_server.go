@@ -23,7 +23,7 @@ func (c dnsCredentialsStep) clustersToRead() []string {
 }
 
 func (c dnsCredentialsStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := c.observeAll(ctx, c.clustersToRead())
+	v := c.run.observeAll(ctx, c.clustersToRead())
 	if len(v.describeUnreachable(c.clustersToRead())) > 0 || len(c.describeMissingPermission(v)) > 0 {
 		return false, ""
 	}
@@ -34,7 +34,7 @@ func (c dnsCredentialsStep) isAlreadyDone(ctx context.Context) (bool, string) {
 }
 
 func (c dnsCredentialsStep) credentialsToIssue(v clusterSnapshot) planner.DNSCredentialsUpdate {
-	for _, due := range planner.DNSCredentialsUpdates(c.Topology, v.sortedStates()) {
+	for _, due := range planner.DNSCredentialsUpdates(c.run.Topology, v.sortedStates()) {
 		if due.Cluster == c.step.Cluster {
 			due.Peers = slices.DeleteFunc(due.Peers, func(peer string) bool {
 				return !slices.Contains(c.step.Payload.Peers, peer)
@@ -54,7 +54,7 @@ func (c dnsCredentialsStep) describeMissingPermission(v clusterSnapshot) []strin
 }
 
 func (c dnsCredentialsStep) secretName() string {
-	return "Secret/" + regions.CredentialsSecretName(c.Topology.Metadata.Name)
+	return "Secret/" + regions.CredentialsSecretName(c.run.Topology.Metadata.Name)
 }
 
 func (c dnsCredentialsStep) performStep(ctx context.Context) error {
@@ -62,7 +62,7 @@ func (c dnsCredentialsStep) performStep(ctx context.Context) error {
 	err := c.waiter().pollUntil(ctx, waitSpec{
 		clusters: c.clustersToRead(), timeout: c.waitTimeout(), pollInterval: dnsServerPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen = c.observeAll(ctx, c.clustersToRead())
+			seen = c.run.observeAll(ctx, c.clustersToRead())
 			return append(seen.describeUnreachable(c.clustersToRead()), c.describeMissingPermission(seen)...), nil
 		},
 	})
@@ -76,7 +76,7 @@ func (c dnsCredentialsStep) performStep(ctx context.Context) error {
 	if err := c.journalIntent(due.Summary(), seen); err != nil {
 		return err
 	}
-	if err := c.Credentials.Issue(ctx, c.step.Cluster, due.Peers); err != nil {
+	if err := c.run.Credentials.Issue(ctx, c.step.Cluster, due.Peers); err != nil {
 		return fmt.Errorf("%w (the credentials issued so far are kept; the next apply issues the rest)", err)
 	}
 	return c.journalWrite(c.secretName(), "")
@@ -86,7 +86,7 @@ func (c dnsCredentialsStep) verifyStep(ctx context.Context) error {
 	return c.waiter().pollUntil(ctx, waitSpec{
 		clusters: c.clustersToRead(), timeout: c.waitTimeout(), pollInterval: dnsServerPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := c.observeAll(ctx, c.clustersToRead())
+			v := c.run.observeAll(ctx, c.clustersToRead())
 			missing := append(v.describeUnreachable(c.clustersToRead()), c.describeMissingPermission(v)...)
 			if due := c.credentialsToIssue(v); len(missing) == 0 && len(due.Peers)+len(due.Extra) > 0 {
 				missing = append(missing, fmt.Sprintf("%s in %s to be updated with the DNS server's credentials for %s (normally takes "+
@@ -122,26 +122,26 @@ func (a waitForDNSServerStep) verifyStep(ctx context.Context) error {
 		clusters: []string{a.step.Cluster}, timeout: a.waitTimeout(), pollInterval: dnsServerPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) { return a.describeNotReady(ctx), nil },
 	})
-	if !a.Topology.MayHaveLoadBalancers() && !a.Topology.UsesHostNetwork() {
+	if !a.run.Topology.MayHaveLoadBalancers() && !a.run.Topology.UsesHostNetwork() {
 		return err
 	}
 	return withHintIfTimedOut(err, "check the log of container quorate in the new pods of Deployment "+
-		regions.DNSServerName(a.Topology.Metadata.Name)+". If it rejects spec.network.mode, set serve.inCluster.image to this version of "+
-		"quorate. If it cannot watch another cluster, make sure that cluster is reachable and has the current overlay. Then re-run the "+
-		"command")
+		regions.DNSServerName(a.run.Topology.Metadata.Name)+". If it rejects spec.network.mode, set serve.inCluster.image to this "+
+		"version of quorate. If it cannot watch another cluster, make sure that cluster is reachable and has the current overlay. Then "+
+		"re-run the command")
 }
 
 // describeNotReady re-reads the cluster and returns why the DNS server is not serving.
 func (a waitForDNSServerStep) describeNotReady(ctx context.Context) []string {
 	clusters := []string{a.step.Cluster}
-	v := a.observeAll(ctx, clusters)
+	v := a.run.observeAll(ctx, clusters)
 	if unreachable := v.describeUnreachable(clusters); len(unreachable) > 0 {
 		return unreachable
 	}
 	if missing := v.states[a.step.Cluster].Authority.NotReadyReason(); missing != "" {
 		return []string{fmt.Sprintf("the DNS server in %s to become ready (%s)", a.step.Cluster, missing)}
 	}
-	if err := a.Authority.Answers(ctx, a.step.Cluster); err != nil {
+	if err := a.run.Authority.Answers(ctx, a.step.Cluster); err != nil {
 		return []string{fmt.Sprintf("the DNS server in %s to serve the DNS zone (retrying after an error: %v)", a.step.Cluster, err)}
 	}
 	return nil

@@ -110,15 +110,15 @@ type injectFaultStep struct{ stepBase }
 // performStep re-checks all clusters first, because something may have failed since planning.
 func (f injectFaultStep) performStep(ctx context.Context) error {
 	return f.waiter().pollUntil(ctx, waitSpec{
-		clusters: f.activeClusters(), timeout: f.waitTimeout(), pollInterval: guardPollInterval,
+		clusters: f.run.activeClusters(), timeout: f.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			fresh := f.observeAll(ctx, f.activeClusters())
-			if by := f.describePause(fresh); by != "" {
+			fresh := f.run.observeAll(ctx, f.run.activeClusters())
+			if by := f.run.describePause(fresh); by != "" {
 				return nil, errPaused(by)
 			}
-			if missing := append(fresh.describeUnreachable(f.activeClusters()),
+			if missing := append(fresh.describeUnreachable(f.run.activeClusters()),
 				slices.Concat(sortedReasons(f.disruptionGuard().unhealthyReplicas(ctx, fresh)),
-					f.plan.NodeWaitConditions(f.step, fresh.sortedStates()))...); len(missing) > 0 {
+					f.run.plan.NodeWaitConditions(f.step, fresh.sortedStates()))...); len(missing) > 0 {
 				return missing, nil
 			}
 			if missing := f.disruptionGuard().unreachableReplicas(ctx, fresh, f.step.Payload.Targets); len(missing) > 0 {
@@ -141,17 +141,17 @@ func (f injectFaultStep) injectFault(ctx context.Context, seen clusterSnapshot) 
 	}
 	targets := f.step.Payload.Targets
 	clusters := planner.ClustersOfReplicas(targets)
-	f.startFaultRenewal(ctx, clusters)
-	f.emitEvent(f.newStepEvent(EventFault, f.step, "injecting failure: "+f.step.Summary)) // measurements start here
+	f.run.startFaultRenewal(ctx, clusters)
+	f.run.emitEvent(f.run.newStepEvent(EventFault, f.step, "injecting failure: "+f.step.Summary)) // measurements start here
 	return f.runInClusters(clusters, func(cluster string) error {
-		return f.Faults.Begin(ctx, cluster, f.step.Payload.Fault, replicasInCluster(cluster, targets))
+		return f.run.Faults.Begin(ctx, cluster, f.step.Payload.Fault, replicasInCluster(cluster, targets))
 	})
 }
 
 // runInClusters calls do for all clusters in parallel. One failure does not stop the others.
 func (f injectFaultStep) runInClusters(clusters []string, do func(cluster string) error) error {
 	errs := make([]error, len(clusters))
-	group := f.Clock.Group()
+	group := f.run.Clock.Group()
 	for i, cluster := range clusters {
 		group.Go(func() error { errs[i] = do(cluster); return nil })
 	}
@@ -173,20 +173,21 @@ func (f injectFaultStep) verifyStep(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the plan has an invalid failure duration %q: %w. Report this bug in quorate", f.step.Payload.Duration, err)
 	}
-	began, isPartition := f.Now(), f.step.Payload.Fault.IsNetworkPartition()
-	remaining := func() time.Duration { return max(0, duration-f.Now().Sub(began)) }
+	began, isPartition := f.run.Now(), f.step.Payload.Fault.IsNetworkPartition()
+	remaining := func() time.Duration { return max(0, duration-f.run.Now().Sub(began)) }
 	return f.waiter().pollUntil(ctx, waitSpec{
-		clusters: f.activeClusters(), timeout: duration + f.waitTimeout(), pollInterval: steadyStatePollInterval, nextCheckIn: remaining,
+		clusters: f.run.activeClusters(), timeout: duration + f.waitTimeout(), pollInterval: steadyStatePollInterval,
+		nextCheckIn: remaining,
 		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
 			switch down := f.lostNonTargets(v); {
 			case len(down) > 0:
 				return nil, errDrillAborted(down)
 			case remaining() == 0 && isPartition:
 				return nil, networkPartition{f}.verifyStillBlocked(ctx)
-			case remaining() == 0, f.isStopRequested(ctx):
+			case remaining() == 0, f.run.isStopRequested(ctx):
 				return nil, nil
 			case !isPartition && len(f.servingTargets(v)) > 0: // the watch may be stale, so read again
-				if serving := f.servingTargets(f.observeAll(ctx, f.activeClusters())); len(serving) > 0 {
+				if serving := f.servingTargets(f.run.observeAll(ctx, f.run.activeClusters())); len(serving) > 0 {
 					return nil, fmt.Errorf("the injected failure ended early because quorate did not renew it in time; these replicas "+
 						"are serving again: %s", joinReplicaIDs(serving))
 				}
@@ -227,10 +228,10 @@ type revertFaultStep struct{ stepBase }
 
 func (h revertFaultStep) performStep(ctx context.Context) error {
 	return h.waiter().pollUntil(ctx, waitSpec{
-		clusters: h.activeClusters(), timeout: h.waitTimeout(), pollInterval: guardPollInterval,
+		clusters: h.run.activeClusters(), timeout: h.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			var missing []string
-			failed := h.revertFaults(ctx)
+			failed := h.run.revertFaults(ctx)
 			for _, cluster := range failed {
 				missing = append(missing, "the injected failure in "+cluster+" to be reverted")
 			}

@@ -49,19 +49,19 @@ func (s deleteAllPodsStep) performStep(ctx context.Context) error {
 	}
 	targets := s.step.Payload.Targets
 	clusters := planner.ClustersOfReplicas(targets)
-	s.startFaultRenewal(ctx, clusters)
+	s.run.startFaultRenewal(ctx, clusters)
 	if err := s.runInClusters(clusters, func(cluster string) error {
-		return s.Faults.Begin(ctx, cluster, planner.FaultStop, nil)
+		return s.run.Faults.Begin(ctx, cluster, planner.FaultStop, nil)
 	}); err != nil {
 		return fmt.Errorf("cannot block pod creation: %w", err)
 	}
 	if seen, err = s.recheckAfterBlocking(ctx); err != nil {
 		return err
 	}
-	s.fullRestart = &fullRestartBaseline{clusters: seen, databaseID: databaseID}
-	s.emitEvent(s.newStepEvent(EventFault, s.step, "injecting failure: "+s.step.Summary)) // measurements start here
+	s.run.fullRestart = &fullRestartBaseline{clusters: seen, databaseID: databaseID}
+	s.run.emitEvent(s.run.newStepEvent(EventFault, s.step, "injecting failure: "+s.step.Summary)) // measurements start here
 	return s.runInClusters(clusters, func(cluster string) error {
-		return s.Faults.Begin(ctx, cluster, planner.FaultRestart, replicasInCluster(cluster, targets))
+		return s.run.Faults.Begin(ctx, cluster, planner.FaultRestart, replicasInCluster(cluster, targets))
 	})
 }
 
@@ -69,7 +69,7 @@ func (s deleteAllPodsStep) performStep(ctx context.Context) error {
 // replica that is down, whose pod could not be recreated now.
 func (s deleteAllPodsStep) recheckAfterBlocking(ctx context.Context) (seen clusterSnapshot, err error) {
 	err = s.waiter().pollUntil(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: blockedWaitTimeout, pollInterval: guardPollInterval, interruptible: true,
+		clusters: s.run.activeClusters(), timeout: blockedWaitTimeout, pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
 			seen, missing, err = s.checkPreconditions(ctx)
 			if down := sortedReasons(downReplicaReasons(seen)); err == nil && len(down) > 0 {
@@ -78,7 +78,7 @@ func (s deleteAllPodsStep) recheckAfterBlocking(ctx context.Context) (seen clust
 			return missing, err
 		},
 	})
-	if err == nil && s.isStopRequested(ctx) {
+	if err == nil && s.run.isStopRequested(ctx) {
 		err = ErrStopped
 	}
 	return seen, err
@@ -87,10 +87,10 @@ func (s deleteAllPodsStep) recheckAfterBlocking(ctx context.Context) (seen clust
 // waitUntilSafe also waits for the database ID and for a test write, because the drill could verify nothing without them.
 func (s deleteAllPodsStep) waitUntilSafe(ctx context.Context) (seen clusterSnapshot, databaseID string, err error) {
 	err = s.waiter().pollUntil(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: s.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
+		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
-			if s.CheckTestWrite != nil {
-				if err := s.CheckTestWrite(); err != nil {
+			if s.run.CheckTestWrite != nil {
+				if err := s.run.CheckTestWrite(); err != nil {
 					return []string{"the database to acknowledge a test write (" + regions.SafeLine(err.Error()) + ")"}, nil
 				}
 			}
@@ -107,8 +107,8 @@ func (s deleteAllPodsStep) waitUntilSafe(ctx context.Context) (seen clusterSnaps
 }
 
 func (s deleteAllPodsStep) queryDatabaseID(ctx context.Context, v clusterSnapshot) (id string, missing []string, err error) {
-	if s.Profile.Hooks.ClusterID == nil {
-		return "", nil, fmt.Errorf("profile %q has no command that reports the database ID", s.Profile.Name)
+	if s.run.Profile.Hooks.ClusterID == nil {
+		return "", nil, fmt.Errorf("profile %q has no command that reports the database ID", s.run.Profile.Name)
 	}
 	recorded, err := recordedClusterID(v)
 	if err != nil {
@@ -120,21 +120,21 @@ func (s deleteAllPodsStep) queryDatabaseID(ctx context.Context, v clusterSnapsho
 // checkPreconditions returns an error if the plan no longer applies, and otherwise the health problems. It reads the clusters after the
 // slow database queries, so that the result is as recent as possible.
 func (s deleteAllPodsStep) checkPreconditions(ctx context.Context) (seen clusterSnapshot, missing []string, err error) {
-	clusters := s.activeClusters()
-	seen = s.observeAll(ctx, clusters)
+	clusters := s.run.activeClusters()
+	seen = s.run.observeAll(ctx, clusters)
 	missing = sortedReasons(s.disruptionGuard().unhealthyReplicas(ctx, seen))
 	if len(missing) == 0 && s.healthChecker().isEnabled() {
 		missing, _ = s.healthChecker().checkHealth(ctx, seen)
 	}
-	seen = s.observeAll(ctx, clusters)
+	seen = s.run.observeAll(ctx, clusters)
 	if unreachable := seen.describeUnreachable(clusters); len(unreachable) > 0 {
 		return seen, unreachable, nil
 	}
-	if by := s.describePause(seen); by != "" {
+	if by := s.run.describePause(seen); by != "" {
 		return seen, nil, errPaused(by)
 	}
 	if len(missing) == 0 {
-		missing = append(sortedReasons(downReplicaReasons(seen)), s.plan.NodeWaitConditions(s.step, seen.sortedStates())...)
+		missing = append(sortedReasons(downReplicaReasons(seen)), s.run.plan.NodeWaitConditions(s.step, seen.sortedStates())...)
 	}
 	return seen, missing, s.refuseChangesSincePlanning(seen)
 }
@@ -143,7 +143,7 @@ func (s deleteAllPodsStep) refuseChangesSincePlanning(v clusterSnapshot) error {
 	if err := s.refuseVolumeLoss(v, s.step.Payload.Targets); err != nil {
 		return err
 	}
-	if refusals := planner.FullRestartRefusals(s.Topology, v.sortedStates(), s.step.Payload.Targets); len(refusals) > 0 {
+	if refusals := planner.FullRestartRefusals(s.run.Topology, v.sortedStates(), s.step.Payload.Targets); len(refusals) > 0 {
 		return stalePlanError(refusals[0].Message)
 	}
 	for _, state := range v.sortedStates() {
@@ -159,13 +159,13 @@ func (s deleteAllPodsStep) refuseChangesSincePlanning(v clusterSnapshot) error {
 // verifyStep waits for one read in which no replica has a pod.
 func (s deleteAllPodsStep) verifyStep(ctx context.Context) error {
 	return s.waiter().waitWithFreshRead(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: blockedWaitTimeout, interruptible: true,
+		clusters: s.run.activeClusters(), timeout: blockedWaitTimeout, interruptible: true,
 		pending: func(_ context.Context, v clusterSnapshot) ([]string, error) {
-			missing := v.describeUnreachable(s.activeClusters())
+			missing := v.describeUnreachable(s.run.activeClusters())
 			for _, id := range s.step.Payload.Targets {
 				switch pod := planner.FindPod(v.states[id.Cluster], id); {
 				case pod == nil:
-				case pod.UID == planner.FindPod(s.fullRestart.clusters.states[id.Cluster], id).UID:
+				case pod.UID == planner.FindPod(s.run.fullRestart.clusters.states[id.Cluster], id).UID:
 					missing = append(missing, "pod "+id.String()+" to terminate")
 				default:
 					return nil, fmt.Errorf("pod %s was recreated before all old pods had terminated, so this was not a full restart", id)
@@ -181,11 +181,11 @@ type verifyFullRestartStep struct{ revertFaultStep }
 
 // verifyStep gives a crashing pod the whole deadline, because it may only be waiting for its peers.
 func (s verifyFullRestartStep) verifyStep(ctx context.Context) error {
-	s.fullRestart.unblocked = true
+	s.run.fullRestart.unblocked = true
 	err := s.waiter().waitWithFreshRead(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: s.waitTimeout(), pollInterval: dnsPollInterval, interruptible: true,
+		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: dnsPollInterval, interruptible: true,
 		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
-			if missing := v.describeUnreachable(s.activeClusters()); len(missing) > 0 {
+			if missing := v.describeUnreachable(s.run.activeClusters()); len(missing) > 0 {
 				return missing, nil
 			}
 			var missing []string
@@ -211,7 +211,7 @@ func (s verifyFullRestartStep) describeBlocker(ctx context.Context, state region
 		return blocker
 	}
 	pod := planner.FindPod(state, id)
-	if pod.UID == planner.FindPod(s.fullRestart.clusters.states[id.Cluster], id).UID { // the watch lags behind
+	if pod.UID == planner.FindPod(s.run.fullRestart.clusters.states[id.Cluster], id).UID { // the watch lags behind
 		return "the new pod of " + id.String()
 	}
 	return s.dnsChecker().describeRecordMismatch(ctx, state, *pod)
@@ -219,7 +219,7 @@ func (s verifyFullRestartStep) describeBlocker(ctx context.Context, state region
 
 // verifySameVolumes compares UIDs and PVs, because the StatefulSet controller recreates a deleted PVC under the same name.
 func (s verifyFullRestartStep) verifySameVolumes(v clusterSnapshot, id regions.ReplicaID) error {
-	before := s.fullRestart.clusters.states[id.Cluster]
+	before := s.run.fullRestart.clusters.states[id.Cluster]
 	for _, old := range before.Claims {
 		if regions.IsPVCOfReplica(before, old, id) && !slices.ContainsFunc(v.states[id.Cluster].Claims, func(c regions.PVCState) bool {
 			return c.Name == old.Name && c.UID == old.UID && c.Volume == old.Volume && !c.Terminating && !c.IsLost()
@@ -237,16 +237,16 @@ func (s verifyFullRestartStep) verifySameVolumes(v clusterSnapshot, id regions.R
 func (s verifyFullRestartStep) verifySameDatabase(ctx context.Context) error {
 	unverified := slices.Clone(s.step.Payload.Targets)
 	return s.waiter().pollUntil(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: s.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
+		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, _ error) {
 			var unanswered []regions.ReplicaID
 			for _, id := range unverified {
 				switch reported, problem := s.databaseClient().queryClusterID(ctx, id); {
 				case problem != "":
 					unanswered, missing = append(unanswered, id), append(missing, problem)
-				case reported != s.fullRestart.databaseID:
+				case reported != s.run.fullRestart.databaseID:
 					return nil, newNotRecoveredError(fmt.Sprintf("%s restarted as a different database: its ID is %s instead of %s",
-						id, regions.SafeValue(reported), regions.SafeValue(s.fullRestart.databaseID)),
+						id, regions.SafeValue(reported), regions.SafeValue(s.run.fullRestart.databaseID)),
 						"stop your clients from writing, and do not delete any volume. Then run `quorate status` to see which replicas "+
 							"still have the previous database")
 				}

@@ -17,13 +17,13 @@ import (
 func (l loadBalancerClient) verifyNewPath(ctx context.Context) error {
 	id := l.step.Payload.Targets[0]
 	err := l.waiter().pollUntil(ctx, waitSpec{
-		clusters: l.activeClusters(), timeout: l.waitTimeout(), pollInterval: loadBalancerPollInterval,
+		clusters: l.run.activeClusters(), timeout: l.waitTimeout(), pollInterval: loadBalancerPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := l.observeAll(ctx, l.activeClusters())
-			if missing := v.describeUnreachable(l.activeClusters()); len(missing) > 0 {
+			v := l.run.observeAll(ctx, l.run.activeClusters())
+			if missing := v.describeUnreachable(l.run.activeClusters()); len(missing) > 0 {
 				return missing, nil
 			}
-			if lb := v.states[id.Cluster].LoadBalancerOf(id); lb != nil && l.Topology.UsesLoadBalancers() {
+			if lb := v.states[id.Cluster].LoadBalancerOf(id); lb != nil && l.run.Topology.UsesLoadBalancers() {
 				if err := l.requireAcceptableAddress(v.states[id.Cluster], *lb); err != nil {
 					return pendingIfRetryable(err, id.Cluster)
 				}
@@ -106,9 +106,9 @@ func (u updateLoadBalancerStep) writeWithoutBackend(ctx context.Context, seen cl
 }
 
 func (u updateLoadBalancerStep) selectPodAgain(ctx context.Context) error {
-	u.emitEvent(u.newStepEvent(EventStepWait, u.step, fmt.Sprintf("waiting %s for the load balancer controller to apply the change",
+	u.run.emitEvent(u.run.newStepEvent(EventStepWait, u.step, fmt.Sprintf("waiting %s for the load balancer controller to apply the change",
 		planner.LoadBalancerSettleTime)))
-	if !u.Clock.Wait(ctx, nil, planner.LoadBalancerSettleTime) {
+	if !u.run.Clock.Wait(ctx, nil, planner.LoadBalancerSettleTime) {
 		return context.Cause(ctx)
 	}
 	return u.waitUntilProvisioned(ctx, func(ctx context.Context, seen clusterSnapshot) error {
@@ -170,7 +170,7 @@ func (s switchDNSTargetStep) performStep(ctx context.Context) error {
 // in advance; if it ignores the Services, the switch is reverted.
 func (s switchDNSTargetStep) requireDNSServersUpdated(_ context.Context, seen clusterSnapshot) error {
 	for _, state := range seen.sortedStates() {
-		if s.Topology.InClusterDNSServer() == nil || regions.IsClusterBeingRemoved(s.Topology, state.Cluster) {
+		if s.run.Topology.InClusterDNSServer() == nil || regions.IsClusterBeingRemoved(s.run.Topology, state.Cluster) {
 			continue
 		}
 		if reason := state.Authority.NotReadyReason(); reason != "" {
@@ -232,8 +232,8 @@ func (s switchDNSTargetStep) revertTarget(ctx context.Context, cause error) erro
 
 // clearRequired records that the flat network works. From then on, a missing Service is no longer published without a switch.
 func (s switchDNSTargetStep) clearRequired(ctx context.Context) error {
-	seen := s.observeAll(ctx, s.activeClusters())
-	for _, cluster := range s.activeClusters() {
+	seen := s.run.observeAll(ctx, s.run.activeClusters())
+	for _, cluster := range s.run.activeClusters() {
 		if seen.errs[cluster] == nil && !seen.states[cluster].Record.LoadBalancers.IsRequired() {
 			continue
 		}
@@ -266,7 +266,7 @@ func (d deleteLoadBalancersStep) deleteServices(ctx context.Context, seen cluste
 			return nil
 		case d.step.Disruptive() && lb.Published:
 			return stalePlanError("the DNS name of " + id.String() + " points to its load balancer again")
-		case !d.step.Disruptive() && d.plan.Promise.InForce && lb.SelectsPod && pod != nil && pod.Running():
+		case !d.step.Disruptive() && d.run.plan.Promise.InForce && lb.SelectsPod && pod != nil && pod.Running():
 			return stalePlanError("cannot delete the load balancer of " + id.String() + ", because its pod is running")
 		}
 		return d.deleteService(ctx, seen, *lb)
@@ -289,8 +289,8 @@ func (d deleteLoadBalancersStep) verifyStep(ctx context.Context) error {
 			"then re-run the command. If you remove the Service's finalizer instead, delete the load balancer yourself")
 	}
 	// The record outlives a destroy, so that an apply creates the Services even if it cannot read every cluster.
-	stillUsed := d.Topology.UsesLoadBalancers() && slices.Contains(d.activeClusters(), d.step.Cluster) &&
-		!regions.IsClusterBeingRemoved(d.Topology, d.step.Cluster)
+	stillUsed := d.run.Topology.UsesLoadBalancers() && slices.Contains(d.run.activeClusters(), d.step.Cluster) &&
+		!regions.IsClusterBeingRemoved(d.run.Topology, d.step.Cluster)
 	if stillUsed || len(state.LoadBalancers) > 0 || state.Record.LoadBalancers == nil {
 		return nil
 	}

@@ -22,7 +22,7 @@ type loadBalancerClient struct{ stepBase }
 func (b stepBase) loadBalancerClient() loadBalancerClient { return loadBalancerClient{b} }
 
 func (l loadBalancerClient) desiredSettings(id regions.ReplicaID) regions.LoadBalancer {
-	return planner.LoadBalancerSettings(l.Topology, l.Profile, l.Desired[id.Cluster], id)
+	return planner.LoadBalancerSettings(l.run.Topology, l.run.Profile, l.run.Desired[id.Cluster], id)
 }
 
 // writeService creates the replica's Service, or updates the one in seen.
@@ -35,10 +35,10 @@ func (l loadBalancerClient) writeService(ctx context.Context, seen clusterSnapsh
 	}
 	live := state.LoadBalancerOf(id)
 	if pod := planner.FindPod(state, id); pod != nil && (live == nil || live.Published != stage.Published || !live.SelectsPod) {
-		l.reachability.markRerouted(id)
+		l.run.reachability.markRerouted(id)
 	}
-	service := loadbalancer.ServiceWithSettings(l.Topology, id, settings, stage)
-	if err := l.Services.WriteService(ctx, id.Cluster, service, live); err != nil {
+	service := loadbalancer.ServiceWithSettings(l.run.Topology, id, settings, stage)
+	if err := l.run.Services.WriteService(ctx, id.Cluster, service, live); err != nil {
 		return withHintIfDenied(fmt.Errorf("cannot write %s in %s: %w", name, id.Cluster, err), "check the permissions (`quorate rbac`), "+
 			"the admission policies, and the ResourceQuota for services.loadbalancers and services.nodeports. Then re-run the command")
 	}
@@ -49,7 +49,7 @@ func (l loadBalancerClient) deleteService(ctx context.Context, seen clusterSnaps
 	if err := l.journalIntent("delete Service/"+lb.Name, seen); err != nil {
 		return err
 	}
-	if err := l.Services.DeleteService(ctx, l.step.Cluster, lb); err != nil {
+	if err := l.run.Services.DeleteService(ctx, l.step.Cluster, lb); err != nil {
 		return withHintIfDenied(fmt.Errorf("cannot delete Service/%s in %s: %w", lb.Name, l.step.Cluster, err), hintIfDeleteDenied)
 	}
 	return l.journalWrite("Service/"+lb.Name, "")
@@ -57,7 +57,7 @@ func (l loadBalancerClient) deleteService(ctx context.Context, seen clusterSnaps
 
 // requireAcceptableAddress returns a pendingError until the Service has an address, and fails if the address is rejected.
 func (l loadBalancerClient) requireAcceptableAddress(state regions.ClusterState, lb regions.LoadBalancerState) error {
-	if reason := planner.LoadBalancerRejection(l.Topology, state, lb); reason != "" {
+	if reason := planner.LoadBalancerRejection(l.run.Topology, state, lb); reason != "" {
 		exposure := "The Service selects no pod"
 		if lb.SelectsPod {
 			exposure = "The Service still selects its pod"
@@ -107,7 +107,10 @@ func (l loadBalancerClient) updateRecord(ctx context.Context, cluster string,
 	if err := l.journalIntent("record the network mode in "+cluster, clusterSnapshot{}); err != nil {
 		return err
 	}
-	err := l.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error { r.LoadBalancers = change(r.LoadBalancers); return nil })
+	err := l.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		r.LoadBalancers = change(r.LoadBalancers)
+		return nil
+	})
 	if err != nil {
 		return fmt.Errorf("cannot record the network mode in the state ConfigMap in %s: %w", cluster, err)
 	}
@@ -137,7 +140,7 @@ func (c createLoadBalancersStep) performStep(ctx context.Context) error {
 	if err := c.verifyHairpin(ctx); err != nil {
 		return err
 	}
-	began := c.Now()
+	began := c.run.Now()
 	return c.waitUntilProvisioned(ctx, func(ctx context.Context, seen clusterSnapshot) error {
 		return c.forEachTarget(func(id regions.ReplicaID) error {
 			if err := c.requestAddress(ctx, seen, id); err != nil {
@@ -147,7 +150,7 @@ func (c createLoadBalancersStep) performStep(ctx context.Context) error {
 			if lb.SelectsPod && (lb.Published || !published) {
 				return nil
 			}
-			if c.mayBeUpdating(*lb) && c.Now().Sub(began) < planner.LoadBalancerSettleTime {
+			if c.mayBeUpdating(*lb) && c.run.Now().Sub(began) < planner.LoadBalancerSettleTime {
 				return pendingError(fmt.Sprintf("the load balancer controller to apply any change to Service %s/%s", id.Cluster, lb.Name))
 			}
 			return c.writeService(ctx, seen, id, lb.Settings, loadbalancer.Stage{SelectsPod: true, Published: published})
@@ -157,7 +160,7 @@ func (c createLoadBalancersStep) performStep(ctx context.Context) error {
 
 // mayBeUpdating reports whether an interrupted run may just have changed the Service, whose status would still show the previous address.
 func (c createLoadBalancersStep) mayBeUpdating(lb regions.LoadBalancerState) bool {
-	return c.plan.Promise.InForce && !lb.SelectsPod && !c.created[lb.Replica]
+	return c.run.plan.Promise.InForce && !lb.SelectsPod && !c.created[lb.Replica]
 }
 
 // requestAddress creates or replaces a Service as needed. It returns nil once the Service has an acceptable address.
@@ -191,7 +194,7 @@ func (c createLoadBalancersStep) requestAddress(ctx context.Context, seen cluste
 // verifyHairpin checks a cluster's first load balancer if the replicas share a DNS server, which sends them through the load balancers
 // even within their cluster.
 func (c createLoadBalancersStep) verifyHairpin(ctx context.Context) error {
-	if c.Topology.InClusterDNSServer() != nil {
+	if c.run.Topology.InClusterDNSServer() != nil {
 		return nil
 	}
 	var probed *regions.LoadBalancerState
@@ -210,11 +213,12 @@ func (c createLoadBalancersStep) verifyHairpin(ctx context.Context) error {
 	if err := c.journalIntent("probe Service/"+probed.Name+" from a pod behind it", clusterSnapshot{}); err != nil {
 		return err
 	}
-	c.emitEvent(c.newStepEvent(EventStepWait, c.step, fmt.Sprintf("waiting for a probe pod to reach itself through Service %s/%s (%s)",
-		c.step.Cluster, probed.Name, strings.Join(probed.IPs, ", "))))
-	limited, cancel := c.Clock.WithTimeout(ctx, c.waitTimeout())
+	c.run.emitEvent(c.run.newStepEvent(EventStepWait, c.step,
+		fmt.Sprintf("waiting for a probe pod to reach itself through Service %s/%s (%s)",
+			c.step.Cluster, probed.Name, strings.Join(probed.IPs, ", "))))
+	limited, cancel := c.run.Clock.WithTimeout(ctx, c.waitTimeout())
 	defer cancel()
-	if err := c.Hairpin.CheckHairpin(limited, c.step.Cluster, *probed, probed.Settings.Ports); err != nil {
+	if err := c.run.Hairpin.CheckHairpin(limited, c.step.Cluster, *probed, probed.Settings.Ports); err != nil {
 		if ctx.Err() != nil {
 			return errors.Join(context.Cause(ctx), err)
 		}

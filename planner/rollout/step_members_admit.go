@@ -17,7 +17,7 @@ import (
 type admitMemberStep struct{ joinMemberStep }
 
 func newJoinAction(b stepBase) stepAction {
-	if b.Profile.Members.StartupState {
+	if b.run.Profile.Members.StartupState {
 		return admitMemberStep{joinMemberStep{b}}
 	}
 	return joinMemberStep{b}
@@ -37,19 +37,19 @@ func (a admitMemberStep) performStep(ctx context.Context) error {
 		return err
 	}
 	// A registered member can restart from its own data. Any other one needs the list of members until it has been added.
-	if a.Profile.Members.PreAdd != nil {
-		if err := a.writeAndVerifyMemberList(ctx, a.Topology.ClosedMemberList()); err != nil {
+	if a.run.Profile.Members.PreAdd != nil {
+		if err := a.writeAndVerifyMemberList(ctx, a.run.Topology.ClosedMemberList()); err != nil {
 			return err
 		}
 	}
 	if err := a.memberClient().pollMembers(ctx, a.waitTimeout(), a.makeVoter); err != nil {
 		return err
 	}
-	return a.writeAndVerifyMemberList(ctx, a.Topology.ClosedMemberList())
+	return a.writeAndVerifyMemberList(ctx, a.run.Topology.ClosedMemberList())
 }
 
 func (a admitMemberStep) keepsMember() bool {
-	return a.step.Payload.Replaces && a.Profile.Members.KeepsMemberOnReplace()
+	return a.step.Payload.Replaces && a.run.Profile.Members.KeepsMemberOnReplace()
 }
 
 // admitReplica names the replica in its cluster's startup state, unless it has already started as a voter.
@@ -68,7 +68,7 @@ func (a admitMemberStep) admitReplica(ctx context.Context, seen clusterSnapshot,
 		return oldMemberListedError(id)
 	case a.keepsMember(), m.Learner, !m.Started:
 		return a.writeJoiningState(ctx, seen, members, m.Generation)
-	case len(regions.VolumesToRetain(state, id, a.Now())) == 0:
+	case len(regions.VolumesToRetain(state, id, a.run.Now())) == 0:
 		return memberWithoutVolumeError(id, m)
 	}
 	return nil
@@ -81,7 +81,7 @@ func (a admitMemberStep) admitNewMember(ctx context.Context, seen clusterSnapsho
 		return stalePlanError("the database now lists members without a name (IDs: " + strings.Join(unidentified.IDs(), ", ") +
 			"), and one of them may belong to " + id.String())
 	}
-	if a.Profile.Members.PreAdd != nil {
+	if a.run.Profile.Members.PreAdd != nil {
 		return a.registerMember(ctx, seen)
 	}
 	return a.writeJoiningState(ctx, seen, members, "")
@@ -92,7 +92,7 @@ func (a admitMemberStep) admitNewMember(ctx context.Context, seen clusterSnapsho
 func (a admitMemberStep) writeJoiningState(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers, generation string,
 ) error {
 	if generation == "" {
-		generation = strconv.FormatInt(a.Now().Unix(), 10)
+		generation = strconv.FormatInt(a.run.Now().Unix(), 10)
 	}
 	id := a.targetReplica()
 	var listed []regions.ReplicaID
@@ -101,7 +101,7 @@ func (a admitMemberStep) writeJoiningState(ctx context.Context, seen clusterSnap
 			listed = append(listed, m.Replica)
 		}
 	}
-	entries := kustomize.StartupListEntries(a.Topology, a.Profile, listed)
+	entries := kustomize.StartupListEntries(a.run.Topology, a.run.Profile, listed)
 	return a.writeMemberList(ctx, seen, regions.JoiningState(id, a.databaseClient().declaredHost(id), generation, entries))
 }
 
@@ -109,7 +109,7 @@ func (a admitMemberStep) waitUntilCaughtUp(ctx context.Context) error {
 	if err := a.waitUntilPodReachable(ctx); err != nil {
 		return err
 	}
-	id, failures := a.targetReplica(), newStartFailureTracker(a.waitTimeout(), a.Now)
+	id, failures := a.targetReplica(), newStartFailureTracker(a.waitTimeout(), a.run.Now)
 	return a.pollAllClusters(ctx, max(a.waitTimeout(), learnerCatchUpTimeout), func(ctx context.Context, seen clusterSnapshot) error {
 		if err := failures.checkPodStart(seen.states[id.Cluster], id); err != nil {
 			return err
@@ -123,7 +123,7 @@ func (a admitMemberStep) waitUntilCaughtUp(ctx context.Context) error {
 
 // describeLag returns why the replica does not count as caught up, or "".
 func (a admitMemberStep) describeLag(ctx context.Context, state regions.ClusterState) string {
-	id, hook := a.targetReplica(), a.Profile.Members.CaughtUp
+	id, hook := a.targetReplica(), a.run.Profile.Members.CaughtUp
 	if hook == nil {
 		return planner.ReadinessBlocker(state, id, planner.ConditionReady)
 	}
@@ -147,7 +147,7 @@ func (a admitMemberStep) describeLag(ctx context.Context, state regions.ClusterS
 
 // makeVoter returns a pendingError until the database lists the replica as a voter, and runs the profile's command for that, if any.
 func (a admitMemberStep) makeVoter(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) error {
-	id, cfg := a.targetReplica(), a.Profile.Members
+	id, cfg := a.targetReplica(), a.run.Profile.Members
 	own := members.ForReplica(id)
 	switch {
 	case len(own) > 0 && !own[0].Learner && own[0].Started:

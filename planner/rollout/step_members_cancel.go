@@ -18,7 +18,7 @@ func (r cancelRemovalStep) performStep(ctx context.Context) error {
 	if err := r.journalIntent(r.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	if r.Profile.Members.List != nil {
+	if r.run.Profile.Members.List != nil {
 		if err := r.memberClient().pollMembers(ctx, r.waitTimeout(), r.recommissionTargets); err != nil {
 			return err
 		}
@@ -48,13 +48,13 @@ func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state reg
 	for _, disk := range volumesOfReplica(state, id, change.Disks) {
 		pvc := disk.FindPVC(state)
 		bound := pvc != nil && !pvc.Terminating
-		if bound && disk.Volume != "" && r.Retention != nil {
-			switch done, err := r.Retention.Restore(ctx, id.Cluster, disk); {
+		if bound && disk.Volume != "" && r.run.Retention != nil {
+			switch done, err := r.run.Retention.Restore(ctx, id.Cluster, disk); {
 			case errors.Is(err, ErrDenied):
-				r.emitEvent(r.newStepEvent(EventNote, r.step, fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica "+
+				r.emitNote(fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica "+
 					"%s): "+
 					"%s. The policy may still be Retain. Check the PV with `quorate volumes`", regions.SafeValue(disk.Volume), id,
-					regions.SafeLine(err.Error()))))
+					regions.SafeLine(err.Error())))
 			case err != nil:
 				return fmt.Errorf("cannot restore the reclaim policy of PV %s in %s: %w", regions.SafeValue(disk.Volume), id.Cluster, err)
 			case done:
@@ -123,8 +123,8 @@ func (r cancelRemovalStep) membersToRecommission(
 	if change.Kind == regions.MemberLeaving || len(own) == 0 {
 		own = members.ForReplica(id) // the database is the source of truth, whatever IDs are recorded
 	}
-	exists := planner.FindPod(state, id) != nil || len(regions.VolumesToRetain(state, id, r.Now())) > 0
-	unnamed := r.Profile.Members.StopsBeforeRemoval() && len(recordedMembers(members, change)) > 0
+	exists := planner.FindPod(state, id) != nil || len(regions.VolumesToRetain(state, id, r.run.Now())) > 0
+	unnamed := r.run.Profile.Members.StopsBeforeRemoval() && len(recordedMembers(members, change)) > 0
 	if len(own) == 0 && exists && !unnamed && change.Kind != regions.MemberJoining {
 		return nil, stalePlanError(id.String() + " has already been removed from the database")
 	}

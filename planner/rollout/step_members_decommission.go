@@ -11,7 +11,7 @@ import (
 // runRemoveCommand runs the profile's removal command for the members and returns its output. Once all of them are leaving, it skips the
 // database's checks: those have passed, and would fail whenever a remaining replica restarts.
 func (r removeMembersStep) runRemoveCommand(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) (string, error) {
-	hook, checks := *r.Profile.Members.RemoveCommand(), r.Profile.Members.Checks
+	hook, checks := *r.run.Profile.Members.RemoveCommand(), r.run.Profile.Members.Checks
 	if checks != nil && !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return !m.Leaving }) {
 		output, err := r.memberClient().runMemberCommand(ctx, seen, hook.WithArgument(checks.Skip), nil, members.IDs())
 		if err == nil || !checks.IsUnsupported(err.Error()) {
@@ -29,7 +29,7 @@ func (r removeMembersStep) runRemoveCommand(ctx context.Context, seen clusterSna
 // restartDrainedMembers deletes the pods of recommissioned members that are still draining, because they never become ready by
 // themselves. It only restarts a member without data, which no quorum depends on, and only if the pod comes back unchanged.
 func (r cancelRemovalStep) restartDrainedMembers(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) error {
-	hook := r.Profile.Members.Draining
+	hook := r.run.Profile.Members.Draining
 	var unready []regions.ReplicaID
 	for _, id := range r.step.Payload.Targets {
 		state := seen.states[id.Cluster]
@@ -64,8 +64,8 @@ func (r cancelRemovalStep) restartPod(ctx context.Context, seen clusterSnapshot,
 	if err := local.journalIntent("delete Pod/"+id.Pod(), seen); err != nil {
 		return err
 	}
-	r.emitEvent(r.newStepEvent(EventNote, r.step, "restarting "+id.String()+": its decommission was cancelled, but the replica is still "+
-		"draining"))
+	r.emitNote("restarting " + id.String() + ": its decommission was cancelled, but the replica is still " +
+		"draining")
 	if err := local.deletePod(ctx, *planner.FindPod(seen.states[id.Cluster], id)); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 type drainMemberStep struct{ stepBase }
 
 func newDrainAction(b stepBase) stepAction {
-	if b.Profile.Members.Drain == nil {
+	if b.run.Profile.Members.Drain == nil {
 		return nil
 	}
 	return drainMemberStep{b}
@@ -37,7 +37,7 @@ func (d drainMemberStep) performStep(ctx context.Context) error {
 		return err
 	}
 	d.holdEvictionBlock(ctx)
-	progress := &removalProgress{removeMembersStep: removal, began: d.Now(), fewestLeft: math.MaxInt}
+	progress := &removalProgress{removeMembersStep: removal, began: d.run.Now(), fewestLeft: math.MaxInt}
 	progress.advance = progress.advanceDrain
 	return withHintIfTimedOut(progress.repeatUntilDone(ctx), "check that the remaining replicas can take the member's data, then re-run "+
 		"the command. To cancel the removal, restore the replica count in the topology and run `quorate apply`")
@@ -65,7 +65,7 @@ func (d *removalProgress) advanceDrain(ctx context.Context, seen clusterSnapshot
 
 // requireDrained returns a pendingError unless the step's target is drained now. It may have received data since the drain step.
 func (b stepBase) requireDrained(ctx context.Context, seen clusterSnapshot) error {
-	if b.Profile.Members.Drain == nil {
+	if b.run.Profile.Members.Drain == nil {
 		return nil
 	}
 	members, err := b.memberClient().listMembers(ctx, seen)
@@ -82,7 +82,7 @@ func (b stepBase) requireDrained(ctx context.Context, seen clusterSnapshot) erro
 // drainOnce runs the drain command for the step's target, and returns a pendingError unless its member is drained. remaining is zero if
 // the amount of data is unknown. The command is not run again for a member that has stopped, unless it is known to hold data.
 func (b stepBase) drainOnce(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) (remaining int, err error) {
-	id, drain := b.step.Payload.Targets[0], b.Profile.Members.Drain
+	id, drain := b.step.Payload.Targets[0], b.run.Profile.Members.Drain
 	own := members.ForReplica(id)
 	if len(own) == 0 {
 		return 0, requireNoUnnamedMember(seen.states[id.Cluster], members, id)
@@ -119,7 +119,7 @@ func requireNoUnnamedMember(state regions.ClusterState, members regions.Database
 
 // queryRemainingData returns zero if the profile has no such query.
 func (b stepBase) queryRemainingData(ctx context.Context, seen clusterSnapshot, member regions.DatabaseMember) (int, error) {
-	drain := b.Profile.Members.Drain
+	drain := b.run.Profile.Members.Drain
 	if drain.Remaining == nil {
 		return 0, nil
 	}
@@ -145,7 +145,7 @@ func (b stepBase) runDrainCommand(ctx context.Context, seen clusterSnapshot, hoo
 
 // cancelDrains lets the members whose removal is cancelled receive data again.
 func (r cancelRemovalStep) cancelDrains(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) error {
-	drain := r.Profile.Members.Drain
+	drain := r.run.Profile.Members.Drain
 	if drain == nil || drain.Cancel == nil {
 		return nil
 	}

@@ -43,7 +43,7 @@ func (e forceRemoveMembersStep) performStep(ctx context.Context) error {
 // requireRemainingReplicas returns a pendingError while a remaining replica is down, unless the plan accepted that and every dead member
 // can be identified.
 func (e forceRemoveMembersStep) requireRemainingReplicas(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) error {
-	unhealthy := e.expectedDown.filterProblems(e.disruptionGuard().unhealthyReplicas(ctx, seen))
+	unhealthy := e.run.expectedDown.filterProblems(e.disruptionGuard().unhealthyReplicas(ctx, seen))
 	unidentified := replicas.Unidentified(members).IDs()
 	for _, id := range e.step.Payload.Down {
 		delete(unhealthy, id)
@@ -60,7 +60,7 @@ func (e forceRemoveMembersStep) requireRemainingReplicas(ctx context.Context, se
 
 // requireQuorumAfterForcedRemoval returns a pendingError if removing one of the members could cost a quorum group its quorum.
 func (r removeMembersStep) requireQuorumAfterForcedRemoval(seen clusterSnapshot, members regions.DatabaseMembers) error {
-	if !r.Topology.UsesMemberList() || replicas.KeepsQuorum(members, members.WithIDs(r.forcedIDs), seen.sortedStates()) {
+	if !r.run.Topology.UsesMemberList() || replicas.KeepsQuorum(members, members.WithIDs(r.forcedIDs), seen.sortedStates()) {
 		return nil
 	}
 	return pendingError("more replicas to become ready, so that the database keeps its quorum without " + r.describeTargets())
@@ -69,22 +69,22 @@ func (r removeMembersStep) requireQuorumAfterForcedRemoval(seen clusterSnapshot,
 // recommissionMembers reverts a forced removal that a pause has stopped, so that no more data moves. Besides ids, it covers the members of
 // the removed clusters, which a killed run may have started to remove.
 func (e forceRemoveMembersStep) recommissionMembers(ctx context.Context, ids []string) error {
-	if e.Profile.Members.TakeBack == nil {
+	if e.run.Profile.Members.TakeBack == nil {
 		return nil
 	}
 	if err := e.journalIntent("recommission the members of "+strings.Join(e.step.Payload.Leavers, ", "), clusterSnapshot{}); err != nil {
 		return err
 	}
 	return e.waiter().pollUntil(ctx, waitSpec{
-		clusters: e.activeClusters(), timeout: e.waitTimeout(), pollInterval: memberPollInterval,
+		clusters: e.run.activeClusters(), timeout: e.waitTimeout(), pollInterval: memberPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := e.observeAll(ctx, e.activeClusters())
+			seen := e.run.observeAll(ctx, e.run.activeClusters())
 			members, err := e.memberClient().listMembers(ctx, seen)
 			leaving := slices.DeleteFunc(members, func(m regions.DatabaseMember) bool {
 				return !m.Leaving || !slices.Contains(ids, m.ID) && !slices.Contains(e.step.Payload.Leavers, m.Replica.Cluster)
 			}).IDs()
 			if err == nil && len(leaving) > 0 {
-				err = cmp.Or(e.memberClient().changeMembership(ctx, seen, *e.Profile.Members.TakeBack, nil, leaving),
+				err = cmp.Or(e.memberClient().changeMembership(ctx, seen, *e.run.Profile.Members.TakeBack, nil, leaving),
 					error(pendingError("members "+strings.Join(leaving, ", ")+" to be recommissioned")))
 			}
 			return pendingIfRetryable(err, e.step.Cluster)

@@ -60,7 +60,7 @@ func (j joinMemberStep) beginJoin(ctx context.Context) error {
 
 func (j joinMemberStep) recordJoin(ctx context.Context, seen clusterSnapshot) error {
 	id := j.targetReplica()
-	if planner.StartsWithStaticMembers(j.Profile, seen.states[id.Cluster], id) {
+	if planner.StartsWithStaticMembers(j.run.Profile, seen.states[id.Cluster], id) {
 		return stalePlanError("cannot add " + id.String() + ": its StatefulSet still uses a static member list, and must be updated to " +
 			"dynamic membership first")
 	}
@@ -83,7 +83,7 @@ func (j joinMemberStep) addLearner(ctx context.Context, seen clusterSnapshot, me
 		return oldMemberListedError(id)
 	case m.Learner && !m.Started:
 		return j.writeMemberList(ctx, seen, regions.JoinMemberList(id, members))
-	case !m.Started || len(regions.VolumesToRetain(state, id, j.Now())) == 0:
+	case !m.Started || len(regions.VolumesToRetain(state, id, j.run.Now())) == 0:
 		return memberWithoutVolumeError(id, m)
 	}
 	return nil
@@ -92,7 +92,7 @@ func (j joinMemberStep) addLearner(ctx context.Context, seen clusterSnapshot, me
 // registerMember runs the profile's preAdd command. It returns a pendingError, because only the member list proves the result.
 func (j joinMemberStep) registerMember(ctx context.Context, seen clusterSnapshot) error {
 	id := j.targetReplica()
-	if err := j.memberClient().changeMembership(ctx, seen, *j.Profile.Members.PreAdd, &id, nil); err != nil {
+	if err := j.memberClient().changeMembership(ctx, seen, *j.run.Profile.Members.PreAdd, &id, nil); err != nil {
 		return err
 	}
 	return pendingError(id.String() + " to appear in the database's member list")
@@ -115,14 +115,14 @@ func (j joinMemberStep) startPod(ctx context.Context, seen clusterSnapshot, sts 
 			j.step.Cluster, sts.Name, sts.Replicas))
 	}
 	if sts.Replicas < want {
-		return j.statefulSetClient().setReplicasAndPartition(ctx, j.observeAll(ctx, j.activeClusters()), sts, want, max(sts.Partition,
-			want))
+		return j.statefulSetClient().setReplicasAndPartition(ctx, j.run.observeAll(ctx, j.run.activeClusters()), sts, want,
+			max(sts.Partition, want))
 	}
 	pod := planner.FindPod(state, j.targetReplica())
 	if pod == nil || pod.Terminating || !pod.IsCrashLooping() || !state.MemberList.IsOpen() {
 		return nil
 	}
-	if err := j.journalIntent("delete Pod/"+pod.ID.Pod(), j.observeAll(ctx, j.activeClusters())); err != nil {
+	if err := j.journalIntent("delete Pod/"+pod.ID.Pod(), j.run.observeAll(ctx, j.run.activeClusters())); err != nil {
 		return err
 	}
 	return j.statefulSetClient().deletePod(ctx, *pod)
@@ -142,7 +142,7 @@ func (j joinMemberStep) waitUntilMemberStarted(ctx context.Context) error {
 		return err
 	}
 	id := j.targetReplica()
-	failures := newStartFailureTracker(j.waitTimeout(), j.Now)
+	failures := newStartFailureTracker(j.waitTimeout(), j.run.Now)
 	return j.memberClient().pollMembers(ctx, max(j.waitTimeout(), learnerCatchUpTimeout), func(ctx context.Context,
 		seen clusterSnapshot, members regions.DatabaseMembers,
 	) error {
@@ -177,7 +177,7 @@ func (j joinMemberStep) promoteLearner(ctx context.Context, seen clusterSnapshot
 	if err := j.checkMemberCertificates(ctx, seen, true); err != nil {
 		return err
 	}
-	if _, err := j.memberClient().runMemberCommandIn(ctx, j.replicasForPromotion(ctx, seen, members), *j.Profile.Members.PostAdd, &id,
+	if _, err := j.memberClient().runMemberCommandIn(ctx, j.replicasForPromotion(ctx, seen, members), *j.run.Profile.Members.PostAdd, &id,
 		own.IDs()[:1]); err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (j joinMemberStep) replicasForPromotion(ctx context.Context, seen clusterSn
 	members regions.DatabaseMembers,
 ) []regions.ReplicaID {
 	peers := j.memberClient().readyPeers(seen)
-	if j.Profile.Hooks.Handover == nil {
+	if j.run.Profile.Hooks.Handover == nil {
 		return peers
 	}
 	for _, id := range peers {

@@ -19,11 +19,11 @@ type UserCertificateReader interface {
 func (j joinMemberStep) checkMemberCertificates(ctx context.Context, seen clusterSnapshot, promoting bool) error {
 	state := seen.states[j.step.Cluster]
 	pod := planner.FindPod(state, j.targetReplica())
-	if j.Own == nil || pod == nil || !planner.UsesUserCertificates(j.Topology, state, *pod) {
+	if j.run.Own == nil || pod == nil || !planner.UsesUserCertificates(j.run.Topology, state, *pod) {
 		return nil
 	}
-	certificate := j.Own.Own(ctx, pod.ID)
-	if why := planner.MemberCertificateProblem(j.Topology, state, *pod, certificate); why != "" {
+	certificate := j.run.Own.Own(ctx, pod.ID)
+	if why := planner.MemberCertificateProblem(j.run.Topology, state, *pod, certificate); why != "" {
 		return errors.New(why + ". The new member has not been promoted to a voter. Fix the certificate Secret in the member's cluster. " +
 			"Wait a minute or two for the pod to receive the change, then re-run the command")
 	}

@@ -15,14 +15,14 @@ type DNSNameChecker interface {
 
 // waitUntilNamesAreKnown precedes the addition of members. The other members could not reach a member whose name does not resolve.
 func (n dnsChecker) waitUntilNamesAreKnown(ctx context.Context, ids []regions.ReplicaID) error {
-	if n.NewNames == nil {
+	if n.run.NewNames == nil {
 		return nil
 	}
 	err := n.waiter().pollUntil(ctx, waitSpec{
-		clusters: n.activeClusters(), timeout: n.waitTimeout(), pollInterval: dnsServerPollInterval, interruptible: true,
+		clusters: n.run.activeClusters(), timeout: n.waitTimeout(), pollInterval: dnsServerPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, _ error) {
 			for _, id := range ids {
-				if err := n.NewNames.CheckNewName(ctx, n.Topology.Spec.DNS.Zone, id); err != nil {
+				if err := n.run.NewNames.CheckNewName(ctx, n.run.Topology.Spec.DNS.Zone, id); err != nil {
 					missing = append(missing, "the DNS servers to be ready for "+id.String()+": "+regions.SafeLine(err.Error()))
 				}
 			}
@@ -36,7 +36,7 @@ func (n dnsChecker) waitUntilNamesAreKnown(ctx context.Context, ids []regions.Re
 // waitForNewRecord waits for the DNS record of a new member's pod. It covers the DNS servers that cannot be checked in advance, because
 // they have no entry for a name without records.
 func (n dnsChecker) waitForNewRecord(ctx context.Context, id regions.ReplicaID) error {
-	failures := newStartFailureTracker(n.waitTimeout(), n.Now)
+	failures := newStartFailureTracker(n.waitTimeout(), n.run.Now)
 	err := n.waiter().waitWithFreshRead(ctx, waitSpec{
 		clusters: []string{id.Cluster}, timeout: n.waitTimeout(), pollInterval: dnsPollInterval,
 		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {

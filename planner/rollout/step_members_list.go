@@ -15,13 +15,13 @@ type writeMemberListStep struct{ stepBase }
 
 func (l writeMemberListStep) desiredList() regions.MemberList {
 	if l.step.Payload.Founds {
-		return kustomize.BootstrapMemberList(l.Topology, l.Profile)
+		return kustomize.BootstrapMemberList(l.run.Topology, l.run.Profile)
 	}
-	return l.Topology.ClosedMemberList()
+	return l.run.Topology.ClosedMemberList()
 }
 
 func (l writeMemberListStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	return l.observeAll(ctx, []string{l.step.Cluster}).states[l.step.Cluster].MemberList.Matches(l.desiredList()),
+	return l.run.observeAll(ctx, []string{l.step.Cluster}).states[l.step.Cluster].MemberList.Matches(l.desiredList()),
 		"the member list is already up to date"
 }
 
@@ -42,7 +42,7 @@ func (l writeMemberListStep) performStep(ctx context.Context) error {
 // requireNotBootstrapped fails if a database was bootstrapped since planning.
 func (l writeMemberListStep) requireNotBootstrapped(_ context.Context, seen clusterSnapshot) error {
 	for _, state := range seen.sortedStates() {
-		if state.MemberList.Matches(l.Topology.ClosedMemberList()) || regions.DatabaseHasData(l.Topology, seen.sortedStates()) &&
+		if state.MemberList.Matches(l.run.Topology.ClosedMemberList()) || regions.DatabaseHasData(l.run.Topology, seen.sortedStates()) &&
 			!state.MemberList.Bootstraps() {
 			return stalePlanError("a database was bootstrapped in " + state.Cluster + " after the plan was created")
 		}
@@ -72,14 +72,14 @@ func (b stepBase) writeAndVerifyMemberList(ctx context.Context, list regions.Mem
 	return b.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: b.waitTimeout(), pollInterval: memberPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := b.observeAll(ctx, clusters)
+			seen := b.run.observeAll(ctx, clusters)
 			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
 				return missing, nil
 			}
 			if err := b.writeMemberList(ctx, seen, list); err != nil {
 				return pendingIfRetryable(err, b.step.Cluster)
 			}
-			if !b.observeAll(ctx, clusters).states[b.step.Cluster].MemberList.Matches(list) {
+			if !b.run.observeAll(ctx, clusters).states[b.step.Cluster].MemberList.Matches(list) {
 				return []string{"the updated member list ConfigMap to become visible in " + b.step.Cluster}, nil
 			}
 			return nil, nil
@@ -96,7 +96,7 @@ func (b stepBase) writeMemberList(ctx context.Context, seen clusterSnapshot, lis
 	if current != nil {
 		list.ResourceVersion = current.ResourceVersion
 	}
-	name := "ConfigMap/" + regions.MemberListName(b.Topology.Metadata.Name)
+	name := "ConfigMap/" + regions.MemberListName(b.run.Topology.Metadata.Name)
 	detail := fmt.Sprintf("%s: %s, %d entries", name, list.State, strings.Count(list.List, "="))
 	if list.IsStartupState() {
 		detail = strings.TrimSpace(name + ": " + list.State + " " + list.Replicas)
@@ -104,7 +104,7 @@ func (b stepBase) writeMemberList(ctx context.Context, seen clusterSnapshot, lis
 	if err := b.journalIntent(detail, seen); err != nil {
 		return err
 	}
-	if err := b.MemberLists.Write(ctx, b.step.Cluster, list); err != nil {
+	if err := b.run.MemberLists.Write(ctx, b.step.Cluster, list); err != nil {
 		return fmt.Errorf("cannot write %s in %s: %w", name, b.step.Cluster, err)
 	}
 	return b.journalWrite(name, "")

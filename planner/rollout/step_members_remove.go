@@ -92,7 +92,7 @@ func (r removeMembersStep) isRemovalRecorded(seen clusterSnapshot) bool {
 func (r removeMembersStep) beginWhenSafe(ctx context.Context, prepare func(context.Context, clusterSnapshot) error) error {
 	for _, cluster := range planner.ClustersOfReplicas(r.step.Payload.Targets) {
 		g := r.disruptionGuard()
-		g.policy.approvalRegion = r.Topology.RegionOf(cluster)
+		g.policy.approvalRegion = r.run.Topology.RegionOf(cluster)
 		if err := g.waitForApproval(ctx, nil); err != nil {
 			return err
 		}
@@ -103,11 +103,11 @@ func (r removeMembersStep) beginWhenSafe(ctx context.Context, prepare func(conte
 // requirePlannedTolerance returns a pendingError unless the database is healthy and the quorum margin without the targets is as planned.
 // Nothing else waits for a member that is removed later, and if one has failed since planning, it should be removed first.
 func (r removeMembersStep) requirePlannedTolerance(ctx context.Context, seen clusterSnapshot) error {
-	now := regions.ObservedMembership(r.Topology, seen.sortedStates(), regions.SurplusCountsAsGone)
+	now := regions.ObservedMembership(r.run.Topology, seen.sortedStates(), regions.SurplusCountsAsGone)
 	now.Layout.Members = slices.DeleteFunc(now.Layout.Members, func(m regions.Member) bool {
 		return slices.Contains(r.step.Payload.Targets, m.ID)
 	})
-	down := slices.DeleteFunc(r.expectedDown.sortedReplicas(), func(id regions.ReplicaID) bool {
+	down := slices.DeleteFunc(r.run.expectedDown.sortedReplicas(), func(id regions.ReplicaID) bool {
 		return !now.Down[id] || slices.Contains(r.step.Payload.Targets, id)
 	})
 	if planned := r.step.Exposure; len(down) > 0 && planned != nil && now.FaultTolerance().Slack < planned.Slack {
@@ -132,7 +132,7 @@ func (r removeMembersStep) beginRemoval(ctx context.Context, seen clusterSnapsho
 	if err := r.journalIntent(r.step.Summary, seen); err != nil {
 		return err
 	}
-	if err := r.databaseClient().updateDatabaseRecord(ctx, func(d *regions.DatabaseRecord) { d.Slots = r.Slots }); err != nil {
+	if err := r.databaseClient().updateDatabaseRecord(ctx, func(d *regions.DatabaseRecord) { d.Slots = r.run.Slots }); err != nil {
 		return err
 	}
 	for _, id := range r.step.Payload.Targets {
@@ -152,7 +152,7 @@ func (r removeMembersStep) requireMemberIdentified(seen clusterSnapshot, members
 	if change := state.Record.MembershipChangeOf(id); len(members.ForReplica(id)) > 0 || change != nil && len(change.Members) > 0 {
 		return nil
 	}
-	if r.Profile.Members.StartupState && state.Record.MembershipChangeOf(id) != nil {
+	if r.run.Profile.Members.StartupState && state.Record.MembershipChangeOf(id) != nil {
 		return nil // it was started, but has not been added
 	}
 	if pod := planner.FindPod(state, id); pod != nil && pod.IsUp() {
@@ -170,7 +170,7 @@ func (r removeMembersStep) requireMemberIdentified(seen clusterSnapshot, members
 // removeUntilGone repeats the profile's command until the members are gone. The timeout restarts whenever the data that they hold reaches
 // a new low.
 func (r removeMembersStep) removeUntilGone(ctx context.Context) error {
-	d := &removalProgress{removeMembersStep: r, began: r.Now(), fewestLeft: math.MaxInt}
+	d := &removalProgress{removeMembersStep: r, began: r.run.Now(), fewestLeft: math.MaxInt}
 	d.advance = d.advanceRemoval
 	return d.repeatUntilDone(ctx)
 }
@@ -179,7 +179,7 @@ func (d *removalProgress) repeatUntilDone(ctx context.Context) error {
 	for !d.done {
 		d.progressed = false
 		err := d.waiter().pollUntil(ctx, waitSpec{
-			clusters: d.activeClusters(), timeout: d.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
+			clusters: d.run.activeClusters(), timeout: d.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
 			pending: d.checkProgress,
 		})
 		if err != nil {
@@ -203,13 +203,13 @@ type removalProgress struct {
 const maxProgressPollInterval = 15 * time.Second
 
 func (d *removalProgress) checkProgress(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-	if now := d.Now(); len(d.missing) > 0 && now.Sub(d.lastChecked) < min(now.Sub(d.began)/10, maxProgressPollInterval) {
+	if now := d.run.Now(); len(d.missing) > 0 && now.Sub(d.lastChecked) < min(now.Sub(d.began)/10, maxProgressPollInterval) {
 		return d.missing, nil
 	}
-	d.lastChecked = d.Now()
-	seen := d.observeAll(ctx, d.activeClusters())
+	d.lastChecked = d.run.Now()
+	seen := d.run.observeAll(ctx, d.run.activeClusters())
 	// An unreachable cluster must not delay a pause. advanceRemoval sends no command then.
-	if d.missing = seen.describeUnreachable(d.activeClusters()); len(d.missing) > 0 && d.checkPaused(seen) == nil {
+	if d.missing = seen.describeUnreachable(d.run.activeClusters()); len(d.missing) > 0 && d.checkPaused(seen) == nil {
 		return d.missing, nil
 	}
 	var err error
@@ -251,7 +251,7 @@ func (d *removalProgress) advanceRemoval(ctx context.Context, seen clusterSnapsh
 	if err := d.transferLeadership(ctx, seen); err != nil {
 		return err
 	}
-	if !d.Profile.Members.Together {
+	if !d.run.Profile.Members.Together {
 		leaving = leaving[:1]
 	}
 	output, err := d.runRemoveCommand(ctx, seen, leaving)
@@ -259,7 +259,7 @@ func (d *removalProgress) advanceRemoval(ctx context.Context, seen clusterSnapsh
 		return err
 	}
 	// the member list may have no count for a member that is down
-	if counted, known := d.Profile.Members.ParseRemainingCopies(output); known {
+	if counted, known := d.run.Profile.Members.ParseRemainingCopies(output); known {
 		dataReplicas = counted
 	}
 	d.progressed, d.fewestLeft = dataReplicas < d.fewestLeft, min(dataReplicas, d.fewestLeft)
@@ -272,22 +272,22 @@ func (d *removalProgress) advanceRemoval(ctx context.Context, seen clusterSnapsh
 // transferLeadership ensures that no target is the leader, and that no member that is removed later becomes it. That takes time, so it
 // checks for a pause again.
 func (d *removalProgress) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if d.Profile.Hooks.Handover == nil {
+	if d.run.Profile.Hooks.Handover == nil {
 		return nil
 	}
 	for _, id := range d.step.Payload.Targets {
-		if err := (leadershipTransfer{stepBase: d.stepBase, target: id, excluded: d.expectedDown.sortedReplicas()}).ensureNotLeader(ctx,
+		if err := (leadershipTransfer{stepBase: d.stepBase, target: id, excluded: d.run.expectedDown.sortedReplicas()}).ensureNotLeader(ctx,
 			seen); err != nil {
 			return err
 		}
 	}
-	return d.checkPaused(d.observeAll(ctx, d.activeClusters()))
+	return d.checkPaused(d.run.observeAll(ctx, d.run.activeClusters()))
 }
 
 func (r removeMembersStep) verifyStep(ctx context.Context) error {
 	err := r.pollAllClusters(ctx, r.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
 		for _, cluster := range planner.ClustersOfReplicas(r.step.Payload.Targets) {
-			members, err := r.memberClient().listMembersOutsideRegion(ctx, seen, r.Topology.RegionOf(cluster))
+			members, err := r.memberClient().listMembersOutsideRegion(ctx, seen, r.run.Topology.RegionOf(cluster))
 			if err != nil {
 				return err
 			}
@@ -300,7 +300,7 @@ func (r removeMembersStep) verifyStep(ctx context.Context) error {
 	if err != nil || !r.step.Payload.Replaces {
 		return err
 	}
-	if r.Profile.Members.StartupState { // the new member may get the same ID, and a re-run must not remove it
+	if r.run.Profile.Members.StartupState { // the new member may get the same ID, and a re-run must not remove it
 		err := r.recordMembershipChange(ctx, r.step.Payload.Targets[0], regions.MemberBeingReplaced,
 			func(m *regions.MembershipChange) { m.Members = nil })
 		if err != nil {
@@ -325,10 +325,11 @@ func (r cancelRemovalStep) recommissionTargets(ctx context.Context, seen cluster
 			return err
 		}
 		return r.restartDrainedMembers(ctx, seen, members)
-	case r.Profile.Members.TakeBack == nil:
-		return fmt.Errorf("profile \"%s\" does not support cancelling the removal of a member. Finish the removal first", r.Profile.Name)
+	case r.run.Profile.Members.TakeBack == nil:
+		return fmt.Errorf("profile \"%s\" does not support cancelling the removal of a member. Finish the removal first",
+			r.run.Profile.Name)
 	}
-	if err := r.memberClient().changeMembership(ctx, seen, *r.Profile.Members.TakeBack, nil, leaving.IDs()); err != nil {
+	if err := r.memberClient().changeMembership(ctx, seen, *r.run.Profile.Members.TakeBack, nil, leaving.IDs()); err != nil {
 		return err
 	}
 	return pendingError("the database to recommission " + joinReplicaIDs(r.step.Payload.Targets))

@@ -18,7 +18,7 @@ func (b stepBase) runGuardedReplacement(ctx context.Context, takesDown []regions
 	clusterSnapshot) error,
 ) error {
 	id := b.step.Payload.Targets[0]
-	pod := planner.FindPod(b.observeAll(ctx, []string{id.Cluster}).states[id.Cluster], id)
+	pod := planner.FindPod(b.run.observeAll(ctx, []string{id.Cluster}).states[id.Cluster], id)
 	if len(takesDown) == 0 || !b.step.Payload.NewDisks && (pod == nil || !pod.IsUp()) {
 		return b.recoveryGuard().runWhenSafe(ctx, nil, act)
 	}
@@ -28,7 +28,7 @@ func (b stepBase) runGuardedReplacement(ctx context.Context, takesDown []regions
 // markReplacementDone marks the replacement as finished if this is its last step. The entry stays until the database has been checked, so
 // that re-running the command does not replace the replica again.
 func (b stepBase) markReplacementDone(ctx context.Context) error {
-	later := b.plan.Steps[b.stepNumbers[b.step.ID]:]
+	later := b.run.plan.Steps[b.run.stepNumbers[b.step.ID]:]
 	if slices.ContainsFunc(later, func(s planner.Step) bool {
 		return s.Traits().News == regions.ChangeReplaced && slices.Equal(s.Payload.Targets, b.step.Payload.Targets)
 	}) {
@@ -57,7 +57,8 @@ func (g beginReplacementStep) performStep(ctx context.Context) error {
 		}
 		return g.recordMembershipChange(ctx, id, regions.MemberBeingReplaced, func(m *regions.MembershipChange) {
 			if m.Members = unionOfIDs(m.Members, previous); !g.step.Payload.KeepsDisk {
-				m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRetain(seen.states[id.Cluster], id, truncateToMillisUTC(g.Now())))
+				m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRetain(seen.states[id.Cluster], id,
+					truncateToMillisUTC(g.run.Now())))
 			}
 		})
 	})
@@ -65,7 +66,7 @@ func (g beginReplacementStep) performStep(ctx context.Context) error {
 
 // oldMemberIDs returns the members to remove. A successful listing also proves that the database has a quorum.
 func (g beginReplacementStep) oldMemberIDs(ctx context.Context, seen clusterSnapshot, id regions.ReplicaID) ([]string, error) {
-	if g.Profile.Members.List == nil {
+	if g.run.Profile.Members.List == nil {
 		return nil, nil
 	}
 	members, err := g.memberClient().listMembers(ctx, seen)
@@ -73,13 +74,13 @@ func (g beginReplacementStep) oldMemberIDs(ctx context.Context, seen clusterSnap
 		return nil, err
 	}
 	own := members.ForReplica(id)
-	if g.step.Payload.KeepsDisk && !g.Topology.UsesMemberList() {
+	if g.step.Payload.KeepsDisk && !g.run.Topology.UsesMemberList() {
 		own = slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return m.Live })
 	}
 	if dead := unidentifiedDeadMembers(members, seen); len(dead) > 0 {
-		g.emitEvent(g.newStepEvent(EventNote, g.step, fmt.Sprintf("the database lists dead members that have no address (IDs: %s). If "+
+		g.emitNote(fmt.Sprintf("the database lists dead members that have no address (IDs: %s). If "+
 			"one of "+
-			"them belonged to replica %s, remove that member from the database manually", strings.Join(dead, ", "), id)))
+			"them belonged to replica %s, remove that member from the database manually", strings.Join(dead, ", "), id))
 	}
 	return own.IDs(), nil
 }
@@ -144,12 +145,12 @@ func (n replaceVolumeStep) performStep(ctx context.Context) error {
 // hintIfDenied says how to finish the replacement, and how to cancel it if the replica still serves with its member and all of its PVCs.
 func (n replaceVolumeStep) hintIfDenied(ctx context.Context, disks []regions.RetainedVolumeRef) string {
 	finish := "allow the denied request, then run `quorate replace " + n.targetReplica().String() + "`"
-	state := n.observeAll(ctx, []string{n.step.Cluster}).states[n.step.Cluster]
+	state := n.run.observeAll(ctx, []string{n.step.Cluster}).states[n.step.Cluster]
 	deleted := func(disk regions.RetainedVolumeRef) bool {
 		pvc := disk.FindPVC(state)
 		return pvc == nil || pvc.Terminating
 	}
-	if pod := planner.FindPod(state, n.targetReplica()); n.Topology.HasDynamicMembership() || pod == nil || !pod.IsUp() ||
+	if pod := planner.FindPod(state, n.targetReplica()); n.run.Topology.HasDynamicMembership() || pod == nil || !pod.IsUp() ||
 		slices.ContainsFunc(disks, deleted) {
 		return finish
 	}
@@ -174,7 +175,7 @@ func (n replaceVolumeStep) recordNewlyBoundPVs(ctx context.Context, state region
 // deleteOldPod does nothing if the pod already has a new volume.
 func (n replaceVolumeStep) deleteOldPod(ctx context.Context, state regions.ClusterState, retainer pvRetention) error {
 	pod := planner.FindPod(state, n.targetReplica())
-	hasNew := retainer.requirePVCsDeleted(state) == nil && len(regions.VolumesToRetain(state, n.targetReplica(), n.Now())) > 0
+	hasNew := retainer.requirePVCsDeleted(state) == nil && len(regions.VolumesToRetain(state, n.targetReplica(), n.run.Now())) > 0
 	if pod == nil || pod.Terminating || hasNew {
 		return nil
 	}

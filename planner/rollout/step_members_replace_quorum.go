@@ -18,9 +18,9 @@ func (b stepBase) requireQuorumToDiscard(seen clusterSnapshot, disks []regions.R
 		pvc := disk.FindPVC(seen.states[id.Cluster])
 		return pvc != nil && planner.MayHoldIntactData(*pvc)
 	})
-	members := regions.ObservedMembership(b.Topology, seen.sortedStates(), regions.SurplusCountsAsMember)
-	members.Layout.Replication = b.plan.Promise.Replication
-	if !intact || b.step.Payload.DeclaredLost || b.Topology.HasDynamicMembership() || planner.HasQuorum(members) {
+	members := regions.ObservedMembership(b.run.Topology, seen.sortedStates(), regions.SurplusCountsAsMember)
+	members.Layout.Replication = b.run.plan.Promise.Replication
+	if !intact || b.step.Payload.DeclaredLost || b.run.Topology.HasDynamicMembership() || planner.HasQuorum(members) {
 		return nil
 	}
 	return pendingError("the database to regain its quorum (until then, quorate keeps the volume of " + id.String() + ", because its " +
@@ -30,7 +30,7 @@ func (b stepBase) requireQuorumToDiscard(seen clusterSnapshot, disks []regions.R
 
 // requireQuorumOfOthers returns a pendingError unless the other voters form a quorum, if the replica's volume is discarded while it votes.
 func (b stepBase) requireQuorumOfOthers(ctx context.Context, seen clusterSnapshot) error {
-	if !b.Profile.Members.ReplacesVolumeOfVoter() {
+	if !b.run.Profile.Members.ReplacesVolumeOfVoter() {
 		return nil
 	}
 	id := b.step.Payload.Targets[0]

@@ -89,7 +89,7 @@ func (s scaleDownStep) recordVolumesToRetain(ctx context.Context, seen clusterSn
 	}
 	var disks []regions.RetainedVolumeRef
 	err = s.recordMembershipChange(ctx, id, regions.MemberLeaving, func(m *regions.MembershipChange) {
-		m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRetain(state, id, truncateToMillisUTC(s.Now())))
+		m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRetain(state, id, truncateToMillisUTC(s.run.Now())))
 		disks = m.Disks
 	})
 	return volumesOfReplica(state, id, disks), err
@@ -124,19 +124,19 @@ const dnsRemovalGracePeriod = time.Minute
 
 // waitForDNSRecordRemoval waits until the replica's name no longer resolves to its pod, because another pod may get its address.
 func (s scaleDownStep) waitForDNSRecordRemoval(ctx context.Context) error {
-	name, began := dns.ReplicaName(s.Topology, s.targetReplica()), s.Now()
+	name, began := dns.ReplicaName(s.run.Topology, s.targetReplica()), s.run.Now()
 	return s.waiter().pollUntil(ctx, waitSpec{
 		clusters: []string{s.step.Cluster}, timeout: dnsRemovalGracePeriod + s.waitTimeout(), pollInterval: dnsPollInterval,
 		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
 			if resolves, err := s.dnsChecker().resolvesToPodIP(ctx, v, s.targetReplica()); err == nil && !resolves {
 				return nil, nil
 			}
-			if s.Now().Sub(began) < dnsRemovalGracePeriod {
+			if s.run.Now().Sub(began) < dnsRemovalGracePeriod {
 				return []string{"the DNS record of " + s.targetReplica().String() + " to be removed"}, nil
 			}
-			s.emitEvent(s.newStepEvent(EventNote, s.step, "the DNS servers still resolve "+name+". Check the DNS records with `quorate "+
-				"dns "+
-				"verify`"))
+			s.emitNote("the DNS servers still resolve " + name + ". Check the DNS records with `quorate " +
+				"dns " +
+				"verify`")
 			return nil, nil
 		},
 	})
@@ -145,7 +145,7 @@ func (s scaleDownStep) waitForDNSRecordRemoval(ctx context.Context) error {
 // finishScaleDown clears the membership change, unless the StatefulSet created another PVC before it was scaled down.
 func (s scaleDownStep) finishScaleDown(ctx context.Context, seen clusterSnapshot, disks []regions.RetainedVolumeRef) error {
 	id, state := s.targetReplica(), seen.states[s.step.Cluster]
-	if len(mergeVolumeRecords(disks, regions.VolumesToRetain(state, id, s.Now()))) > len(disks) {
+	if len(mergeVolumeRecords(disks, regions.VolumesToRetain(state, id, s.run.Now()))) > len(disks) {
 		return stalePlanError("a new PVC was created for " + id.String() + " while the replica was being removed")
 	}
 	return s.clearMembershipChange(ctx, id, func(r *regions.StateConfigMap) {
@@ -163,14 +163,14 @@ type pvRetention struct {
 }
 
 func (k pvRetention) retainPVs(ctx context.Context) error {
-	return k.forEachVolume(ctx, "retain the PV of", k.Volumes.Retain)
+	return k.forEachVolume(ctx, "retain the PV of", k.run.Volumes.Retain)
 }
 
 func (k pvRetention) retainPVsAndDeletePVCs(ctx context.Context) error {
 	if err := k.retainPVs(ctx); err != nil {
 		return err
 	}
-	return k.forEachVolume(ctx, "delete", k.Volumes.GiveUp)
+	return k.forEachVolume(ctx, "delete", k.run.Volumes.GiveUp)
 }
 
 // requirePVCsDeleted returns a pendingError while any of the original PVCs exists.
@@ -185,7 +185,7 @@ func (k pvRetention) requirePVCsDeleted(state regions.ClusterState) error {
 
 // createRetainedPVCs binds the PVs to new PVCs. It retries on conflicts, because the controllers write these PVs too.
 func (k pvRetention) createRetainedPVCs(ctx context.Context) error {
-	began := k.Now()
+	began := k.run.Now()
 	create := func(ctx context.Context, _ string, disk regions.RetainedVolumeRef) error {
 		return k.createRetainedPVCIfAllowed(ctx, disk, began)
 	}
@@ -205,16 +205,16 @@ const resourceQuotaLag = 15 * time.Second
 // from binding.
 func (k pvRetention) createRetainedPVCIfAllowed(ctx context.Context, disk regions.RetainedVolumeRef, began time.Time) error {
 	cluster := k.step.Cluster
-	err := k.Volumes.Keep(ctx, cluster, disk)
+	err := k.run.Volumes.Keep(ctx, cluster, disk)
 	if !errors.Is(err, ErrDenied) {
 		return err
 	}
-	if k.Now().Sub(began) < min(resourceQuotaLag, k.waitTimeout()/2) {
+	if k.run.Now().Sub(began) < min(resourceQuotaLag, k.waitTimeout()/2) {
 		return pendingError("PVC " + regions.SafeValue(disk.RetainedPVCName()) + " in " + cluster + " to be admitted")
 	}
-	k.emitEvent(k.newStepEvent(EventNote, k.step, fmt.Sprintf("PV %s in %s is retained, but creating a PVC for it failed: %s. To list "+
+	k.emitNote(fmt.Sprintf("PV %s in %s is retained, but creating a PVC for it failed: %s. To list "+
 		"retained "+
-		"PVs, run `quorate volumes`", regions.SafeValue(disk.Volume), cluster, regions.SafeLine(err.Error()))))
+		"PVs, run `quorate volumes`", regions.SafeValue(disk.Volume), cluster, regions.SafeLine(err.Error())))
 	return nil
 }
 

@@ -22,8 +22,8 @@ func (s recordScaleDownPolicyStep) performStep(ctx context.Context) error {
 	if err := s.journalIntent(s.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	for _, cluster := range s.activeClusters() {
-		err := s.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+	for _, cluster := range s.run.activeClusters() {
+		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			if !r.Exists {
 				return errNoStateConfigMap
 			}

@@ -13,7 +13,7 @@ import (
 type scaleUpStep struct{ stepBase }
 
 func (s scaleUpStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := s.observeAll(ctx, []string{s.step.Cluster})
+	v := s.run.observeAll(ctx, []string{s.step.Cluster})
 	state := v.states[s.step.Cluster]
 	sts := planner.FindStatefulSet(state, s.step.Payload.Pool)
 	if sts == nil || sts.Replicas < *s.step.Payload.Replicas {
@@ -38,7 +38,7 @@ func (s scaleUpStep) performStep(ctx context.Context) error {
 	if s.step.Payload.Together {
 		return s.statefulSetClient().retryOnFreshStatefulSet(ctx, s.step.Payload.Pool, s.scaleUpIfNeeded)
 	}
-	if !s.plan.Promise.InForce {
+	if !s.run.plan.Promise.InForce {
 		if err := s.databaseClient().requireNotInstalled(ctx); err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func (s scaleUpStep) scaleUpIfNeeded(ctx context.Context, seen clusterSnapshot, 
 	switch {
 	case sts.Replicas >= want:
 		return nil
-	case s.plan.Promise.InForce && !s.step.Payload.Together && sts.Replicas != want-1:
+	case s.run.plan.Promise.InForce && !s.step.Payload.Together && sts.Replicas != want-1:
 		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
 			s.step.Cluster, sts.Name, sts.Replicas))
 	}

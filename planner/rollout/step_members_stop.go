@@ -57,10 +57,10 @@ func (s stopMemberStep) prepareServingVoter(ctx context.Context, seen clusterSna
 	if err := s.requireDrained(ctx, seen); err != nil {
 		return err
 	}
-	if err := s.recordRemoval(ctx, seen); err != nil || s.Profile.Hooks.Handover == nil {
+	if err := s.recordRemoval(ctx, seen); err != nil || s.run.Profile.Hooks.Handover == nil {
 		return err
 	}
-	return leadershipTransfer{stepBase: s.stepBase, target: s.targetReplica(), excluded: s.expectedDown.sortedReplicas()}.
+	return leadershipTransfer{stepBase: s.stepBase, target: s.targetReplica(), excluded: s.run.expectedDown.sortedReplicas()}.
 		ensureNotLeader(ctx, seen)
 }
 

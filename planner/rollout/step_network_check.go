@@ -22,7 +22,7 @@ const dnsPropagationTimeout = 2 * time.Minute
 type connectivityCheckStep struct{ stepBase }
 
 func newConnectivityAction(b stepBase) stepAction {
-	if b.Profile.Hooks.Who == nil {
+	if b.run.Profile.Hooks.Who == nil {
 		return nil
 	}
 	return connectivityCheckStep{b}
@@ -42,9 +42,9 @@ func (r connectivityCheckStep) buildProbes() []dialProbe {
 		to := targets[(i+1)%len(targets)]
 		out = append(out, dialProbe{from, to, r.databaseClient().declaredHost(to)})
 	}
-	for seed, to := range r.Slots {
-		if slices.Contains(targets, to) && !r.Topology.UsesMemberList() {
-			out = append(out, dialProbe{targets[0], to, strings.TrimSuffix(dns.SeedName(r.Topology.Spec.DNS.Zone, seed), ".")})
+	for seed, to := range r.run.Slots {
+		if slices.Contains(targets, to) && !r.run.Topology.UsesMemberList() {
+			out = append(out, dialProbe{targets[0], to, strings.TrimSuffix(dns.SeedName(r.run.Topology.Spec.DNS.Zone, seed), ".")})
 		}
 	}
 	return out
@@ -52,17 +52,17 @@ func (r connectivityCheckStep) buildProbes() []dialProbe {
 
 func (r connectivityCheckStep) performStep(ctx context.Context) error {
 	err := r.waiter().pollUntil(ctx, waitSpec{
-		clusters: r.activeClusters(), timeout: min(r.waitTimeout(), dnsPropagationTimeout), pollInterval: electionPollInterval,
+		clusters: r.run.activeClusters(), timeout: min(r.waitTimeout(), dnsPropagationTimeout), pollInterval: electionPollInterval,
 		interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := r.observeAll(ctx, r.activeClusters())
+			seen := r.run.observeAll(ctx, r.run.activeClusters())
 			if missing := r.dnsChecker().describePendingRecords(ctx, seen, r.step.Payload.Targets); len(missing) > 0 {
 				return missing, nil
 			}
 			return r.runProbes(ctx, seen), nil
 		},
 	})
-	if err != nil && ctx.Err() == nil && !r.isStopRequested(ctx) {
+	if err != nil && ctx.Err() == nil && !r.run.isStopRequested(ctx) {
 		return fmt.Errorf("%w. This run has not switched any replica to its new DNS name. Use `quorate dns stub` to check that each "+
 			"cluster's DNS forwards the DNS zone. Use `quorate certs check` to check that the certificates cover the new names", err)
 	}
@@ -73,7 +73,7 @@ func (r connectivityCheckStep) performStep(ctx context.Context) error {
 func (r connectivityCheckStep) runProbes(ctx context.Context, seen clusterSnapshot) []string {
 	probes := r.buildProbes()
 	missing := make([]string, len(probes))
-	group := r.Clock.Group()
+	group := r.run.Clock.Group()
 	group.SetLimit(maxParallelWrites)
 	for i, c := range probes {
 		group.Go(func() error { missing[i] = r.probeIdentity(ctx, seen, c); return nil })
@@ -84,7 +84,7 @@ func (r connectivityCheckStep) runProbes(ctx context.Context, seen clusterSnapsh
 
 // probeIdentity compares the member that responds at the DNS name with the identity that the target replica reports.
 func (r connectivityCheckStep) probeIdentity(ctx context.Context, seen clusterSnapshot, c dialProbe) string {
-	want, err := r.queryIdentityAt(ctx, c.to, planner.CurrentHostname(r.Topology, seen.states[c.to.Cluster], c.to))
+	want, err := r.queryIdentityAt(ctx, c.to, planner.CurrentHostname(r.run.Topology, seen.states[c.to.Cluster], c.to))
 	if err != nil && !errors.Is(err, errEndpointOverridden) {
 		return fmt.Sprintf("%s to report its member ID (retrying after an error: %v)", c.to, err)
 	}
@@ -109,8 +109,8 @@ var errEndpointOverridden = errors.New("an environment variable of the container
 // probeAnyMember is the fallback for errEndpointOverridden. The DNS servers return the replica's address, so it suffices that some member
 // responds at the name.
 func (r connectivityCheckStep) probeAnyMember(ctx context.Context, c dialProbe) string {
-	hook := r.Profile.Shadowing.Answers
-	result, err := r.databaseClient().execInReplica(ctx, c.from, hook.Command(c.name, r.Profile.SeedPort), hook.TimeoutDuration())
+	hook := r.run.Profile.Shadowing.Answers
+	result, err := r.databaseClient().execInReplica(ctx, c.from, hook.Command(c.name, r.run.Profile.SeedPort), hook.TimeoutDuration())
 	switch {
 	case err != nil:
 		return fmt.Sprintf("%s to reach %s (retrying after an error: %v)", c.from, c.name, err)
@@ -123,12 +123,12 @@ func (r connectivityCheckStep) probeAnyMember(ctx context.Context, c dialProbe) 
 
 // queryIdentityAt returns the database and member that respond at a DNS name, as seen from a replica.
 func (r connectivityCheckStep) queryIdentityAt(ctx context.Context, from regions.ReplicaID, name string) (string, error) {
-	hook := r.Profile.Hooks.Who
-	result, err := r.databaseClient().execInReplica(ctx, from, hook.Command(name, r.Profile.SeedPort), hook.TimeoutDuration())
+	hook := r.run.Profile.Hooks.Who
+	result, err := r.databaseClient().execInReplica(ctx, from, hook.Command(name, r.run.Profile.SeedPort), hook.TimeoutDuration())
 	if err != nil {
 		return "", err
 	}
-	if r.Profile.Shadowing.ConflictingFlag(result.Stderr) != "" {
+	if r.run.Profile.Shadowing.ConflictingFlag(result.Stderr) != "" {
 		return "", errEndpointOverridden
 	}
 	identity, err := hook.Extract(result.Stdout)

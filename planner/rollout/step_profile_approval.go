@@ -13,7 +13,7 @@ import (
 type approveProfileStep struct{ stepBase }
 
 func newApproveProfileAction(b stepBase) stepAction {
-	if b.Topology.ProfileSource == nil {
+	if b.run.Topology.ProfileSource == nil {
 		return nil
 	}
 	return approveProfileStep{b}
@@ -23,15 +23,15 @@ func (s approveProfileStep) performStep(ctx context.Context) error {
 	if err := s.journalIntent(s.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	for _, cluster := range s.activeClusters() {
+	for _, cluster := range s.run.activeClusters() {
 		if !slices.Contains(s.step.Payload.ApproveIn, cluster) {
 			continue
 		}
-		err := s.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			if !r.Exists {
 				return errNoStateConfigMap
 			}
-			r.Profile = regions.NewProfileApproval(s.Topology.ProfileSource)
+			r.Profile = regions.NewProfileApproval(s.run.Topology.ProfileSource)
 			return nil
 		})
 		if err != nil && !errors.Is(err, errNoStateConfigMap) {

@@ -46,7 +46,7 @@ func (s deleteRetainedVolumesStep) deleteRecordedVolumes(ctx context.Context) er
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		clusters: s.volumeClusters(), timeout: s.waitTimeout(), pollInterval: volumePollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
-			seen := s.observeAll(ctx, s.volumeClusters())
+			seen := s.run.observeAll(ctx, s.volumeClusters())
 			if missing = seen.describeUnreachable(s.volumeClusters()); len(missing) > 0 {
 				return missing, nil
 			}
@@ -82,7 +82,7 @@ func (s deleteRetainedVolumesStep) discardVolume(ctx context.Context, seen clust
 	if id, mounted := regions.ReplicaUsingPVC(seen.states[cluster], disk.Claim); mounted {
 		return nil, fmt.Errorf("not deleting PVC %s in %s: replica %s started using it after the plan was created", pvc, cluster, id)
 	}
-	remains, err := s.Disposal.Discard(ctx, cluster, disk)
+	remains, err := s.run.Disposal.Discard(ctx, cluster, disk)
 	retained[disk] = remains.Retained
 	switch {
 	case err != nil:
@@ -91,7 +91,7 @@ func (s deleteRetainedVolumesStep) discardVolume(ctx context.Context, seen clust
 		return []string{remains.Awaited + " in " + cluster}, nil
 	case remains.Stays != "":
 		text := fmt.Sprintf("PVC %s in %s was deleted, but %s", pvc, cluster, remains.Stays)
-		s.emitEvent(Event{Type: EventNote, Cluster: cluster, Message: text})
+		s.run.emitEvent(Event{Type: EventNote, Cluster: cluster, Message: text})
 	}
 	return nil, s.journalWrite("PersistentVolumeClaim/"+pvc, "")
 }
@@ -109,7 +109,7 @@ func (s deleteRetainedVolumesStep) updateVolumeRecords(ctx context.Context, chan
 	regions.RetainedVolumeRef),
 ) error {
 	for _, cluster := range s.volumeClusters() {
-		err := s.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			for _, disk := range s.step.Payload.Discards {
 				if disk.Replica.Cluster == cluster {
 					change(r, disk.GivenUp)

@@ -43,20 +43,20 @@ func (g expandPVCStep) pollVolume(ctx context.Context, do func(context.Context, 
 
 // noteOfflineOnly remembers the StorageClasses whose driver currently refuses to expand an attached volume.
 func (g expandPVCStep) noteOfflineOnly(state regions.ClusterState) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.run.mu.Lock()
+	defer g.run.mu.Unlock()
 	for _, c := range state.Claims {
 		if c.Resize.Stage == regions.ResizeInUse {
-			g.offlineOnly[state.Cluster+"/"+c.Class] = true
+			g.run.offlineOnly[state.Cluster+"/"+c.Class] = true
 		}
 	}
 }
 
 // isOfflineOnly reports whether the driver of this volume, and of any volume, is known to expand only detached volumes.
 func (g expandPVCStep) isOfflineOnly(v regions.Volume) (own, anywhere bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.offlineOnly[v.Replica.Cluster+"/"+v.Claim.Class], len(g.offlineOnly) > 0
+	g.run.mu.Lock()
+	defer g.run.mu.Unlock()
+	return g.run.offlineOnly[v.Replica.Cluster+"/"+v.Claim.Class], len(g.run.offlineOnly) > 0
 }
 
 // isAlreadyDone leaves a mounted PVC to its replica's remount step once a driver has refused an attached volume. external-resizer retries
@@ -66,14 +66,14 @@ func (g expandPVCStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	if !g.step.Payload.Remounts {
 		return false, ""
 	}
-	state := g.observeAll(ctx, []string{g.step.Cluster}).states[g.step.Cluster]
+	state := g.run.observeAll(ctx, []string{g.step.Cluster}).states[g.step.Cluster]
 	g.noteOfflineOnly(state)
 	v, found := g.findVolume(state)
 	if !found || !needsResizeRequest(v) || !planner.HasMountedVolumes(state, v.Replica) {
 		return false, ""
 	}
 	own, anywhere := g.isOfflineOnly(v)
-	restarts := slices.ContainsFunc(g.plan.Steps, func(s planner.Step) bool {
+	restarts := slices.ContainsFunc(g.run.plan.Steps, func(s planner.Step) bool {
 		return s.Traits().Resizes && slices.Contains(s.Disrupts, v.Replica)
 	})
 	return own || anywhere && restarts, fmt.Sprintf("expansion of PVC %s is deferred until %s restarts", v, v.Replica)
@@ -98,13 +98,13 @@ func expandsPVC(s planner.Step) bool { return s.Traits().Resizes && !s.Traits().
 // requestSize patches the storage request of a PVC.
 func (g expandPVCStep) requestSize(ctx context.Context, seen clusterSnapshot, v regions.Volume) error {
 	// Within a remount step, the journal must not show this write as taking a replica down.
-	if at := slices.IndexFunc(g.plan.Steps, expandsPVC); at >= 0 {
-		g.step.Kind = g.plan.Steps[at].Kind
+	if at := slices.IndexFunc(g.run.plan.Steps, expandsPVC); at >= 0 {
+		g.step.Kind = g.run.plan.Steps[at].Kind
 	}
 	if err := g.journalIntent(fmt.Sprintf("expand PVC %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), seen); err != nil {
 		return err
 	}
-	if err := g.Resizing.Grow(ctx, g.step.Cluster, v.Claim, v.Want.Size); err != nil {
+	if err := g.run.Resizing.Grow(ctx, g.step.Cluster, v.Claim, v.Want.Size); err != nil {
 		return fmt.Errorf("cannot request %s for PVC %s: %w", v.Want.Size, v, err)
 	}
 	return g.journalWrite("PersistentVolumeClaim/"+v.Claim.Name, "")
@@ -113,15 +113,15 @@ func (g expandPVCStep) requestSize(ctx context.Context, seen clusterSnapshot, v 
 // verifyStep waits until the file system is expanded, or until only a mount by a later step or pod is missing.
 func (g expandPVCStep) verifyStep(ctx context.Context) error {
 	var stage regions.ResizeStage
-	since := g.Now() // the local clock, not the cluster's
+	since := g.run.Now() // the local clock, not the cluster's
 	return g.pollVolume(ctx, func(_ context.Context, seen clusterSnapshot, v regions.Volume) error {
 		if v.Mismatch() != regions.VolumeTooSmall {
 			return nil
 		}
 		if v.Claim.Resize.Stage != stage && v.Claim.Resize.Stage != "" { // the stage is empty while a driver retries
-			stage, since = v.Claim.Resize.Stage, g.Now()
+			stage, since = v.Claim.Resize.Stage, g.run.Now()
 		}
-		overdue := g.Now().Sub(since) >= g.resizeStageTimeout(stage)
+		overdue := g.run.Now().Sub(since) >= g.resizeStageTimeout(stage)
 		return g.checkResizeProgress(v, planner.HasMountedVolumes(seen.states[g.step.Cluster], v.Replica), overdue)
 	})
 }
@@ -132,7 +132,7 @@ func (g expandPVCStep) resizeStageTimeout(stage regions.ResizeStage) time.Durati
 	if stage == regions.ResizeFailed {
 		return min(resizerMaxBackoff+time.Minute, g.waitTimeout()*3/5)
 	}
-	return planner.FileSystemResizeTimeout(g.Topology)
+	return planner.FileSystemResizeTimeout(g.run.Topology)
 }
 
 // checkResizeProgress decides whether to wait, finish or fail for a volume that is still too small. overdue means that its stage has

@@ -11,7 +11,7 @@ import (
 // refuseVolumeLoss fails if taking a target down would delete its volume, because its PVC was deleted after planning. v is the read that
 // the action is based on. A deletion cannot be undone, so there is nothing to wait for.
 func (b stepBase) refuseVolumeLoss(v clusterSnapshot, targets []regions.ReplicaID) error {
-	if !b.plan.Promise.InForce || len(targets) == 0 || b.step.Payload.Replaces {
+	if !b.run.plan.Promise.InForce || len(targets) == 0 || b.step.Payload.Replaces {
 		return nil
 	}
 	for _, state := range v.sortedStates() {
@@ -89,7 +89,7 @@ func (s restartWithEmptyVolumeStep) performStep(ctx context.Context) error {
 }
 
 func (s restartWithEmptyVolumeStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if s.Profile.Hooks.Handover == nil {
+	if s.run.Profile.Hooks.Handover == nil {
 		return nil
 	}
 	return leadershipTransfer{stepBase: s.stepBase, target: s.targetReplica()}.ensureNotLeader(ctx, seen)

@@ -27,7 +27,7 @@ func awaitsControllerExpansion(v regions.Volume) bool {
 }
 
 func (r restartForExpansionStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	state, seen := r.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster]
+	state, seen := r.run.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster]
 	return seen && len(r.undersizedVolumes(state)) == 0, "the file system of " + r.targetReplica().String() + " is already expanded"
 }
 
@@ -84,7 +84,7 @@ func (r restartForExpansionStep) expandDeferredPVCs(ctx context.Context) error {
 		return err
 	}
 	var requested []expandPVCStep
-	for _, s := range r.plan.Steps {
+	for _, s := range r.run.plan.Steps {
 		if !expandsPVC(s) || s.Cluster != r.step.Cluster {
 			continue
 		}
@@ -112,10 +112,10 @@ func (r restartForExpansionStep) expandDeferredPVCs(ctx context.Context) error {
 
 // waitForOnlineExpansion gives the kubelets time to expand mounted file systems, so that no replica restarts needlessly.
 func (r restartForExpansionStep) waitForOnlineExpansion(ctx context.Context, steps []expandPVCStep) error {
-	deadline := r.Now().Add(planner.FileSystemResizeTimeout(r.Topology))
+	deadline := r.run.Now().Add(planner.FileSystemResizeTimeout(r.run.Topology))
 	for _, expansion := range steps {
 		err := expansion.pollVolume(ctx, func(_ context.Context, _ clusterSnapshot, v regions.Volume) error {
-			if v.Mismatch() == regions.VolumeTooSmall && !awaitsControllerExpansion(v) && r.Now().Before(deadline) {
+			if v.Mismatch() == regions.VolumeTooSmall && !awaitsControllerExpansion(v) && r.run.Now().Before(deadline) {
 				return pendingError(fmt.Sprintf("the kubelet to expand the file system of PVC %s", v))
 			}
 			return nil
@@ -148,9 +148,9 @@ func (r restartForExpansionStep) detachAndExpand(ctx context.Context, before clu
 	if err != nil {
 		return err
 	}
-	deadline := r.Now().Add(expandPVCStep(r).resizeStageTimeout(regions.ResizeFailed))
+	deadline := r.run.Now().Add(expandPVCStep(r).resizeStageTimeout(regions.ResizeFailed))
 	return r.statefulSetClient().pollStepCluster(ctx, resizePollInterval, func(ctx context.Context, seen clusterSnapshot) error {
-		return r.expandDetached(ctx, before, seen, r.Now().After(deadline))
+		return r.expandDetached(ctx, before, seen, r.run.Now().After(deadline))
 	})
 }
 

@@ -13,13 +13,13 @@ import (
 func (w cleanUpClusterStep) deleteTombstonedLeases(ctx context.Context) error {
 	clusters := []string{w.step.Cluster}
 	return w.waiter().pollUntil(ctx, waitSpec{
-		clusters: clusters, timeout: w.LeaseTTL + w.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
+		clusters: clusters, timeout: w.run.LeaseTTL + w.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			notes, err := w.Withdrawal.EndLeases(ctx, w.step.Cluster, w.Run)
+			notes, err := w.run.Withdrawal.EndLeases(ctx, w.step.Cluster, w.run.Run)
 			if err != nil {
 				return nil, err
 			}
-			seen := w.observeAll(ctx, clusters)
+			seen := w.run.observeAll(ctx, clusters)
 			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
 				return missing, nil
 			}
@@ -36,7 +36,7 @@ func (w cleanUpClusterStep) deleteTombstonedLeases(ctx context.Context) error {
 type dropTombstoneStep struct{ stepBase }
 
 func (d dropTombstoneStep) performStep(ctx context.Context) error {
-	seen := d.observeAll(ctx, d.activeClusters())
+	seen := d.run.observeAll(ctx, d.run.activeClusters())
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot read the remaining clusters: %w", err)
 	}
@@ -54,8 +54,8 @@ func (d dropTombstoneStep) performStep(ctx context.Context) error {
 // finishRemoval records the cluster's retained PVs, and deletes its other entries, which an interrupted removal may have left.
 func (d dropTombstoneStep) finishRemoval(ctx context.Context, seen clusterSnapshot, t regions.Tombstone) error {
 	removed := regions.ClusterRemovalRecord{Name: t.Name, Context: t.Context, Namespace: t.Namespace, UID: t.UID}
-	if d.step.Payload.CleanedUp && d.Retention != nil {
-		state, err := d.Retention.Find(ctx, t.Name)
+	if d.step.Payload.CleanedUp && d.run.Retention != nil {
+		state, err := d.run.Retention.Find(ctx, t.Name)
 		if err != nil {
 			return fmt.Errorf("cannot list the retained PVs in %s: %w", t.Name, err)
 		}
@@ -63,11 +63,11 @@ func (d dropTombstoneStep) finishRemoval(ctx context.Context, seen clusterSnapsh
 			removed.Volumes = append(removed.Volumes, disk.Ref())
 		}
 	}
-	for _, cluster := range d.activeClusters() {
+	for _, cluster := range d.run.activeClusters() {
 		if !seen.states[cluster].Record.Exists {
 			continue
 		}
-		err := d.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := d.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			r.ForgetCluster(t.Name)
 			r.Removed = slices.DeleteFunc(slices.Clone(r.Removed), func(known regions.ClusterRemovalRecord) bool {
 				return known.IsSameCluster(removed) && len(known.Volumes) == 0

@@ -18,7 +18,7 @@ type recordEvacuationStep struct {
 }
 
 func (e recordEvacuationStep) performStep(ctx context.Context) error {
-	entry := regions.Evacuation{On: e.evacuated, By: e.Run, At: truncateToMillisUTC(e.Now())}
+	entry := regions.Evacuation{On: e.evacuated, By: e.run.Run, At: truncateToMillisUTC(e.run.Now())}
 	if e.step.Payload.Duration != "" {
 		duration, err := time.ParseDuration(e.step.Payload.Duration)
 		if err != nil {
@@ -30,9 +30,9 @@ func (e recordEvacuationStep) performStep(ctx context.Context) error {
 	if err := e.journalIntent(e.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	region := planner.ClustersInRegions(e.Topology, []string{e.step.Region})
-	for _, cluster := range e.activeClusters() {
-		err := e.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+	region := planner.ClustersInRegions(e.run.Topology, []string{e.step.Region})
+	for _, cluster := range e.run.activeClusters() {
+		err := e.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			e.setEvacuation(r, entry)
 			if !e.evacuated && slices.Contains(region, cluster) {
 				r.Restart = nil // all its pods are recreated, and the restart may have finished elsewhere
@@ -52,7 +52,7 @@ func (e recordEvacuationStep) setEvacuation(r *regions.StateConfigMap, entry reg
 	if r.Evacuations == nil {
 		r.Evacuations = map[string]regions.Evacuation{}
 	}
-	for _, cluster := range planner.ClustersInRegions(e.Topology, []string{e.step.Region}) {
+	for _, cluster := range planner.ClustersInRegions(e.run.Topology, []string{e.step.Region}) {
 		if previous := r.Evacuations[cluster]; previous.On == entry.On && previous.By == entry.By {
 			continue // already written, but the response was lost
 		} else {
@@ -67,14 +67,14 @@ type evacuateRegionStep struct{ stepBase }
 
 func (l evacuateRegionStep) performStep(ctx context.Context) error {
 	return l.waiter().pollUntil(ctx, waitSpec{
-		clusters: l.activeClusters(), timeout: l.waitTimeout(), pollInterval: guardPollInterval,
+		clusters: l.run.activeClusters(), timeout: l.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := l.observeAll(ctx, l.activeClusters())
-			if by := l.describePause(seen); by != "" {
+			seen := l.run.observeAll(ctx, l.run.activeClusters())
+			if by := l.run.describePause(seen); by != "" {
 				return nil, errPaused(by)
 			}
-			if missing := slices.Concat(seen.describeUnreachable(l.activeClusters()), l.describeUnhealthyPeers(ctx, seen),
-				l.plan.NodeWaitConditions(l.step, seen.sortedStates())); len(missing) > 0 {
+			if missing := slices.Concat(seen.describeUnreachable(l.run.activeClusters()), l.describeUnhealthyPeers(ctx, seen),
+				l.run.plan.NodeWaitConditions(l.step, seen.sortedStates())); len(missing) > 0 {
 				return missing, nil
 			}
 			if err := l.transferLeadership(ctx, seen); err != nil {
@@ -83,8 +83,8 @@ func (l evacuateRegionStep) performStep(ctx context.Context) error {
 			if evicting := l.holdEvictionBlock(ctx); len(evicting) > 0 {
 				return evicting, nil
 			}
-			return pendingIfRetryable(l.withVolumeLossCheck(l.step.Payload.Targets, l.scaleToZero)(ctx, l.observeAll(ctx,
-				l.activeClusters())), l.step.Region)
+			return pendingIfRetryable(l.withVolumeLossCheck(l.step.Payload.Targets, l.scaleToZero)(ctx, l.run.observeAll(ctx,
+				l.run.activeClusters())), l.step.Region)
 		},
 	})
 }
@@ -100,7 +100,7 @@ func (l evacuateRegionStep) describeUnhealthyPeers(ctx context.Context, seen clu
 
 // transferLeadership moves leadership to a replica outside the region.
 func (l evacuateRegionStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if l.Profile.Hooks.Handover == nil {
+	if l.run.Profile.Hooks.Handover == nil {
 		return nil
 	}
 	for _, id := range l.step.Payload.Targets {
@@ -113,12 +113,12 @@ func (l evacuateRegionStep) transferLeadership(ctx context.Context, seen cluster
 
 // scaleToZero scales down the region's StatefulSets. It keeps the partition, so that the replicas return at the same revision.
 func (l evacuateRegionStep) scaleToZero(ctx context.Context, seen clusterSnapshot) error {
-	if missing := seen.describeUnreachable(l.activeClusters()); len(missing) > 0 {
+	if missing := seen.describeUnreachable(l.run.activeClusters()); len(missing) > 0 {
 		return pendingError(missing[0])
 	}
-	l.emitEvent(l.newStepEvent(EventFault, l.step, "starting evacuation: "+l.step.Summary)) // measurements start here
+	l.run.emitEvent(l.run.newStepEvent(EventFault, l.step, "starting evacuation: "+l.step.Summary)) // measurements start here
 	for _, cluster := range planner.ClustersOfReplicas(l.step.Payload.Targets) {
-		local := stepBase{planExecution: l.planExecution, step: l.step}
+		local := stepBase{run: l.run, step: l.step}
 		local.step.Cluster = cluster
 		for i := range seen.states[cluster].StatefulSets {
 			sts := &seen.states[cluster].StatefulSets[i]
@@ -176,19 +176,19 @@ func (a holdEvacuationStep) verifyStep(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the plan has an invalid evacuation duration %q: %w. Report this bug in quorate", a.step.Payload.Duration, err)
 	}
-	began, downSince := a.Now(), time.Time{}
-	remaining := func() time.Duration { return max(0, duration-a.Now().Sub(began)) }
+	began, downSince := a.run.Now(), time.Time{}
+	remaining := func() time.Duration { return max(0, duration-a.run.Now().Sub(began)) }
 	return a.waiter().pollUntil(ctx, waitSpec{
-		clusters: a.activeClusters(), timeout: duration + a.waitTimeout(), pollInterval: evacuationPollInterval, nextCheckIn: remaining,
+		clusters: a.run.activeClusters(), timeout: duration + a.waitTimeout(), pollInterval: evacuationPollInterval, nextCheckIn: remaining,
 		interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			down := downReplicaReasons(a.observeAll(ctx, a.activeClusters()))
+			down := downReplicaReasons(a.run.observeAll(ctx, a.run.activeClusters()))
 			switch {
 			case len(down) == 0:
 				downSince = time.Time{}
 			case downSince.IsZero():
-				downSince = a.Now()
-			case a.Now().Sub(downSince) >= maxPeerDowntime:
+				downSince = a.run.Now()
+			case a.run.Now().Sub(downSince) >= maxPeerDowntime:
 				return nil, errDrillAborted(slices.SortedFunc(maps.Keys(down), regions.ReplicaID.Compare))
 			}
 			if remaining() == 0 {

@@ -26,7 +26,7 @@ type ClusterCleaner interface {
 type cleanUpClusterStep struct{ stepBase }
 
 func (w cleanUpClusterStep) performStep(ctx context.Context) error {
-	if err := w.lock.requireOutsideLockQuorum(w.step.Cluster); err != nil {
+	if err := w.run.lock.requireOutsideLockQuorum(w.step.Cluster); err != nil {
 		return err
 	}
 	seen, err := w.waitUntilClusterEmpty(ctx)
@@ -44,8 +44,8 @@ func (w cleanUpClusterStep) performStep(ctx context.Context) error {
 			"run "+
 			"`quorate apply`")
 	}
-	if w.Topology.IssuesCertificates() && !sharesKubernetesCluster(seen, w.Topology, w.step.Cluster) {
-		if err := w.noteLeftovers(w.Withdrawal.EndAuthority(ctx, w.step.Cluster)); err != nil {
+	if w.run.Topology.IssuesCertificates() && !sharesKubernetesCluster(seen, w.run.Topology, w.step.Cluster) {
+		if err := w.noteLeftovers(w.run.Withdrawal.EndAuthority(ctx, w.step.Cluster)); err != nil {
 			return err
 		}
 	}
@@ -62,21 +62,21 @@ func (w cleanUpClusterStep) deleteLeases(ctx context.Context) error {
 	if w.isTombstoned() {
 		return w.deleteTombstonedLeases(ctx)
 	}
-	w.releaseEvictionBlock(ctx) // the renewal still includes this cluster
-	w.lock.retireLease(ctx, w.Clock, w.step.Cluster)
-	return w.noteLeftovers(w.Withdrawal.EndLeases(ctx, w.step.Cluster, w.Run))
+	w.run.releaseEvictionBlock(ctx) // the renewal still includes this cluster
+	w.run.lock.retireLease(ctx, w.run.Clock, w.step.Cluster)
+	return w.noteLeftovers(w.run.Withdrawal.EndLeases(ctx, w.step.Cluster, w.run.Run))
 }
 
 // waitUntilClusterEmpty waits until the cluster has no pods of replicas and no DNS record.
 func (w cleanUpClusterStep) waitUntilClusterEmpty(ctx context.Context) (seen clusterSnapshot, err error) {
-	clusters := w.activeClusters()
+	clusters := w.run.activeClusters()
 	if w.isTombstoned() {
 		clusters = append(clusters, w.step.Cluster)
 	}
 	err = w.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: w.waitTimeout(), pollInterval: dnsServerPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen = w.observeAll(ctx, clusters)
+			seen = w.run.observeAll(ctx, clusters)
 			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
 				return missing, nil
 			}
@@ -96,17 +96,17 @@ func (w cleanUpClusterStep) waitUntilClusterEmpty(ctx context.Context) (seen clu
 // hasReplicas ignores the membership changes that a tombstoned cluster has recorded, because none of its replicas is a member.
 func (w cleanUpClusterStep) hasReplicas(state regions.ClusterState) bool {
 	if w.isTombstoned() {
-		return len(planner.ExpectedReplicas(state))+len(planner.ReplicaVolumes(state, w.Now())) > 0
+		return len(planner.ExpectedReplicas(state))+len(planner.ReplicaVolumes(state, w.run.Now())) > 0
 	}
 	return len(planner.ExpectedReplicas(state))+len(regions.PendingMembershipChanges(state))+len(regions.ReplicasWithPVCs(state,
-		w.Topology.PoolNames())) > 0
+		w.run.Topology.PoolNames())) > 0
 }
 
 func (w cleanUpClusterStep) describeRemainingDNSRecord(ctx context.Context) []string {
 	if w.isTombstoned() {
 		return nil // the DNS servers may no longer know the cluster
 	}
-	switch answer, err := w.Authority.Lookup(ctx, dns.ClusterName(w.Topology.Spec.DNS.Zone, w.step.Cluster)); {
+	switch answer, err := w.run.Authority.Lookup(ctx, dns.ClusterName(w.run.Topology.Spec.DNS.Zone, w.step.Cluster)); {
 	case err != nil:
 		return []string{fmt.Sprintf("the DNS record of cluster %s to be removed: %v", w.step.Cluster, err)}
 	case len(answer) > 0:
@@ -116,11 +116,11 @@ func (w cleanUpClusterStep) describeRemainingDNSRecord(ctx context.Context) []st
 }
 
 func (w cleanUpClusterStep) stateConfigMapRef() regions.ObjectRef {
-	declared, _ := w.Topology.ClusterByName(w.step.Cluster)
+	declared, _ := w.run.Topology.ClusterByName(w.step.Cluster)
 	if w.isTombstoned() {
 		declared.Namespace = w.step.Payload.Tombstone.Namespace
 	}
-	name := regions.StateConfigMapName(w.plan.Deployment)
+	name := regions.StateConfigMapName(w.run.plan.Deployment)
 	return regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: declared.Namespace, Name: name}
 }
 
@@ -155,7 +155,7 @@ func (w cleanUpClusterStep) deleteEmptyStatefulSet(ctx context.Context, name str
 	return w.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: w.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := w.observeAll(ctx, clusters)
+			seen := w.run.observeAll(ctx, clusters)
 			sts := planner.FindStatefulSet(seen.states[w.step.Cluster], name)
 			if missing := seen.describeUnreachable(clusters); len(missing) > 0 || sts == nil {
 				return missing, nil
@@ -163,7 +163,7 @@ func (w cleanUpClusterStep) deleteEmptyStatefulSet(ctx context.Context, name str
 			if sts.Replicas > 0 {
 				return nil, fmt.Errorf("another client has scaled StatefulSet %s/%s up again", w.step.Cluster, name)
 			}
-			if err := w.Removal.End(ctx, w.step.Cluster, *sts); err != nil {
+			if err := w.run.Removal.End(ctx, w.step.Cluster, *sts); err != nil {
 				return pendingIfRetryable(fmt.Errorf("cannot delete StatefulSet %s in %s: %w", name, w.step.Cluster, err), w.step.Cluster)
 			}
 			return nil, w.journalWrite("StatefulSet/"+name, "")
@@ -174,8 +174,8 @@ func (w cleanUpClusterStep) deleteEmptyStatefulSet(ctx context.Context, name str
 // deleteStateConfigMap keeps a minimal ConfigMap if PVCs were retained under their original names, because a re-added cluster would
 // otherwise start replicas on them. The same goes for retained PVs without a PVC, which nothing else in the namespace names.
 func (w cleanUpClusterStep) deleteStateConfigMap(ctx context.Context, state regions.ClusterState) (err error) {
-	if w.Retention != nil {
-		if state, err = w.Retention.Find(ctx, w.step.Cluster); err != nil {
+	if w.run.Retention != nil {
+		if state, err = w.run.Retention.Find(ctx, w.step.Cluster); err != nil {
 			return fmt.Errorf("cannot list the retained PVs in %s: %w", w.step.Cluster, err)
 		}
 	}
@@ -183,7 +183,7 @@ func (w cleanUpClusterStep) deleteStateConfigMap(ctx context.Context, state regi
 	if !state.Record.Exists || len(state.Retained) == 0 && !slices.ContainsFunc(state.Kept, isLeft) {
 		return deleteDataStep(w).deleteObjectsAndWait(ctx, []regions.ObjectRef{w.stateConfigMapRef()})
 	}
-	err = w.Records.Update(ctx, w.step.Cluster, func(r *regions.StateConfigMap) error {
+	err = w.run.Records.Update(ctx, w.step.Cluster, func(r *regions.StateConfigMap) error {
 		*r = regions.StateConfigMap{
 			Exists: r.Exists, Epoch: r.Epoch, Runs: r.Runs, Topologies: r.Topologies, Left: r.Left,
 			Retained: r.Retained,
@@ -211,7 +211,7 @@ func sharesKubernetesCluster(v clusterSnapshot, t *regions.Topology, removed str
 // noteLeftovers takes the result of a Withdrawal method. It emits a note for each object that was not deleted, and returns the error.
 func (b stepBase) noteLeftovers(notes []string, err error) error {
 	for _, text := range notes {
-		b.emitEvent(Event{Type: EventNote, Cluster: b.step.Cluster, Message: text})
+		b.run.emitEvent(Event{Type: EventNote, Cluster: b.step.Cluster, Message: text})
 	}
 	return err
 }
@@ -221,21 +221,21 @@ func (b stepBase) noteLeftovers(notes []string, err error) error {
 type deregisterClusterStep struct{ stepBase }
 
 func (f deregisterClusterStep) performStep(ctx context.Context) error {
-	seen := f.observeAll(ctx, f.activeClusters())
+	seen := f.run.observeAll(ctx, f.run.activeClusters())
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot read the remaining clusters: %w", err)
 	}
 	if err := f.journalIntent(f.step.Summary, seen); err != nil {
 		return err
 	}
-	registeredIn := slices.DeleteFunc(f.activeClusters(), func(cluster string) bool {
+	registeredIn := slices.DeleteFunc(f.run.activeClusters(), func(cluster string) bool {
 		return seen.states[cluster].Record.Clusters[f.step.Cluster] == ""
 	})
 	for _, cluster := range registeredIn {
-		if f.Topology.InClusterDNSServer() == nil || regions.IsClusterBeingRemoved(f.Topology, cluster) {
+		if f.run.Topology.InClusterDNSServer() == nil || regions.IsClusterBeingRemoved(f.run.Topology, cluster) {
 			continue
 		}
-		if err := f.noteLeftovers(f.Withdrawal.EndAccess(ctx, cluster, f.step.Cluster)); err != nil {
+		if err := f.noteLeftovers(f.run.Withdrawal.EndAccess(ctx, cluster, f.step.Cluster)); err != nil {
 			return err
 		}
 	}
@@ -246,7 +246,7 @@ func (f deregisterClusterStep) performStep(ctx context.Context) error {
 		return err
 	}
 	for _, cluster := range registeredIn {
-		if err := f.Records.Update(ctx, cluster,
+		if err := f.run.Records.Update(ctx, cluster,
 			func(r *regions.StateConfigMap) error { r.ForgetCluster(f.step.Cluster); return nil }); err != nil {
 			return fmt.Errorf("cannot remove the cluster from the state ConfigMap in %s: %w", cluster, err)
 		}
@@ -257,7 +257,7 @@ func (f deregisterClusterStep) performStep(ctx context.Context) error {
 // recordRemovedCluster records the cluster's retained PVs in every remaining cluster, before any of them drops it. It also copies the
 // earlier entries that a majority has, so that they survive when clusters are replaced one by one.
 func (f deregisterClusterStep) recordRemovedCluster(ctx context.Context, seen clusterSnapshot) error {
-	if f.Retention == nil {
+	if f.run.Retention == nil {
 		return nil
 	}
 	known, _ := regions.RecordedClusterRemovals(seen.sortedStates())
@@ -270,11 +270,11 @@ func (f deregisterClusterStep) recordRemovedCluster(ctx context.Context, seen cl
 	case len(known) == 0:
 		return nil
 	}
-	for _, cluster := range f.activeClusters() {
+	for _, cluster := range f.run.activeClusters() {
 		if !seen.states[cluster].Record.Exists {
 			continue
 		}
-		err := f.Records.Update(ctx, cluster,
+		err := f.run.Records.Update(ctx, cluster,
 			func(r *regions.StateConfigMap) error { r.Removed = r.Removed.WithClusters(known...); return nil })
 		if err != nil {
 			return fmt.Errorf("cannot record the retained PVs of %s in %s: %w", f.step.Cluster, cluster, err)
@@ -288,8 +288,8 @@ func (f deregisterClusterStep) readRemovedCluster(ctx context.Context, seen clus
 	read bool, err error,
 ) {
 	planned := planner.RemovedClusterView{Name: f.step.Cluster}
-	if at := slices.IndexFunc(f.plan.Leavers, func(l planner.RemovedClusterView) bool { return l.Name == f.step.Cluster }); at >= 0 {
-		planned = f.plan.Leavers[at]
+	if at := slices.IndexFunc(f.run.plan.Leavers, func(l planner.RemovedClusterView) bool { return l.Name == f.step.Cluster }); at >= 0 {
+		planned = f.run.plan.Leavers[at]
 	}
 	removed = regions.ClusterRemovalRecord{
 		Name: f.step.Cluster, Context: planned.Context, Namespace: planned.Namespace,
@@ -298,7 +298,7 @@ func (f deregisterClusterStep) readRemovedCluster(ctx context.Context, seen clus
 	if planned.LeavesTombstone() {
 		return removed, false, nil
 	}
-	state, err := f.Retention.Find(ctx, f.step.Cluster)
+	state, err := f.run.Retention.Find(ctx, f.step.Cluster)
 	if err != nil && planned.Untouched == "" {
 		return removed, false, fmt.Errorf("cannot list the retained PVs in %s: %w", f.step.Cluster, err)
 	}

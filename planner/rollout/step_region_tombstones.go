@@ -17,7 +17,7 @@ import (
 // It drops the tombstone of the step's cluster if that cluster returned during an interrupted removal, and has been cleaned up since.
 func (f deregisterClusterStep) recordTombstones(ctx context.Context, seen clusterSnapshot) error {
 	var added regions.Tombstones
-	for _, l := range lists.Filter(f.plan.Leavers, planner.RemovedClusterView.LeavesTombstone) {
+	for _, l := range lists.Filter(f.run.plan.Leavers, planner.RemovedClusterView.LeavesTombstone) {
 		added = added.With(f.newTombstone(l, seen))
 	}
 	return f.updateTombstones(ctx, seen, func(t regions.Tombstones) regions.Tombstones { return t.Without(f.step.Cluster).With(added...) })
@@ -27,7 +27,7 @@ func (f deregisterClusterStep) recordTombstones(ctx context.Context, seen cluste
 func (f deregisterClusterStep) newTombstone(l planner.RemovedClusterView, seen clusterSnapshot) regions.Tombstone {
 	tombstone := regions.Tombstone{
 		Name: l.Name, Region: l.Region, Context: l.Context, Namespace: l.Namespace, UID: f.recordedUID(l, seen),
-		Run: f.Run, At: truncateToMillisUTC(f.Now()),
+		Run: f.run.Run, At: truncateToMillisUTC(f.run.Now()),
 	}
 	for _, state := range seen.sortedStates() {
 		if earlier, _ := state.Record.Tombstones.Find(regions.ClusterState{Cluster: l.Name}); earlier.IsSameCluster(tombstone) {
@@ -41,19 +41,19 @@ func (f deregisterClusterStep) newTombstone(l planner.RemovedClusterView, seen c
 func (f deregisterClusterStep) recordedUID(l planner.RemovedClusterView, seen clusterSnapshot) string {
 	states := seen.sortedStates()
 	tombstone, _ := regions.RecordedTombstones(states).Find(regions.ClusterState{Cluster: l.Name})
-	return cmp.Or(l.UID, regions.ClustersMissingFromTopology(regions.WithoutRemovedClusters(f.Topology), states)[l.Name], tombstone.UID)
+	return cmp.Or(l.UID, regions.ClustersMissingFromTopology(regions.WithoutRemovedClusters(f.run.Topology), states)[l.Name], tombstone.UID)
 }
 
 // updateTombstones changes the tombstones in every remaining cluster that has a state ConfigMap.
 func (b stepBase) updateTombstones(ctx context.Context, seen clusterSnapshot, change func(regions.Tombstones) regions.Tombstones) error {
-	for _, cluster := range b.activeClusters() {
+	for _, cluster := range b.run.activeClusters() {
 		record := seen.states[cluster].Record
 		changed := change(record.Tombstones)
-		if !record.Exists || regions.IsClusterBeingRemoved(b.Topology, cluster) || len(changed)+len(record.Tombstones) == 0 ||
+		if !record.Exists || regions.IsClusterBeingRemoved(b.run.Topology, cluster) || len(changed)+len(record.Tombstones) == 0 ||
 			reflect.DeepEqual(changed, record.Tombstones) {
 			continue
 		}
-		err := b.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error { r.Tombstones = change(r.Tombstones); return nil })
+		err := b.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error { r.Tombstones = change(r.Tombstones); return nil })
 		if err != nil {
 			return fmt.Errorf("cannot update the tombstones in the state ConfigMap in %s: %w", cluster, err)
 		}

@@ -97,7 +97,7 @@ func (x *planExecution) actionForStep(s planner.Step) (stepAction, error) {
 		if w.kind != s.Kind || w.hook != s.Payload.Hook {
 			continue
 		}
-		if a := w.newAction(stepBase{planExecution: x, step: s}); a != nil {
+		if a := w.newAction(stepBase{run: x, step: s}); a != nil {
 			return a, nil
 		}
 	}

@@ -39,10 +39,10 @@ func (m missingReplicaStarter) startReplicas(ctx context.Context) error {
 }
 
 func (m missingReplicaStarter) markStartedByRun(sts *regions.StatefulSetState, want int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.run.mu.Lock()
+	defer m.run.mu.Unlock()
 	for ordinal := sts.Replicas; ordinal < want; ordinal++ {
-		m.startedByRun[regions.ReplicaID{Cluster: m.step.Cluster, Pool: sts.Name, Ordinal: ordinal}] = true
+		m.run.startedByRun[regions.ReplicaID{Cluster: m.step.Cluster, Pool: sts.Name, Ordinal: ordinal}] = true
 	}
 }
 
@@ -50,8 +50,8 @@ func (m missingReplicaStarter) markStartedByRun(sts *regions.StatefulSetState, w
 func (m missingReplicaStarter) confirmNoQuorum(ctx context.Context) bool {
 	reason := m.quorumChecker().describePossibleQuorum(ctx)
 	if reason != "" {
-		m.emitEvent(m.newStepEvent(EventNote, m.step, "starting the replicas one at a time, because the database may have regained its "+
-			"quorum: "+reason))
+		m.emitNote("starting the replicas one at a time, because the database may have regained its " +
+			"quorum: " + reason)
 	}
 	return reason == ""
 }

@@ -39,8 +39,8 @@ func (b stepBase) updateRestoreRecords(ctx context.Context, seen clusterSnapshot
 	if err := b.journalIntent(b.step.Summary, seen); err != nil {
 		return err
 	}
-	for _, cluster := range b.activeClusters() {
-		err := b.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error { update(r, seen.states[cluster]); return nil })
+	for _, cluster := range b.run.activeClusters() {
+		err := b.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error { update(r, seen.states[cluster]); return nil })
 		if err != nil {
 			return fmt.Errorf("cannot record the restore in the state ConfigMap in %s: %w", cluster, err)
 		}
@@ -51,11 +51,11 @@ func (b stepBase) updateRestoreRecords(ctx context.Context, seen clusterSnapshot
 // beginRestore records that the cluster's volumes are about to be exchanged. If it replaces an unfinished restore, an undo still returns
 // to the volumes from before that one.
 func (b stepBase) beginRestore(r *regions.StateConfigMap, state regions.ClusterState) {
-	recovery, old := b.plan.Recovery, r.Restore
+	recovery, old := b.run.plan.Recovery, r.Restore
 	undoes := recovery.Operation == planner.OperationUndo
 	next := regions.RestoreRecord{
 		ID: recovery.ID, Snapshot: recovery.Snapshot, Members: recovery.Members, PreviousID: r.Database.ClusterID,
-		Previous: planner.PreviousVolumes(state, truncateToMillisUTC(b.Now())),
+		Previous: planner.PreviousVolumes(state, truncateToMillisUTC(b.run.Now())),
 	}
 	switch {
 	case old != nil && old.ID == recovery.ID && (undoes || !old.Undone):
@@ -75,8 +75,8 @@ func (b stepBase) beginRestore(r *regions.StateConfigMap, state regions.ClusterS
 // markSwitched forgets what described the previous database. Its ID is cleared in every cluster before any records the next one, so
 // that the state ConfigMaps never disagree.
 func (s recordRestoreStep) markSwitched(r *regions.StateConfigMap, _ regions.ClusterState) {
-	r.Database.ClusterID, r.Database.Installed, r.Database.Unverified = "", cmp.Or(r.Database.Installed, s.Run), s.Run
-	if s.plan.Recovery.Operation != planner.OperationUndo {
+	r.Database.ClusterID, r.Database.Installed, r.Database.Unverified = "", cmp.Or(r.Database.Installed, s.run.Run), s.run.Run
+	if s.run.plan.Recovery.Operation != planner.OperationUndo {
 		for _, change := range r.Moves {
 			r.FinishMembershipChange(change.Replica)
 		}
@@ -101,15 +101,15 @@ func setRestorePhase(r *regions.StateConfigMap, phase regions.RestorePhase) {
 
 // requireNoQuorumIfRebuilding queries the replicas again, because the quorum may have returned while the user read the plan.
 func (s recordRestoreStep) requireNoQuorumIfRebuilding(ctx context.Context, seen clusterSnapshot) error {
-	recovery := s.plan.Recovery
+	recovery := s.run.plan.Recovery
 	if recovery.Operation != planner.OperationRecover {
 		return nil
 	}
 	states := seen.sortedStates()
 	if !recovery.ChoosesSide && len(recovery.Stopped) > 0 {
-		states = slices.Concat(states, s.observeAll(ctx, recovery.Stopped).sortedStates())
+		states = slices.Concat(states, s.run.observeAll(ctx, recovery.Stopped).sortedStates())
 	}
-	for _, report := range s.databaseClient().client().ReplicaReports(ctx, s.Profile, states) {
+	for _, report := range s.databaseClient().client().ReplicaReports(ctx, s.run.Profile, states) {
 		if report.HasQuorum() {
 			return hintedError{
 				fmt.Errorf("%s has a quorum again, so the database was not rebuilt", report.Replica),
@@ -125,13 +125,13 @@ func (s recordRestoreStep) requireNoQuorumIfRebuilding(ctx context.Context, seen
 func (b stepBase) requireOnlyIncomingVolumes(seen clusterSnapshot, complete bool) error {
 	for _, state := range seen.sortedStates() {
 		record := state.Record.Restore
-		if record == nil || record.ID != b.plan.Recovery.ID {
+		if record == nil || record.ID != b.run.plan.Recovery.ID {
 			return stalePlanError("the state ConfigMap in " + state.Cluster + " no longer records this restore")
 		}
 		if record.Phase != regions.RestoreSwitching {
 			continue
 		}
-		current := planner.ReplicaVolumes(state, b.Now())
+		current := planner.ReplicaVolumes(state, b.run.Now())
 		if at := slices.IndexFunc(current, isOutgoingIn(state)); at >= 0 && !(record.Undone && planner.HasOriginalPVCs(state)) {
 			return stalePlanError(fmt.Sprintf("PVC %s in %s does not belong to the restore. Another client may have scaled the "+
 				"StatefulSet up", regions.SafeValue(current[at].Claim), state.Cluster))

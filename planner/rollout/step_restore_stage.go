@@ -40,7 +40,7 @@ func (s stageVolumesStep) performStep(ctx context.Context) (err error) {
 		s.abandonWorkspaces(ctx)
 		return err
 	}
-	if err := s.stopWorkspaces(ctx, s.activeClusters()); err != nil {
+	if err := s.stopWorkspaces(ctx, s.run.activeClusters()); err != nil {
 		return err
 	}
 	return s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
@@ -60,9 +60,9 @@ func (s stageVolumesStep) performStep(ctx context.Context) (err error) {
 func (s stageVolumesStep) plannedWorkspaces(seen clusterSnapshot) ([]Workspace, error) {
 	var out []Workspace
 	for _, staged := range s.step.Payload.Staged {
-		staged.Since = truncateToMillisUTC(s.Now())
+		staged.Since = truncateToMillisUTC(s.run.Now())
 		w, state := Workspace{Staged: staged}, seen.states[staged.Replica.Cluster]
-		readsVolume := s.plan.Recovery.Snapshot == "" && !slices.Contains(s.plan.Recovery.SkipVolumes, staged.Replica)
+		readsVolume := s.run.plan.Recovery.Snapshot == "" && !slices.Contains(s.run.plan.Recovery.SkipVolumes, staged.Replica)
 		for _, previous := range planner.PreviousVolumes(state, staged.Since) {
 			if !readsVolume || previous.Claim != staged.Claim {
 				continue
@@ -77,7 +77,7 @@ func (s stageVolumesStep) plannedWorkspaces(seen clusterSnapshot) ([]Workspace, 
 			}
 			w.Source = state.Kept[at].Claim
 		}
-		if w.Source != "" || slices.Contains(s.plan.Recovery.Members, staged.Replica) {
+		if w.Source != "" || slices.Contains(s.run.plan.Recovery.Members, staged.Replica) {
 			out = append(out, w)
 		}
 	}
@@ -89,7 +89,7 @@ func skipVolumeHint(id regions.ReplicaID) string {
 }
 
 func (s stageVolumesStep) ofMembers(workspaces []Workspace) []Workspace {
-	return lists.Filter(workspaces, func(w Workspace) bool { return slices.Contains(s.plan.Recovery.Members, w.Staged.Replica) })
+	return lists.Filter(workspaces, func(w Workspace) bool { return slices.Contains(s.run.plan.Recovery.Members, w.Staged.Replica) })
 }
 
 // fillStagingVolumes sets the PV name in each workspace.
@@ -100,7 +100,7 @@ func (s stageVolumesStep) fillStagingVolumes(ctx context.Context, seen clusterSn
 		return data, err
 	}
 	var from *Workspace
-	if s.plan.Recovery.Snapshot == "" {
+	if s.run.plan.Recovery.Snapshot == "" {
 		if from, data.Revision, err = s.chooseSurvivor(ctx, seen, all); err != nil {
 			return data, err
 		}
@@ -110,33 +110,33 @@ func (s stageVolumesStep) fillStagingVolumes(ctx context.Context, seen clusterSn
 	s.reportWait("the snapshot to be copied to " + describeWorkspaces(members))
 	loaded, err := s.inAllIdentically(ctx, members, "copy the snapshot",
 		func(ctx context.Context, w Workspace) (regions.SnapshotInfo, error) {
-			return s.Workspaces.Load(ctx, w, from)
+			return s.run.Workspaces.Load(ctx, w, from)
 		})
 	if err != nil {
 		return data, err
 	}
 	data.Revision, data.Keys = max(data.Revision, loaded.Revision), loaded.Keys
-	data.StartRevision = max(data.Revision, s.plan.Recovery.SeenRevision) + revisionBump
+	data.StartRevision = max(data.Revision, s.run.plan.Recovery.SeenRevision) + revisionBump
 	parameters := RestoreParameters{
-		MemberList: kustomize.BootstrapMemberList(regions.WithoutRemovedClusters(s.Topology), s.Profile).List,
-		Token:      s.plan.Deployment + "-" + s.plan.Recovery.ID, Bump: data.StartRevision - loaded.Revision,
+		MemberList: kustomize.BootstrapMemberList(regions.WithoutRemovedClusters(s.run.Topology), s.run.Profile).List,
+		Token:      s.run.plan.Deployment + "-" + s.run.plan.Recovery.ID, Bump: data.StartRevision - loaded.Revision,
 	}
 	s.reportWait("the snapshot to be restored for " + describeWorkspaces(members))
 	restored, err := s.inAllIdentically(ctx, members, "restore the snapshot",
 		func(ctx context.Context, w Workspace) (regions.SnapshotInfo, error) {
-			return s.Workspaces.Restore(ctx, w, parameters)
+			return s.run.Workspaces.Restore(ctx, w, parameters)
 		})
 	if err == nil && restored.Revision < data.StartRevision {
 		err = fmt.Errorf("the restored data has revision %d instead of %d", restored.Revision, data.StartRevision)
 	}
 	if err == nil {
-		s.emitEvent(s.newStepEvent(EventNote, s.step, "verified "+data.String()))
+		s.emitNote("verified " + data.String())
 	}
 	return data, err
 }
 
 func (s stageVolumesStep) reportWait(text string) {
-	s.emitEvent(s.newStepEvent(EventStepWait, s.step, "waiting for "+text))
+	s.run.emitEvent(s.run.newStepEvent(EventStepWait, s.step, "waiting for "+text))
 }
 
 func describeWorkspaces(all []Workspace) string {
@@ -145,22 +145,22 @@ func describeWorkspaces(all []Workspace) string {
 
 // startWorkspaces first deletes the pods of an earlier run, in which a command may still be writing.
 func (s stageVolumesStep) startWorkspaces(ctx context.Context, all []Workspace) error {
-	if err := s.stopWorkspaces(ctx, s.activeClusters()); err != nil {
+	if err := s.stopWorkspaces(ctx, s.run.activeClusters()); err != nil {
 		return err
 	}
 	for _, w := range all {
-		if err := s.Workspaces.Start(ctx, w); err != nil {
+		if err := s.run.Workspaces.Start(ctx, w); err != nil {
 			return withHintIfDenied(fmt.Errorf("cannot start the helper pod for %s: %w", w.Staged.Replica, err),
 				"allow the denied request, then re-run the command. A ResourceQuota must fit a second PVC and pod for every replica")
 		}
 	}
 	hint := ""
 	err := s.waiter().pollUntil(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: s.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
+		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
 			hint = "find out why the helper pod does not start (kubectl describe pod), then re-run the command"
 			for i, w := range all {
-				status, err := s.Workspaces.Status(ctx, w)
+				status, err := s.run.Workspaces.Status(ctx, w)
 				if err != nil {
 					return pendingIfRetryable(fmt.Errorf("the helper pod for %s: %w", w.Staged.Replica, err), w.Staged.Replica.Cluster)
 				}
@@ -183,7 +183,7 @@ func (b stepBase) stopWorkspaces(ctx context.Context, clusters []string) error {
 		clusters: clusters, timeout: b.waitTimeout(), pollInterval: volumePollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
 			for _, cluster := range clusters {
-				gone, err := b.Workspaces.Stop(ctx, cluster)
+				gone, err := b.run.Workspaces.Stop(ctx, cluster)
 				if err != nil {
 					return pendingIfRetryable(fmt.Errorf("cannot delete the helper pods in %s: %w", cluster, err), cluster)
 				}
@@ -200,10 +200,10 @@ const abandonTimeout = 10 * time.Second
 
 // abandonWorkspaces deletes the helper pods after a failure or an abort.
 func (s stageVolumesStep) abandonWorkspaces(ctx context.Context) {
-	ctx, cancel := s.Clock.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
+	ctx, cancel := s.run.Clock.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
 	defer cancel()
-	for _, cluster := range s.activeClusters() {
-		_, _ = s.Workspaces.Stop(ctx, cluster) // otherwise the next run deletes them
+	for _, cluster := range s.run.activeClusters() {
+		_, _ = s.run.Workspaces.Stop(ctx, cluster) // otherwise the next run deletes them
 	}
 }
 
@@ -212,7 +212,7 @@ func (s stageVolumesStep) inAllIdentically(ctx context.Context, all []Workspace,
 	do func(context.Context, Workspace) (regions.SnapshotInfo, error),
 ) (regions.SnapshotInfo, error) {
 	results := make([]regions.SnapshotInfo, len(all))
-	group, ctx := s.Clock.GroupWithContext(ctx)
+	group, ctx := s.run.Clock.GroupWithContext(ctx)
 	for i, w := range all {
 		group.Go(func() (err error) {
 			if results[i], err = do(ctx, w); err != nil {
@@ -237,10 +237,10 @@ func (s stageVolumesStep) chooseSurvivor(ctx context.Context, seen clusterSnapsh
 	sources := lists.Filter(all, func(w Workspace) bool { return w.Source != "" })
 	s.reportWait("the retained volumes of " + describeWorkspaces(sources) + " to be read")
 	reports := make([]regions.VolumeReport, len(sources))
-	group, groupCtx := s.Clock.GroupWithContext(ctx)
+	group, groupCtx := s.run.Clock.GroupWithContext(ctx)
 	for i, w := range sources {
 		group.Go(func() (err error) {
-			if reports[i], err = s.Workspaces.Export(groupCtx, w); err != nil {
+			if reports[i], err = s.run.Workspaces.Export(groupCtx, w); err != nil {
 				return hintedError{
 					fmt.Errorf("cannot read the retained volume of %s: %w", w.Staged.Replica, err),
 					"re-run the command. " + skipVolumeHint(w.Staged.Replica),
@@ -264,7 +264,7 @@ func (s stageVolumesStep) chooseSurvivor(ctx context.Context, seen clusterSnapsh
 		} else if best < 0 || report.AppliedIndex > reports[best].AppliedIndex {
 			best = i
 		}
-		s.emitEvent(s.newStepEvent(EventNote, s.step, "the volume of "+sources[i].Staged.Replica.String()+" "+text))
+		s.emitNote("the volume of " + sources[i].Staged.Replica.String() + " " + text)
 	}
 	if best < 0 {
 		return nil, 0, hintedError{

@@ -24,7 +24,7 @@ func (s stopReplicasStep) performStep(ctx context.Context) error {
 			nodes[pod.Node] = true
 		}
 		if !retained {
-			if err := s.retainVolumes(ctx, seen, planner.ReplicaVolumes(state, truncateToMillisUTC(s.Now()))); err != nil {
+			if err := s.retainVolumes(ctx, seen, planner.ReplicaVolumes(state, truncateToMillisUTC(s.run.Now()))); err != nil {
 				return err
 			}
 			retained = true
@@ -52,13 +52,13 @@ func (b stepBase) retainVolumes(ctx context.Context, seen clusterSnapshot, disks
 	if err := b.journalIntent(b.step.Summary, seen); err != nil {
 		return err
 	}
-	err := b.Records.Update(ctx, b.step.Cluster, func(r *regions.StateConfigMap) error {
+	err := b.run.Records.Update(ctx, b.step.Cluster, func(r *regions.StateConfigMap) error {
 		if b.step.Payload.Phase == regions.RestoreFenced {
 			b.beginRestore(r, seen.states[b.step.Cluster])
 			setRestorePhase(r, regions.RestoreFenced)
 		}
 		if b.step.Payload.Tombstone != nil { // this also ends any restore that was unfinished when the cluster was lost
-			r.Restore = &regions.RestoreRecord{Phase: regions.RestoreFenced, Run: b.Run, At: truncateToMillisUTC(b.Now())}
+			r.Restore = &regions.RestoreRecord{Phase: regions.RestoreFenced, Run: b.run.Run, At: truncateToMillisUTC(b.run.Now())}
 		}
 		for _, disk := range disks {
 			if !slices.ContainsFunc(r.Retained, func(v regions.RetainedVolumeRef) bool { return v.UID == disk.UID }) {
@@ -113,7 +113,7 @@ func (s detachVolumesStep) performStep(ctx context.Context) error {
 	})
 	if err != nil {
 		hint := "find the pod or finalizer that holds the PVC (kubectl describe pvc), then re-run the command"
-		if s.plan.Recovery != nil && slices.Contains(s.plan.Recovery.Stopped, s.step.Cluster) {
+		if s.run.plan.Recovery != nil && slices.Contains(s.run.plan.Recovery.Stopped, s.step.Cluster) {
 			hint += ". If the cluster's controllers are down, add --confirm-unfenced " + s.step.Cluster
 		}
 		return withHintIfTimedOut(err, hint)
@@ -141,12 +141,12 @@ func (s detachVolumesStep) deleteOutgoingPVCs(ctx context.Context, seen clusterS
 		pvc := disk.FindPVC(state)
 		return pvc != nil && pvc.Terminating
 	}
-	all := planner.ReplicaVolumes(state, truncateToMillisUTC(s.Now()))
+	all := planner.ReplicaVolumes(state, truncateToMillisUTC(s.run.Now()))
 	if disks := slices.DeleteFunc(lists.Filter(all, isOutgoingIn(state)), isTerminating); len(disks) > 0 {
 		if err := s.retainVolumes(ctx, seen, disks); err != nil {
 			return err
 		}
-		if err := (pvRetention{s.stepBase, disks}).forEachVolume(ctx, "delete", s.Volumes.GiveUp); err != nil {
+		if err := (pvRetention{s.stepBase, disks}).forEachVolume(ctx, "delete", s.run.Volumes.GiveUp); err != nil {
 			return err
 		}
 		return pendingError("PVC " + regions.SafeValue(disks[0].Claim) + " in " + state.Cluster + " to be deleted")
@@ -180,7 +180,7 @@ func (s attachVolumesStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.Records.Update(ctx, s.step.Cluster, func(r *regions.StateConfigMap) error {
+	return s.run.Records.Update(ctx, s.step.Cluster, func(r *regions.StateConfigMap) error {
 		for _, disk := range disks {
 			r.ForgetRetainedPV(disk.Volume)
 		}
@@ -193,7 +193,7 @@ func (s attachVolumesStep) attachVolume(ctx context.Context, disk regions.Retain
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(), pollInterval: volumePollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			err := s.Attacher.Attach(ctx, s.step.Cluster, disk)
+			err := s.run.Attacher.Attach(ctx, s.step.Cluster, disk)
 			if errors.Is(err, ErrConflict) {
 				return []string{fmt.Sprintf("PVC %s in %s to be bound to PV %s", pvc, s.step.Cluster, regions.SafeValue(disk.Volume))}, nil
 			}

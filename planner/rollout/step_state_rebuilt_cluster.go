@@ -25,7 +25,7 @@ func newRecordRebuiltAction(base stepBase) stepAction {
 }
 
 func (r recordRebuiltClusterStep) performStep(ctx context.Context) error {
-	seen := r.observeAll(ctx, r.activeClusters())
+	seen := r.run.observeAll(ctx, r.run.activeClusters())
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
@@ -33,16 +33,16 @@ func (r recordRebuiltClusterStep) performStep(ctx context.Context) error {
 		return fmt.Errorf("cluster %s now has UID %s, but the plan expects UID %s. Check which cluster the kubeconfig context points "+
 			"to, then run `quorate plan`", r.Cluster, now, r.UID)
 	}
-	rebuilt := regions.ClusterRebuild{UID: r.UID, Former: r.Former, By: r.Run, At: truncateToMillisUTC(r.Now())}
+	rebuilt := regions.ClusterRebuild{UID: r.UID, Former: r.Former, By: r.run.Run, At: truncateToMillisUTC(r.run.Now())}
 	rebuilt.At = regions.TimestampAfter(regions.LatestClusterRebuild(r.Cluster, seen.sortedStates()).At, rebuilt.At)
 	if err := r.journalIntent(r.step.Summary, seen); err != nil {
 		return err
 	}
-	for _, cluster := range r.activeClusters() {
+	for _, cluster := range r.run.activeClusters() {
 		if cluster == r.Cluster || !seen.states[cluster].Record.Exists {
 			continue // its own entry does not count; a new cluster gets the entry with its objects
 		}
-		if err := r.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
+		if err := r.run.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
 			return r.replaceClusterUID(record,
 				rebuilt)
 		}); err != nil {

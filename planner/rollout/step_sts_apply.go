@@ -22,10 +22,10 @@ func (a applyStep) applyStatefulSet(ctx context.Context, object map[string]any) 
 		object = regions.WithVolumeTemplates(object, sts.Volumes) // volumeClaimTemplates are immutable
 	} else {
 		if len(state.OrphanedPods(ref.Name)) == 0 {
-			a.markCreated(a.step.Cluster, ref.Name)
+			a.run.markCreated(a.step.Cluster, ref.Name)
 			return a.createStatefulSet(ctx, object, ref)
 		}
-		previous, err := planner.AdoptOrphans(state, object, a.Former)
+		previous, err := planner.AdoptOrphans(state, object, a.run.Former)
 		if err == nil {
 			err = a.createStatefulSet(ctx, previous, ref)
 		}
@@ -53,7 +53,7 @@ func (a applyStep) createWithPreviousTemplate(ctx context.Context, object map[st
 	if planner.FindStatefulSet(state, ref.Name) != nil {
 		return nil // an earlier run created it
 	}
-	if err := a.createStatefulSet(ctx, planner.WithTemplate(object, a.Former[a.step.Cluster][ref.Name]), ref); err != nil {
+	if err := a.createStatefulSet(ctx, planner.WithTemplate(object, a.run.Former[a.step.Cluster][ref.Name]), ref); err != nil {
 		return err
 	}
 	return a.waitForFirstRevision(ctx, ref.Name)
@@ -66,7 +66,7 @@ func (a applyStep) waitUntilNotTerminating(ctx context.Context, pool string) (re
 	err := a.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: a.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := a.observeAll(ctx, clusters)
+			v := a.run.observeAll(ctx, clusters)
 			if missing := v.describeUnreachable(clusters); len(missing) > 0 {
 				return missing, nil
 			}
@@ -94,7 +94,7 @@ func (a applyStep) waitForFirstRevision(ctx context.Context, pool string) error 
 }
 
 func (a applyStep) createStatefulSet(ctx context.Context, object map[string]any, ref regions.ObjectRef) error {
-	if err := a.StatefulSets.Install(ctx, a.step.Cluster, object, a.desiredReplicas(ref.Name)); err != nil {
+	if err := a.run.StatefulSets.Install(ctx, a.step.Cluster, object, a.desiredReplicas(ref.Name)); err != nil {
 		return withRejectionHint(fmt.Errorf("cannot create %s in %s: %w", ref, a.step.Cluster, err))
 	}
 	return a.journalWrite(ref.String(), "")
@@ -102,8 +102,8 @@ func (a applyStep) createStatefulSet(ctx context.Context, object map[string]any,
 
 // desiredReplicas returns the pool's final replica count, which is also its pinned partition.
 func (a applyStep) desiredReplicas(pool string) int {
-	c, _ := a.Topology.ClusterByName(a.step.Cluster)
-	for _, p := range a.Topology.Pools(c) {
+	c, _ := a.run.Topology.ClusterByName(a.step.Cluster)
+	for _, p := range a.run.Topology.Pools(c) {
 		if p.Name == pool {
 			return p.Replicas
 		}

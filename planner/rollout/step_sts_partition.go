@@ -13,7 +13,7 @@ import (
 type setPartitionStep struct{ stepBase }
 
 func (h setPartitionStep) performStep(ctx context.Context) error {
-	if !h.plan.Promise.InForce {
+	if !h.run.plan.Promise.InForce {
 		return h.setPartitionBeforeInit(ctx)
 	}
 	unpinned, err := h.findUnpinnedDownReplica(ctx)

@@ -17,7 +17,7 @@ import (
 type recreateStatefulSetStep struct{ stepBase }
 
 func (r recreateStatefulSetStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	sts := planner.FindStatefulSet(r.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster], r.step.Payload.Pool)
+	sts := planner.FindStatefulSet(r.run.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster], r.step.Payload.Pool)
 	return sts != nil && !planner.PVCTemplatesDiffer(*sts, statefulSetRecreator(r).desiredStatefulSet()),
 		"the StatefulSet's volumeClaimTemplates are already up to date"
 }
@@ -41,10 +41,10 @@ func (r recreateStatefulSetStep) performStep(ctx context.Context) error {
 
 // checkSafeToRecreate returns nil once all pods run the planned template and no expansion is pending. The new StatefulSet would hide both.
 func (r recreateStatefulSetStep) checkSafeToRecreate(state regions.ClusterState, sts *regions.StatefulSetState) error {
-	if err := r.checkTemplateUnchanged(state.Cluster, sts); err != nil {
+	if err := r.run.checkTemplateUnchanged(state.Cluster, sts); err != nil {
 		return err
 	}
-	switch outdated, err := r.describeOutdatedPods(state, *sts); {
+	switch outdated, err := r.run.describeOutdatedPods(state, *sts); {
 	case err != nil:
 		return err
 	case len(outdated) > 0:
@@ -75,7 +75,7 @@ type deletedStatefulSet struct {
 }
 
 func (r statefulSetRecreator) desiredStatefulSet() map[string]any {
-	objects := r.Desired[r.step.Cluster]
+	objects := r.run.Desired[r.step.Cluster]
 	at := slices.IndexFunc(objects, func(o map[string]any) bool {
 		ref := planner.RefOf(o)
 		return ref.IsBuiltinKind("StatefulSet") && ref.Name == r.step.Payload.Pool
@@ -106,9 +106,9 @@ func (r statefulSetRecreator) deleteOrphaningPods(ctx context.Context, seen clus
 		return nil, err
 	}
 	r.setRecreating(true)
-	switch err := r.Resizing.Orphan(ctx, r.step.Cluster, *sts); {
+	switch err := r.run.Resizing.Orphan(ctx, r.step.Cluster, *sts); {
 	case errors.Is(err, ErrConflict):
-		reread := r.observeAll(ctx, []string{r.step.Cluster})
+		reread := r.run.observeAll(ctx, []string{r.step.Cluster})
 		if readErr := reread.firstError(); readErr != nil {
 			return &deletedStatefulSet{*sts, template}, fmt.Errorf("%s: %w", detail, readErr)
 		}
@@ -131,16 +131,16 @@ func statefulSetStillExists(state regions.ClusterState, sts regions.StatefulSetS
 
 // setRecreating suspends the drift checks while the StatefulSet may be missing, smaller or at an older template.
 func (r statefulSetRecreator) setRecreating(recreating bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.recreating[r.step.Cluster+"/"+r.step.Payload.Pool] = recreating
+	r.run.mu.Lock()
+	defer r.run.mu.Unlock()
+	r.run.recreating[r.step.Cluster+"/"+r.step.Payload.Pool] = recreating
 }
 
 // finishRecreation recreates the StatefulSet even after a failure or an abort, because lost pods are not replaced until then.
 func (r statefulSetRecreator) finishRecreation(ctx context.Context, deleted deletedStatefulSet, volumes []regions.VolumeTemplate,
 	failed error,
 ) error {
-	ctx, cancel := r.Clock.WithTimeout(context.WithoutCancel(ctx), r.waitTimeout())
+	ctx, cancel := r.run.Clock.WithTimeout(context.WithoutCancel(ctx), r.waitTimeout())
 	defer cancel()
 	if err := r.createAndAdoptPods(ctx, deleted, regions.WithVolumeTemplates(r.desiredStatefulSet(), volumes), failed != nil); err != nil {
 		return hintedError{
@@ -203,9 +203,9 @@ func (r statefulSetRecreator) createAndAdoptPods(ctx context.Context, deleted de
 // createWithQuotaRetry creates the StatefulSet. A ResourceQuota on count/statefulsets.apps still counts the deleted one until the quota
 // controller has recalculated its usage, so that error is retried for a minute.
 func (r statefulSetRecreator) createWithQuotaRetry(ctx context.Context, object map[string]any, replicas int) error {
-	for deadline := r.Now().Add(time.Minute); ; {
-		err := r.StatefulSets.Install(ctx, r.step.Cluster, object, replicas)
-		if err == nil || !strings.Contains(err.Error(), "exceeded quota") || r.Now().After(deadline) || !r.Clock.Wait(ctx, nil,
+	for deadline := r.run.Now().Add(time.Minute); ; {
+		err := r.run.StatefulSets.Install(ctx, r.step.Cluster, object, replicas)
+		if err == nil || !strings.Contains(err.Error(), "exceeded quota") || r.run.Now().After(deadline) || !r.run.Clock.Wait(ctx, nil,
 			time.Second) {
 			return err
 		}

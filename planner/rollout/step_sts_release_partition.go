@@ -14,7 +14,7 @@ import (
 type releasePartitionStep struct{ stepBase }
 
 func (r releasePartitionStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := r.observeAll(ctx, []string{r.step.Cluster})
+	v := r.run.observeAll(ctx, []string{r.step.Cluster})
 	state := v.states[r.step.Cluster]
 	sts := planner.FindStatefulSet(state, r.step.Payload.Pool)
 	if sts == nil || !planner.IsPartitionReleased(state, *sts) {
@@ -46,7 +46,7 @@ func (r releasePartitionStep) performStep(ctx context.Context) error {
 		if err := r.journalIntent(detail, seen); err != nil {
 			return err
 		}
-		version, err := r.StatefulSets.Release(ctx, r.step.Cluster, sts.Name, sts.Replicas, sts.ResourceVersion)
+		version, err := r.run.StatefulSets.Release(ctx, r.step.Cluster, sts.Name, sts.Replicas, sts.ResourceVersion)
 		if err != nil {
 			return fmt.Errorf("cannot update StatefulSet %s: %w", sts.Name, err)
 		}
@@ -71,10 +71,10 @@ func (r releasePartitionStep) verifyStep(ctx context.Context) error {
 		sts *regions.StatefulSetState,
 	) error {
 		if sts.Partition > 0 {
-			r.emitEvent(r.newStepEvent(EventNote, r.step, fmt.Sprintf("StatefulSet %s/%s still has rolling-update partition %d. quorate "+
+			r.emitNote(fmt.Sprintf("StatefulSet %s/%s still has rolling-update partition %d. quorate "+
 				"left "+
 				"that value unchanged, because another field manager set it: %v", r.step.Cluster, sts.Name, sts.Partition,
-				sts.PartitionManagers)))
+				sts.PartitionManagers))
 		}
 		return nil
 	})

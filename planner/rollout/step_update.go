@@ -14,7 +14,7 @@ type updateReplicaStep struct{ stepBase }
 func (u updateReplicaStep) targetReplica() regions.ReplicaID { return u.step.Payload.Targets[0] }
 
 func (u updateReplicaStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := u.observeAll(ctx, []string{u.step.Cluster})
+	v := u.run.observeAll(ctx, []string{u.step.Cluster})
 	state := v.states[u.step.Cluster]
 	sts := planner.FindStatefulSet(state, u.step.Payload.Pool)
 	if sts == nil || describeRevisionMismatch(state, u.targetReplica()) != "" || planner.ReadinessBlocker(state, u.targetReplica(),
@@ -53,12 +53,12 @@ func (u updateReplicaStep) performStep(ctx context.Context) error {
 // preparationFunc returns the function that transfers leadership and updates member addresses before the target is taken down. It returns
 // nil if neither applies, or the database is not initialised.
 func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapshot) error {
-	if u.Profile.Hooks.Handover == nil && !u.managesMemberAddresses() || !u.plan.Promise.InForce {
+	if u.run.Profile.Hooks.Handover == nil && !u.managesMemberAddresses() || !u.run.plan.Promise.InForce {
 		return nil
 	}
 	return func(ctx context.Context, seen clusterSnapshot) error {
 		if updated := describeRevisionMismatch(seen.states[u.targetReplica().Cluster],
-			u.targetReplica()) == ""; u.Profile.Hooks.Handover != nil && !updated {
+			u.targetReplica()) == ""; u.run.Profile.Hooks.Handover != nil && !updated {
 			if err := (leadershipTransfer{stepBase: u.stepBase, target: u.targetReplica()}).ensureNotLeader(ctx, seen); err != nil {
 				return err
 			}
@@ -119,7 +119,7 @@ func (u updateReplicaStep) isUpdateStuck(v clusterSnapshot) bool {
 // deleteStuckPod decides on a fresh read. A watched state may predate the lower partition, without which the controller would recreate
 // the pod at its old revision.
 func (u updateReplicaStep) deleteStuckPod(ctx context.Context) error {
-	fresh := u.observeAll(ctx, []string{u.step.Cluster})
+	fresh := u.run.observeAll(ctx, []string{u.step.Cluster})
 	if !u.isUpdateStuck(fresh) {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (u updateReplicaStep) deleteStuckPod(ctx context.Context) error {
 	if err := u.refuseVolumeLoss(fresh, u.step.Payload.Targets); err != nil {
 		return err
 	}
-	if err := u.checkTemplateUnchanged(u.step.Cluster, planner.FindStatefulSet(state, u.targetReplica().Pool)); err != nil {
+	if err := u.run.checkTemplateUnchanged(u.step.Cluster, planner.FindStatefulSet(state, u.targetReplica().Pool)); err != nil {
 		return err
 	}
 	return u.statefulSetClient().deletePod(ctx, *planner.FindPod(state, u.targetReplica()))
@@ -166,7 +166,7 @@ func (r recreatePodsStep) performStep(ctx context.Context) error {
 				r.databaseClient().hasData(seen) {
 				continue
 			}
-			if err := r.checkTemplateUnchanged(r.step.Cluster, planner.FindStatefulSet(state, id.Pool)); err != nil {
+			if err := r.run.checkTemplateUnchanged(r.step.Cluster, planner.FindStatefulSet(state, id.Pool)); err != nil {
 				return err
 			}
 			if err := r.statefulSetClient().deletePod(ctx, *pod); err != nil {
@@ -179,7 +179,7 @@ func (r recreatePodsStep) performStep(ctx context.Context) error {
 
 func (r recreatePodsStep) verifyStep(ctx context.Context) error {
 	check := func(state regions.ClusterState, id regions.ReplicaID) string {
-		if r.plan.Promise.InForce {
+		if r.run.plan.Promise.InForce {
 			return ""
 		}
 		return describeRevisionMismatch(state, id)

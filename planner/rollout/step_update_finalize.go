@@ -12,12 +12,12 @@ import (
 type finalizeUpgradeStep struct{ dataVersionStep }
 
 func (f finalizeUpgradeStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := f.observeAll(ctx, f.activeClusters())
-	if len(v.describeUnreachable(f.activeClusters())) > 0 || f.recordedUpgrade(v) != nil {
+	v := f.run.observeAll(ctx, f.run.activeClusters())
+	if len(v.describeUnreachable(f.run.activeClusters())) > 0 || f.recordedUpgrade(v) != nil {
 		return false, ""
 	}
 	want := f.step.Payload.Version
-	switch version, _ := f.queryVersion(ctx, v, f.Profile.Upgrade.Finalization.Version); {
+	switch version, _ := f.queryVersion(ctx, v, f.run.Profile.Upgrade.Finalization.Version); {
 	case f.step.Payload.Asked:
 		return version == want, "the data version is already " + want
 	case version != want && f.isManualFinalization(ctx, v):
@@ -27,18 +27,18 @@ func (f finalizeUpgradeStep) isAlreadyDone(ctx context.Context) (bool, string) {
 }
 
 func (f finalizeUpgradeStep) emitManualFinalizationNote() {
-	f.emitEvent(Event{
+	f.run.emitEvent(Event{
 		Type: EventNote, Step: f.step.ID, Message: "automatic upgrade finalization is disabled in the database. You can roll back to " +
 			"the previous version until you run `quorate finalize`",
 	})
 }
 
 func (f finalizeUpgradeStep) performStep(ctx context.Context) error {
-	v := f.observeAll(ctx, f.activeClusters())
+	v := f.run.observeAll(ctx, f.run.activeClusters())
 	if err := f.journalIntent(f.step.Summary, v); err != nil || f.recordedUpgrade(v) == nil {
 		return err // any pin was set outside quorate
 	}
-	return f.databaseClient().runMutatingHook(ctx, v, f.Profile.Upgrade.Finalization.Release, "")
+	return f.databaseClient().runMutatingHook(ctx, v, f.run.Profile.Upgrade.Finalization.Release, "")
 }
 
 // slowFinalizationPollInterval applies once a finalization has exceeded the usual timeout.
@@ -47,19 +47,20 @@ const slowFinalizationPollInterval = 30 * time.Second
 // verifyStep waits for the usual timeout. It then keeps waiting only if there is no known blocker, since the database may still be
 // migrating.
 func (f finalizeUpgradeStep) verifyStep(ctx context.Context) error {
-	v := f.observeAll(ctx, f.activeClusters())
+	v := f.run.observeAll(ctx, f.run.activeClusters())
 	manual := f.isManualFinalization(ctx, v)
 	if manual && !f.step.Payload.Asked {
 		f.emitManualFinalizationNote()
 		return f.databaseClient().recordUpgrade(ctx, nil)
 	}
-	if pinned, _ := f.queryVersion(ctx, v, f.Profile.Upgrade.Finalization.Held); pinned != "" {
+	if pinned, _ := f.queryVersion(ctx, v, f.run.Profile.Upgrade.Finalization.Held); pinned != "" {
 		return fmt.Errorf("cannot finalize the upgrade: a database setting that quorate did not set pins the data version at %s. Reset "+
 			"that setting in the database, then re-run the command", pinned)
 	}
 	w := finalizationWaiter{finalizeUpgradeStep: f, manual: manual}
 	err := w.waitForDataVersion(ctx, f.waitTimeout(), time.Second)
-	if duration := f.Profile.Upgrade.Finalization.MaxDuration(); err != nil && w.behind && duration > f.waitTimeout() && ctx.Err() == nil {
+	if duration := f.run.Profile.Upgrade.Finalization.MaxDuration(); err != nil && w.behind && duration > f.waitTimeout() &&
+		ctx.Err() == nil {
 		if found := f.findFinalizationBlocker(ctx); found != "" {
 			return fmt.Errorf("%w: %s", err, found)
 		}
@@ -73,8 +74,8 @@ func (f finalizeUpgradeStep) verifyStep(ctx context.Context) error {
 
 // findFinalizationBlocker returns the first blocker that the database reports, or "".
 func (f finalizeUpgradeStep) findFinalizationBlocker(ctx context.Context) string {
-	v := f.observeAll(ctx, f.activeClusters())
-	for _, obstacle := range f.Profile.Upgrade.Finalization.Obstacles {
+	v := f.run.observeAll(ctx, f.run.activeClusters())
+	for _, obstacle := range f.run.Profile.Upgrade.Finalization.Obstacles {
 		if !obstacle.Stops {
 			continue
 		}
@@ -94,11 +95,11 @@ type finalizationWaiter struct {
 
 func (w *finalizationWaiter) waitForDataVersion(ctx context.Context, deadline, recheck time.Duration) error {
 	// empty if the image tag has no version; the database then finalizes when it can
-	config, want := w.Profile.Upgrade.Finalization, w.step.Payload.Version
+	config, want := w.run.Profile.Upgrade.Finalization, w.step.Payload.Version
 	return w.waiter().pollUntil(ctx, waitSpec{
-		clusters: w.activeClusters(), timeout: deadline, pollInterval: recheck,
+		clusters: w.run.activeClusters(), timeout: deadline, pollInterval: recheck,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := w.observeAll(ctx, w.activeClusters())
+			v := w.run.observeAll(ctx, w.run.activeClusters())
 			version, missing := w.queryVersion(ctx, v, config.Version)
 			if w.manual && missing == "" && version != want {
 				if err := w.runFinalizeStatement(ctx, v); err != nil {
@@ -128,7 +129,7 @@ func (w *finalizationWaiter) runFinalizeStatement(ctx context.Context, v cluster
 	if want == "" {
 		return errors.New("cannot derive the target data version from the image tag. Finalize the upgrade manually in the database")
 	}
-	result, err := w.databaseClient().execOnFirstReady(ctx, v, w.Profile.Upgrade.Finalization.ByHand.Finalize, want)
+	result, err := w.databaseClient().execOnFirstReady(ctx, v, w.run.Profile.Upgrade.Finalization.ByHand.Finalize, want)
 	w.behind = err != nil
 	switch {
 	case err != nil:

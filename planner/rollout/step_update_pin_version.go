@@ -29,7 +29,7 @@ func (s dataVersionStep) queryVersion(ctx context.Context, v clusterSnapshot, ho
 
 // isManualFinalization reports whether automatic upgrade finalization is disabled in the database.
 func (s dataVersionStep) isManualFinalization(ctx context.Context, v clusterSnapshot) bool {
-	config := s.Profile.Upgrade.Finalization.ByHand
+	config := s.run.Profile.Upgrade.Finalization.ByHand
 	if config == nil {
 		return false
 	}
@@ -38,7 +38,7 @@ func (s dataVersionStep) isManualFinalization(ctx context.Context, v clusterSnap
 }
 
 func (s stepBase) recordedUpgrade(v clusterSnapshot) *regions.UpgradeRecord {
-	record, _ := planner.UnfinalizedUpgrade(s.Topology, v.sortedStates())
+	record, _ := planner.UnfinalizedUpgrade(s.run.Topology, v.sortedStates())
 	return record
 }
 
@@ -46,11 +46,11 @@ func (s stepBase) recordedUpgrade(v clusterSnapshot) *regions.UpgradeRecord {
 type pinDataVersionStep struct{ dataVersionStep }
 
 func (h pinDataVersionStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := h.observeAll(ctx, h.activeClusters())
+	v := h.run.observeAll(ctx, h.run.activeClusters())
 	if h.recordedUpgrade(v) == nil && h.isManualFinalization(ctx, v) {
 		return true, "automatic upgrade finalization is already disabled in the database"
 	}
-	pinned, _ := h.queryVersion(ctx, v, h.Profile.Upgrade.Finalization.Held)
+	pinned, _ := h.queryVersion(ctx, v, h.run.Profile.Upgrade.Finalization.Held)
 	if pinned == "" || h.recordedUpgrade(v) != nil && !h.isRecordedEverywhere(v) {
 		return false, ""
 	}
@@ -58,7 +58,7 @@ func (h pinDataVersionStep) isAlreadyDone(ctx context.Context) (bool, string) {
 }
 
 func (h pinDataVersionStep) isRecordedEverywhere(v clusterSnapshot) bool {
-	for _, cluster := range h.activeClusters() {
+	for _, cluster := range h.run.activeClusters() {
 		if v.states[cluster].Record.Upgrade == nil {
 			return false
 		}
@@ -68,12 +68,12 @@ func (h pinDataVersionStep) isRecordedEverywhere(v clusterSnapshot) bool {
 
 // performStep records the pin before setting it. Releasing a pin that was never set is harmless, but an unrecorded pin would stay forever.
 func (h pinDataVersionStep) performStep(ctx context.Context) error {
-	config, version, v := h.Profile.Upgrade.Finalization, "", clusterSnapshot{}
+	config, version, v := h.run.Profile.Upgrade.Finalization, "", clusterSnapshot{}
 	err := h.waiter().pollUntil(ctx, waitSpec{
-		clusters: h.activeClusters(), timeout: h.waitTimeout(), pollInterval: time.Second,
+		clusters: h.run.activeClusters(), timeout: h.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			missing := ""
-			v = h.observeAll(ctx, h.activeClusters())
+			v = h.run.observeAll(ctx, h.run.activeClusters())
 			if version, missing = h.queryVersion(ctx, v, config.Version); missing == "" && version == "" {
 				missing = "the previous database upgrade to be finalized. Finalization can be blocked by " + config.Blocked
 			}
@@ -89,7 +89,7 @@ func (h pinDataVersionStep) performStep(ctx context.Context) error {
 	if err := h.journalIntent("keep the data at version "+version, v); err != nil {
 		return err
 	}
-	if err := h.databaseClient().recordUpgrade(ctx, &regions.UpgradeRecord{From: version, Run: h.Run}); err != nil {
+	if err := h.databaseClient().recordUpgrade(ctx, &regions.UpgradeRecord{From: version, Run: h.run.Run}); err != nil {
 		return err
 	}
 	return h.databaseClient().runMutatingHook(ctx, v, config.Hold, version)
@@ -99,7 +99,7 @@ func (h pinDataVersionStep) performStep(ctx context.Context) error {
 type recordUpgradeTimeStep struct{ stepBase }
 
 func (u recordUpgradeTimeStep) performStep(ctx context.Context) error {
-	v := u.observeAll(ctx, u.activeClusters())
+	v := u.run.observeAll(ctx, u.run.activeClusters())
 	upgrade := u.recordedUpgrade(v)
 	if upgrade == nil {
 		return nil // quorate did not pin the version
@@ -108,6 +108,6 @@ func (u recordUpgradeTimeStep) performStep(ctx context.Context) error {
 		return err
 	}
 	updated := *upgrade
-	updated.Since = u.Now().UTC()
+	updated.Since = u.run.Now().UTC()
 	return u.databaseClient().recordUpgrade(ctx, &updated)
 }

@@ -24,7 +24,7 @@ func (r restartReplicaStep) describePendingRestart(state regions.ClusterState, i
 }
 
 func (r restartReplicaStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := r.observeAll(ctx, []string{r.step.Cluster})
+	v := r.run.observeAll(ctx, []string{r.step.Cluster})
 	state := v.states[r.step.Cluster]
 	if r.describePendingRestart(state, r.targetReplica()) != "" || planner.ReadinessBlocker(state, r.targetReplica(),
 		planner.ConditionReady) != "" ||
@@ -53,7 +53,7 @@ func (r restartReplicaStep) performStep(ctx context.Context) error {
 }
 
 func (r restartReplicaStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if r.Profile.Hooks.Handover == nil {
+	if r.run.Profile.Hooks.Handover == nil {
 		return nil
 	}
 	return leadershipTransfer{stepBase: r.stepBase, target: r.targetReplica()}.ensureNotLeader(ctx, seen)
@@ -77,8 +77,8 @@ func (r recordRestartsStep) requestedRestart() planner.Restart {
 }
 
 func (r recordRestartsStep) performStep(ctx context.Context) error {
-	clusters := r.plan.ReachableClusters()
-	seen := r.observeAll(ctx, clusters)
+	clusters := r.run.plan.ReachableClusters()
+	seen := r.run.observeAll(ctx, clusters)
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot list the pods to restart: %w", err)
 	}
@@ -90,7 +90,7 @@ func (r recordRestartsStep) performStep(ctx context.Context) error {
 		if pending == nil && seen.states[cluster].Record.Restart == nil {
 			continue
 		}
-		err := r.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
+		err := r.run.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
 			if pending == nil || record.Restart == nil || record.Restart.Scope != pending.Scope {
 				record.Restart = pending // otherwise an earlier attempt or run has written it
 			}
@@ -110,7 +110,7 @@ func (r recordRestartsStep) restartRecordFor(state regions.ClusterState) *region
 		return nil
 	}
 	out := &regions.RestartRecord{Scope: wanted.Scope(), Pods: map[string]string{}}
-	for _, id := range wanted.ReplicasIn(r.Topology, state) {
+	for _, id := range wanted.ReplicasIn(r.run.Topology, state) {
 		if pod := planner.FindPod(state, id); pod != nil {
 			out.Pods[id.Pod()] = pod.UID
 		}
@@ -124,8 +124,8 @@ type clearRestartsStep struct{ stepBase }
 // performStep first marks the restart as finished in every cluster. Otherwise a crash while clearing would look like a crash while
 // recording.
 func (r clearRestartsStep) performStep(ctx context.Context) error {
-	clusters := r.plan.ReachableClusters()
-	seen := r.observeAll(ctx, clusters)
+	clusters := r.run.plan.ReachableClusters()
+	seen := r.run.observeAll(ctx, clusters)
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot verify that all pods were restarted: %w", err)
 	}
@@ -157,7 +157,7 @@ func (r clearRestartsStep) performStep(ctx context.Context) error {
 
 // updateRestartRecord does nothing if the cluster has no restart recorded.
 func (r clearRestartsStep) updateRestartRecord(ctx context.Context, cluster string, change func(*regions.StateConfigMap)) error {
-	err := r.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
+	err := r.run.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
 		if record.Restart == nil {
 			return errNoRestartRecorded
 		}

@@ -54,20 +54,20 @@ func (s soakStep) verifyStep(ctx context.Context) error {
 		recheck = min(recheck, approvalPollInterval)
 	}
 	err = s.waiter().pollUntil(ctx, waitSpec{
-		clusters: s.activeClusters(), timeout: duration + s.waitTimeout(), pollInterval: recheck, interruptible: true,
-		nextCheckIn: func() time.Duration { return timer.timeRemaining(s.Now(), duration) },
+		clusters: s.run.activeClusters(), timeout: duration + s.waitTimeout(), pollInterval: recheck, interruptible: true,
+		nextCheckIn: func() time.Duration { return timer.timeRemaining(s.run.Now(), duration) },
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			// Always re-read, because a stale snapshot would look like a restart.
-			v := s.observeAll(ctx, s.activeClusters())
+			v := s.run.observeAll(ctx, s.run.activeClusters())
 			if err := s.stopIfPaused(v); err != nil {
 				return nil, err
 			}
-			if missing := append(v.describeUnreachable(s.activeClusters()),
-				sortedReasons(s.expectedDown.filterProblems(downReplicaReasons(v)))...); len(missing) > 0 {
+			if missing := append(v.describeUnreachable(s.run.activeClusters()),
+				sortedReasons(s.run.expectedDown.filterProblems(downReplicaReasons(v)))...); len(missing) > 0 {
 				timer.resetTimer()
 				return missing, nil
 			}
-			if timer.observePods(s.Now(), s.expectedDown.requiredPodInstances(v)) < duration {
+			if timer.observePods(s.run.Now(), s.run.expectedDown.requiredPodInstances(v)) < duration {
 				return []string{"all replicas to stay ready for " + duration.String()}, nil
 			}
 			return nil, nil

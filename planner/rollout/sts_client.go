@@ -18,7 +18,7 @@ func (p statefulSetClient) setReplicasAndPartition(ctx context.Context, seen clu
 	partition int,
 ) error {
 	if partition < sts.Partition || replicas > sts.Replicas { // the controller will create pods
-		if err := p.checkTemplateUnchanged(p.step.Cluster, sts); err != nil {
+		if err := p.run.checkTemplateUnchanged(p.step.Cluster, sts); err != nil {
 			return err
 		}
 	}
@@ -27,7 +27,7 @@ func (p statefulSetClient) setReplicasAndPartition(ctx context.Context, seen clu
 	if err := p.journalIntent(detail, seen); err != nil {
 		return err
 	}
-	version, err := p.StatefulSets.SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, sts.ResourceVersion)
+	version, err := p.run.StatefulSets.SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, sts.ResourceVersion)
 	if err != nil {
 		return fmt.Errorf("cannot update StatefulSet %s: %w", sts.Name, err)
 	}
@@ -55,7 +55,7 @@ func (p statefulSetClient) pollStepCluster(ctx context.Context, recheck time.Dur
 	return p.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: p.waitTimeout(), pollInterval: recheck,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := p.observeAll(ctx, clusters)
+			seen := p.run.observeAll(ctx, clusters)
 			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
 				return missing, nil
 			}
@@ -74,7 +74,7 @@ func requireStatefulSet(v clusterSnapshot, cluster, pool string) (*regions.State
 
 // recordPartitionReleased records whether a pool's partition is released or pinned.
 func (p statefulSetClient) recordPartitionReleased(ctx context.Context, pool string, released bool) error {
-	err := p.Records.Update(ctx, p.step.Cluster, func(r *regions.StateConfigMap) error {
+	err := p.run.Records.Update(ctx, p.step.Cluster, func(r *regions.StateConfigMap) error {
 		pools := slices.DeleteFunc(slices.Clone(r.Database.Released), func(name string) bool { return name == pool })
 		if released {
 			pools = append(pools, pool)
@@ -92,7 +92,7 @@ func (p statefulSetClient) recordPartitionReleased(ctx context.Context, pool str
 
 // deletePod deletes the pod with a UID precondition. The caller has journaled the intent.
 func (p statefulSetClient) deletePod(ctx context.Context, pod regions.PodState) error {
-	if err := p.Pods.Delete(ctx, p.step.Cluster, pod); err != nil {
+	if err := p.run.Pods.Delete(ctx, p.step.Cluster, pod); err != nil {
 		return fmt.Errorf("cannot delete pod %s: %w", pod.ID, err)
 	}
 	return p.journalWrite("Pod/"+pod.ID.Pod(), "")

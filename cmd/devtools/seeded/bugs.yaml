@@ -83,8 +83,8 @@
   tests: [planner/fleet]
 - bug: the survival goal is not checked against live health
   file: planner/rollout/guard.go
-  was: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.plan.GoalDuringDisruption()); reason != \"\" {"
-  is: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.plan.GoalDuringDisruption()); reason == \"never\" {"
+  was: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.run.plan.GoalDuringDisruption()); reason != \"\" {"
+  is: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.run.plan.GoalDuringDisruption()); reason == \"never\" {"
   tests: [planner/fleet]
 - bug: the guard does not wait for the StatefulSet controller to observe the latest generation
   file: planner/rollout/guard.go
@@ -93,7 +93,7 @@
   tests: [planner/fleet]
 - bug: an unreachable cluster does not block a disruption
   file: planner/rollout/guard.go
-  was: "\tmissing := fresh.describeUnreachable(g.activeClusters())"
+  was: "\tmissing := fresh.describeUnreachable(g.run.activeClusters())"
   is: "\tmissing := fresh.describeUnreachable(nil)"
   tests: [planner/fleet]
 - bug: every replica counts as stuck
@@ -123,23 +123,23 @@
   tests: [planner/fleet]
 - bug: a paused run continues
   file: planner/rollout/guard_approval.go
-  was: "\tif by := g.describePause(v); by != \"\" && !g.policy.ignorePause {"
-  is: "\tif by := g.describePause(v); by != \"\" && g.Run == \"\" {"
+  was: "\tif by := g.run.describePause(v); by != \"\" && !g.policy.ignorePause {"
+  is: "\tif by := g.run.describePause(v); by != \"\" && g.run.Run == \"\" {"
   tests: [planner/fleet]
 - bug: one approval applies to all regions
   file: planner/rollout/guard_approval.go
-  was: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, region, g.Run) {"
-  is: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, rollout.Approve[0], g.Run) {"
+  was: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, region, g.run.Run) {"
+  is: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, rollout.Approve[0], g.run.Run) {"
   tests: [planner/fleet]
 - bug: maintenance windows are ignored
   file: planner/rollout/guard_approval.go
-  was: "\tif opens := rollout.NextWindowStart(g.Now()); !opens.IsZero() {"
-  is: "\tif opens := rollout.NextWindowStart(g.Now()); opens.Year() == 1 && region == \"-\" {"
+  was: "\tif opens := rollout.NextWindowStart(g.run.Now()); !opens.IsZero() {"
+  is: "\tif opens := rollout.NextWindowStart(g.run.Now()); opens.Year() == 1 && region == \"-\" {"
   tests: [planner/fleet]
 - bug: the intent is not journalled before a write
   file: planner/rollout/step_base.go
-  was: "\treturn b.Journal.Append(journal.Entry{\n\t\tEvent: journal.StepIntended,"
-  is: "\treturn b.Journal.Append(journal.Entry{\n\t\tEvent: journal.StepWrote,"
+  was: "\treturn b.run.Journal.Append(journal.Entry{\n\t\tEvent: journal.StepIntended,"
+  is: "\treturn b.run.Journal.Append(journal.Entry{\n\t\tEvent: journal.StepWrote,"
   tests: [planner/fleet]
 - bug: a pending health check is not recorded in the state ConfigMap
   file: planner/rollout/state_pending_verification.go
@@ -148,7 +148,7 @@
   tests: [planner/fleet]
 - bug: the intent to initialise the database is not recorded
   file: planner/rollout/step_db_init.go
-  was: "\t\td.IntentRun, d.IntentReplica = i.Run, i.targetReplica().String()"
+  was: "\t\td.IntentRun, d.IntentReplica = i.run.Run, i.targetReplica().String()"
   is: "\t\td.IntentRun = \"\""
   tests: [planner/fleet]
 - bug: a second database is initialised although one exists
