@@ -101,7 +101,7 @@ func (c fakeProvisioner) ensurePVCs(id regions.ReplicaID) *fakePVC {
 
 // dataVolumeOf returns the PV that a pod of the replica would start with, or nil if it would get a new one.
 func (f memberOperations) dataVolumeOf(id regions.ReplicaID) *fakePV {
-	c := f.clusters[id.Cluster]
+	c := f.sim.clusters[id.Cluster]
 	if found := c.pvcs[c.dataPVCName(id)]; found != nil {
 		return found.volume
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // memberOperations is the part of the simulator that queries and changes the database's membership.
-type memberOperations struct{ *Simulator }
+type memberOperations struct{ sim *Simulator }
 
 type memberListsPort struct{ *simulatedRun }
 
@@ -43,33 +43,33 @@ func (c *fakeCluster) setMemberList(list regions.MemberList) {
 
 // LoseDisk deletes a replica's PV, and advances the clock until the recreated pod is unschedulable.
 func (f memberOperations) LoseDisk(ctx context.Context, id regions.ReplicaID) {
-	f.mutateLocked(func() {
+	f.sim.mutateLocked(func() {
 		f.breakVolume(id, func(v *fakePV) {
 			v.deleted = true
-			delete(f.clusters[id.Cluster].pvs, v.name)
+			delete(f.sim.clusters[id.Cluster].pvs, v.name)
 		})
 	})
-	f.clock.Run(func() { f.clock.Wait(ctx, nil, f.opts.startTime+time.Minute) })
+	f.sim.clock.Run(func() { f.sim.clock.Wait(ctx, nil, f.sim.opts.startTime+time.Minute) })
 }
 
 // breakVolume makes a replica's volume unusable and deletes its pod, which then fails to start.
 func (f memberOperations) breakVolume(id regions.ReplicaID, damage func(*fakePV)) {
-	f.logf("%s: its disk is spoilt", id)
+	f.sim.logf("%s: its disk is spoilt", id)
 	damage(f.dataVolumeOf(id))
-	f.database.replicaStatuses[id].dataLost = true
-	if p := f.clusters[id.Cluster].pods[id.Pod()]; p != nil {
+	f.sim.database.replicaStatuses[id].dataLost = true
+	if p := f.sim.clusters[id.Cluster].pods[id.Pod()]; p != nil {
 		p.terminatePod(p, "hand")
 	}
 }
 
 // Replace observes the simulator, and returns the input and the plan that gives a replica an empty volume.
 func (f memberOperations) Replace(in planner.Input, id regions.ReplicaID) (planner.Input, *planner.Plan) {
-	in = f.Observe(in)
+	in = f.sim.Observe(in)
 	build := func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, id) }
-	f.mutateLocked(func() {
+	f.sim.mutateLocked(func() {
 		in.Observed, in.VolumesDenied = f.queryMembers(in), f.clustersDenyingPVAccess([]string{id.Cluster})
-		in.RemovalCheck = f.databaseClient(in).CheckRemoval(context.Background(), in, id)
-		in = withPrechecks(f.Simulator, in, build)
+		in.RemovalCheck = f.sim.databaseClient(in).CheckRemoval(context.Background(), in, id)
+		in = withPrechecks(f.sim, in, build)
 	})
 	return in, build(in)
 }
@@ -81,17 +81,19 @@ func (f memberOperations) queryForMembershipChange(in planner.Input) planner.Inp
 	}
 	if departing := planner.ReplicasToRemove(in); len(departing) > 0 {
 		in.Room = planner.Headroom{} // the input may come from an earlier observation
-		in.Room, in.VolumesDenied = f.databaseClient(in).DiskUsage(context.Background(), in),
+		in.Room, in.VolumesDenied = f.sim.databaseClient(in).DiskUsage(context.Background(), in),
 			f.clustersDenyingPVAccess(planner.ClustersOfReplicas(departing))
 	}
 	return in
 }
 
 func (f memberOperations) clustersDenyingPVAccess(clusters []string) []string {
-	return slices.DeleteFunc(clusters, func(name string) bool { return f.clusters[name] == nil || !f.clusters[name].pvAccessDenied })
+	return slices.DeleteFunc(clusters, func(name string) bool {
+		return f.sim.clusters[name] == nil || !f.sim.clusters[name].pvAccessDenied
+	})
 }
 
 // queryMembers queries one replica of each cluster.
 func (f memberOperations) queryMembers(in planner.Input) []planner.Observation {
-	return f.databaseClient(in).Members(context.Background(), in)
+	return f.sim.databaseClient(in).Members(context.Background(), in)
 }

@@ -110,7 +110,7 @@ func (p expansionPort) checkSafeToOrphan(s *fakeStatefulSet) {
 func (f memberOperations) dryRunExpansions(in planner.Input) map[string]regions.ExpansionPrecheck {
 	requests, out := planner.VolumesToCheck(in), map[string]regions.ExpansionPrecheck{}
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
-		out[name] = f.clusters[name].admission.dryRunResize(requests[name])
+		out[name] = f.sim.clusters[name].admission.dryRunResize(requests[name])
 	}
 	return out
 }

@@ -185,12 +185,12 @@ func (f *Simulator) clusterNames() []string {
 
 // clusterNamesWithRemoved returns the topology's clusters, followed by removed clusters that still have replicas.
 func (f memberOperations) clusterNamesWithRemoved() []string {
-	names := f.clusterNames()
-	if len(names) == len(f.clusters) {
+	names := f.sim.clusterNames()
+	if len(names) == len(f.sim.clusters) {
 		return names
 	}
 	var others []string
-	for name, c := range f.clusters {
+	for name, c := range f.sim.clusters {
 		if len(c.statefulSets)+len(c.pods) > 0 && !slices.Contains(names, name) {
 			others = append(others, name)
 		}
