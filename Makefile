@@ -172,18 +172,29 @@ test: ## run the tests that need only Go, including full rollouts in the simulat
 	@echo 'Skipping tests that need clusters, containers or DNS servers; `make test-all` includes them.'
 	@.ci/stages test-unit
 
-# Some tests mostly wait for real timers, so more tests and packages run in parallel than there are cores on a small machine.
+# Most tests have small heaps, so rare garbage collection saves a tenth of their CPU time. The limit applies to each process.
+test-unit test-wide: export GOGC := 1600
+test-unit test-wide: export GOMEMLIMIT := 1GiB
+
+# Some tests mostly wait for real timers, so more tests and packages run in parallel than there are cores on a small machine. The cores
+# are then always busy, and the compiler and linker use less CPU time with one thread each. -cpu gives the tests both cores.
+FEW_CORES  = $(filter 1 2,$(shell getconf _NPROCESSORS_ONLN))
+UNIT_FLAGS = $(if $(FEW_CORES),-p 3 -cpu 2) -parallel 8 -timeout 20m
+ONE_THREAD = $(if $(FEW_CORES),GOMAXPROCS=1)
+
+# The sandbox is a separate module. Its tests run in the background, and their output is printed last.
 test-unit:
-	@mkdir -p $(BIN); status=0; packages="$$($(TESTED))"; \
-	slots=; [ "$$(getconf _NPROCESSORS_ONLN)" -gt 2 ] || slots='-p 3'; \
-	$(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit' -- $$slots -parallel 8 -timeout 20m $$packages || status=1; \
-	cd cmd/sandbox; packages="$$($(TESTED))"; \
-	$(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit/sandbox' -- -p 4 -timeout 10m $$packages || status=1; \
-	exit $$status
+	@mkdir -p $(BIN); status=0; $(GOTESTSUM) --version > /dev/null; \
+	(cd cmd/sandbox; packages="$$($(TESTED))"; \
+		$(ONE_THREAD) $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit/sandbox' -- \
+			$(UNIT_FLAGS) $(if $(FEW_CORES),-p 1) $$packages) > $(BIN)/sandbox-tests.out 2>&1 & sandbox=$$!; \
+	packages="$$($(TESTED))"; \
+	$(ONE_THREAD) $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit' -- $(UNIT_FLAGS) $$packages || status=1; \
+	wait $$sandbox || status=1; cat $(BIN)/sandbox-tests.out; exit $$status
 
 .PHONY: test-wide
 test-wide: ## rerun the tests that `make test` only samples, with more seeds, crash points and variants
-	@mkdir -p $(BIN); selection="$$(.ci/sampled)"; \
+	@mkdir -p $(BIN); selection="$$(.ci/sampled $(UNIT_FLAGS))"; \
 	QUORATE_SAMPLE=wide $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) wide' -- -timeout 20m $$selection
 
 # The stages that `make test` skips, cheapest first.
