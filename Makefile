@@ -182,13 +182,14 @@ FEW_CORES  = $(filter 1 2,$(shell getconf _NPROCESSORS_ONLN))
 UNIT_FLAGS = $(if $(FEW_CORES),-p 3 -cpu 2) -parallel 8 -timeout 20m
 ONE_THREAD = $(if $(FEW_CORES),GOMAXPROCS=1)
 
-# The sandbox is a separate module. Its tests run in the background, and their output is printed last.
+# The sandbox is a separate module. Its tests run in the background, and their output is printed last. The main module's quick packages
+# go first, so that the slow ones do not compete with the sandbox's tests.
 test-unit:
 	@mkdir -p $(BIN); status=0; $(GOTESTSUM) --version > /dev/null; \
 	(cd cmd/sandbox; packages="$$($(TESTED))"; \
 		$(ONE_THREAD) $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit/sandbox' -- \
 			$(UNIT_FLAGS) $(if $(FEW_CORES),-p 1) $$packages) > $(BIN)/sandbox-tests.out 2>&1 & sandbox=$$!; \
-	packages="$$($(TESTED))"; \
+	packages="./dns/... ./internal/... ./kustomize/... $$($(TESTED))"; \
 	$(ONE_THREAD) $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit' -- $(UNIT_FLAGS) $$packages || status=1; \
 	wait $$sandbox || status=1; cat $(BIN)/sandbox-tests.out; exit $$status
 
