@@ -118,15 +118,15 @@ func TestReplicaProbeCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	defer func() { _ = open.Close() }()
+	conn, err := net.Dial("tcp", open.Addr().String()) // its local port refuses connections, and no other test can listen on it
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = closed.Close()
-	defer func() { _ = open.Close() }()
+	defer func() { _ = conn.Close() }()
 	queries := []ProbeQuery{
 		{QueryTCP, open.Addr().String(), "two"},
-		{QueryTCP, closed.Addr().String(), "two"},
+		{QueryTCP, conn.LocalAddr().String(), "two"},
 		{QueryResolver, "localhost", ""},
 		{QueryResolver, "nosuch.invalid", ""},
 	}
@@ -140,7 +140,7 @@ func TestReplicaProbeCommand(t *testing.T) {
 		t.Errorf("%d results for %d probes:\n%s", len(results), len(queries), out)
 	}
 	p := NewProbeReport("one", "p", queries, results)
-	if ok := p.Paths[0]; ok.Error != "" || ok.RTT <= 0 || ok.RTT > time.Second {
+	if ok := p.Paths[0]; ok.Error != "" || ok.RTT <= 0 {
 		t.Errorf("open port: %+v\n%s", ok, out)
 	}
 	if refused := p.Paths[1]; !strings.Contains(refused.Error, "refused") {

@@ -24,12 +24,13 @@ func TestAddressProbe(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	assert.NilError(t, err)
 	open := listener.Addr().String()
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	assert.NilError(t, err)
-	assert.NilError(t, closed.Close())
 	t.Cleanup(func() { _ = listener.Close() })
+	conn, err := net.Dial("tcp", open)
+	assert.NilError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	refusing := conn.LocalAddr().String() // unlike the port of a closed listener, no other test can start listening on it
 	for address, succeeds := range map[string]bool{
-		"tcp://" + open: true, "tcp://" + closed.Addr().String(): false, "http://" + closed.Addr().String(): false,
+		"tcp://" + open: true, "tcp://" + refusing: false, "http://" + refusing: false,
 		"dns:///localhost": true,
 		"exec:test 1 = 1":  true, "exec:test 1 = 2": false,
 	} {
