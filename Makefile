@@ -172,12 +172,12 @@ test: ## run the tests that need only Go, including full rollouts in the simulat
 	@echo 'Skipping tests that need clusters, containers or DNS servers; `make test-all` includes them.'
 	@.ci/stages test-unit
 
-# Most tests have small heaps, so rare garbage collection saves a tenth of their CPU time. The limit applies to each process.
+# Most tests have small heaps, so a higher GOGC saves a tenth of their CPU time. GOMEMLIMIT applies to each process.
 test-unit test-wide: export GOGC := 1600
 test-unit test-wide: export GOMEMLIMIT := 1GiB
 
-# Some tests mostly wait for real timers, so more tests and packages run in parallel than there are cores on a small machine. The cores
-# are then always busy, and the compiler and linker use less CPU time with one thread each. -cpu gives the tests both cores.
+# Some tests mostly wait for real timers, so oversubscribe a machine with one or two cores. There, GOMAXPROCS=1 reduces the CPU time of
+# the compiler and the linker, and -cpu 2 overrides it for the tests.
 FEW_CORES  = $(filter 1 2,$(shell getconf _NPROCESSORS_ONLN))
 UNIT_FLAGS = $(if $(FEW_CORES),-p 3 -cpu 2) -parallel 8 -timeout 20m
 ONE_THREAD = $(if $(FEW_CORES),GOMAXPROCS=1)

@@ -13,18 +13,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// StorageUsage runs a command in one cluster and parses its output. It does so even if the command fails, because only members that are
-// down may be missing. The error does not name the cluster, so that callers can group clusters with the same problem.
+// StorageUsage runs hook in a ready pod of one cluster, and passes its output to parse. The output of a failed command is parsed too,
+// because it can still have the rows of the reachable members. The error does not name the cluster, so that callers can group clusters
+// with the same problem.
 func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, hook kustomize.Hook, parse func(string) error) error {
 	pod, found := c.ReadyPod(state)
 	if !found {
 		return errNoReadyPod
 	}
-	return c.storageUsageIn(ctx, pod, hook, parse)
+	return c.storageUsageInPod(ctx, pod, hook, parse)
 }
 
-// QuotaUsage returns the sizes of at least the members in one cluster. Members that do not respond are missing, and the error may explain
-// why.
+// QuotaUsage returns the data size and quota of each reachable member in one Kubernetes cluster, and possibly of members in other
+// clusters. It can return a partial result together with an error.
 func (c Client) QuotaUsage(ctx context.Context, state regions.ClusterState, hooks kustomize.Hooks) ([]answers.QuotaUsage, error) {
 	spec := *hooks.Space
 	if spec.InOwnStatus && hooks.OwnStatus != nil {
@@ -48,7 +49,7 @@ func (c Client) quotaUsageFromOwnStatus(ctx context.Context, state regions.Clust
 	}
 	rows, errs := make([][]answers.QuotaUsage, len(pods)), make([]error, len(pods))
 	c.runConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
-		errs[i] = c.forNodeOf(pods[i], states).storageUsageIn(ctx, pods[i], status, func(stdout string) error {
+		errs[i] = c.forNodeOf(pods[i], states).storageUsageInPod(ctx, pods[i], status, func(stdout string) error {
 			own, err := answers.ReadQuotaUsage(spec, stdout)
 			if len(own) > 1 {
 				return fmt.Errorf("hooks.quota.inOwnStatus requires one row from hooks.ownStatus.status, but it printed %d", len(own))
@@ -62,7 +63,7 @@ func (c Client) quotaUsageFromOwnStatus(ctx context.Context, state regions.Clust
 	return slices.Concat(rows...), cmp.Or(errs...)
 }
 
-func (c Client) storageUsageIn(ctx context.Context, pod Pod, hook kustomize.Hook, parse func(string) error) error {
+func (c Client) storageUsageInPod(ctx context.Context, pod Pod, hook kustomize.Hook, parse func(string) error) error {
 	stdout, queryErr := c.query(ctx, pod, hook)
 	switch {
 	case c.Forbidden(queryErr):
