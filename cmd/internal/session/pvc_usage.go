@@ -101,7 +101,7 @@ func readDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.
 	return out
 }
 
-// queryDatabaseSizes queries the database in one cluster for its disk and quota usage.
+// queryDatabaseSizes queries one cluster's replica for the database's disk and quota usage.
 func queryDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.Hooks, into *diskusage.ClusterObservation) error {
 	var disksErr, membersErr error
 	if spec := hooks.Stores; spec != nil {
@@ -110,8 +110,11 @@ func queryDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize
 			return err
 		})
 	}
-	if hooks.Space != nil {
-		into.Members, membersErr = db.QuotaUsage(ctx, into.State, hooks)
+	if spec := hooks.Space; spec != nil {
+		membersErr = db.StorageUsage(ctx, into.State, spec.Show, func(stdout string) (err error) {
+			into.Members, err = answers.ReadQuotaUsage(*spec, stdout)
+			return err
+		})
 	}
 	return errors.Join(disksErr, membersErr)
 }

@@ -290,18 +290,17 @@ func TestStatusWaitsForAHungReplicaOnlyOnce(t *testing.T) {
 	}
 }
 
-// The size queries run while quorate waits for the API server of a lost region, and do not wait for the members there.
+// When a region is lost, etcdctl waits for its member while quorate waits for its API server.
 func TestSizeQueriesOverlapWithTheObservation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w, observed := newStatusClusters(t, "etcd", &StatusTimeouts{}, threeServers{}), runningReplicas(true)[:2]
-		const latency = 100 * time.Millisecond
-		w.InterceptExec = fakeEtcd{latency: latency, nodeHangs: true}.exec
+		w.InterceptExec = fakeEtcd{nodeHangs: true}.exec
 		for _, o := range observed {
 			w.prefetchDatabaseSizes(t.Context(), o.State, false)
 		}
 		sleepUnlessCancelled(t.Context(), stragglerMargin)
-		for _, want := range []time.Duration{0, latency} { // a prefetched result is used only once
+		for _, want := range []time.Duration{0, 2 * time.Second} { // a prefetched result is used only once
 			start := time.Now()
 			w.QueryDiskUsage(t.Context(), observed)
 			assert.Equal(t, time.Since(start), want)
