@@ -186,10 +186,10 @@ ONE_THREAD = $(if $(FEW_CORES),GOMAXPROCS=1)
 # go first, so that the slow ones do not compete with the sandbox's tests.
 test-unit:
 	@mkdir -p $(BIN); status=0; $(GOTESTSUM) --version > /dev/null; \
+	packages="./dns/... ./internal/... ./kustomize/... $$($(TESTED))"; \
 	(cd cmd/sandbox; packages="$$($(TESTED))"; \
 		$(ONE_THREAD) $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit/sandbox' -- \
 			$(UNIT_FLAGS) $(if $(FEW_CORES),-p 1) $$packages) > $(BIN)/sandbox-tests.out 2>&1 & sandbox=$$!; \
-	packages="./dns/... ./internal/... ./kustomize/... $$($(TESTED))"; \
 	$(ONE_THREAD) $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit' -- $(UNIT_FLAGS) $$packages || status=1; \
 	wait $$sandbox || status=1; cat $(BIN)/sandbox-tests.out; exit $$status
 
