@@ -183,7 +183,7 @@ UNIT_FLAGS = $(if $(FEW_CORES),-p 3 -cpu 2) -parallel 8 -timeout 20m
 ONE_THREAD = $(if $(FEW_CORES),GOMAXPROCS=1)
 
 # The sandbox is a separate module. Its tests run in the background, and their output is printed last. The main module's quick packages
-# go first, so that the slow ones do not compete with the sandbox's tests.
+# go first, so that the slow ones do not compete with the sandbox's tests. --version builds gotestsum once, before both runs need it.
 test-unit:
 	@mkdir -p $(BIN); status=0; $(GOTESTSUM) --version > /dev/null; \
 	packages="./dns/... ./internal/... ./kustomize/... $$($(TESTED))"; \

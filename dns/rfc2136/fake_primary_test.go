@@ -101,7 +101,7 @@ func startFakePrimary(t *testing.T, script func(n int, m *mdns.Msg) injectedFaul
 	return p
 }
 
-// newPublisher returns a publisher with short backoffs. It does not time out on a busy machine: tests of timeouts set their own.
+// newPublisher returns a publisher with short backoffs, and a timeout that a busy machine cannot reach. Timeout tests override it.
 func (p *fakePrimary) newPublisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	p.t.Helper()
 	key, err := rfc2136.NewKey(testKeyName, "", testSecret)

@@ -71,8 +71,7 @@ func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterS
 	}
 	status, err = h.databaseClient().queryLeaderStatus(ctx, target)
 	if errors.Is(err, errLeaderQueryFailed) {
-		h.emitNote(fmt.Sprintf("skipping the leadership transfer: %s is running but does not report "+
-			"whether "+
+		h.emitNote(fmt.Sprintf("skipping the leadership transfer: %s is running but does not report whether "+
 			"it is the leader: %v", target, err))
 		return answers.Leadership{}, false, nil
 	}

@@ -89,8 +89,7 @@ func (s stepBase) syncMemberAddresses(ctx context.Context, seen clusterSnapshot,
 			return fmt.Errorf("cannot update the member address of %s: %w", id, failed)
 		}
 		if failed != nil {
-			s.emitNote(fmt.Sprintf("cannot update the member address of %s now. The address will be "+
-				"updated "+
+			s.emitNote(fmt.Sprintf("cannot update the member address of %s now. The address will be updated "+
 				"once the pod is running. Cause: %v", id, failed))
 		}
 	}

@@ -213,9 +213,9 @@ func (c createLoadBalancersStep) verifyHairpin(ctx context.Context) error {
 	if err := c.journalIntent("probe Service/"+probed.Name+" from a pod behind it", clusterSnapshot{}); err != nil {
 		return err
 	}
-	c.run.emitEvent(c.run.newStepEvent(EventStepWait, c.step,
-		fmt.Sprintf("waiting for a probe pod to reach itself through Service %s/%s (%s)",
-			c.step.Cluster, probed.Name, strings.Join(probed.IPs, ", "))))
+	message := fmt.Sprintf("waiting for a probe pod to reach itself through Service %s/%s (%s)",
+		c.step.Cluster, probed.Name, strings.Join(probed.IPs, ", "))
+	c.run.emitEvent(c.run.newStepEvent(EventStepWait, c.step, message))
 	limited, cancel := c.run.Clock.WithTimeout(ctx, c.waitTimeout())
 	defer cancel()
 	if err := c.run.Hairpin.CheckHairpin(limited, c.step.Cluster, *probed, probed.Settings.Ports); err != nil {

@@ -51,8 +51,7 @@ func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state reg
 		if bound && disk.Volume != "" && r.run.Retention != nil {
 			switch done, err := r.run.Retention.Restore(ctx, id.Cluster, disk); {
 			case errors.Is(err, ErrDenied):
-				r.emitNote(fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica "+
-					"%s): "+
+				r.emitNote(fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica %s): "+
 					"%s. The policy may still be Retain. Check the PV with `quorate volumes`", regions.SafeValue(disk.Volume), id,
 					regions.SafeLine(err.Error())))
 			case err != nil:

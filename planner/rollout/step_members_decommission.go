@@ -64,8 +64,7 @@ func (r cancelRemovalStep) restartPod(ctx context.Context, seen clusterSnapshot,
 	if err := local.journalIntent("delete Pod/"+id.Pod(), seen); err != nil {
 		return err
 	}
-	r.emitNote("restarting " + id.String() + ": its decommission was cancelled, but the replica is still " +
-		"draining")
+	r.emitNote("restarting " + id.String() + ": its decommission was cancelled, but the replica is still draining")
 	if err := local.deletePod(ctx, *planner.FindPod(seen.states[id.Cluster], id)); err != nil {
 		return err
 	}

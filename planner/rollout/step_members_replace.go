@@ -78,8 +78,7 @@ func (g beginReplacementStep) oldMemberIDs(ctx context.Context, seen clusterSnap
 		own = slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return m.Live })
 	}
 	if dead := unidentifiedDeadMembers(members, seen); len(dead) > 0 {
-		g.emitNote(fmt.Sprintf("the database lists dead members that have no address (IDs: %s). If "+
-			"one of "+
+		g.emitNote(fmt.Sprintf("the database lists dead members that have no address (IDs: %s). If one of "+
 			"them belonged to replica %s, remove that member from the database manually", strings.Join(dead, ", "), id))
 	}
 	return own.IDs(), nil

@@ -134,9 +134,7 @@ func (s scaleDownStep) waitForDNSRecordRemoval(ctx context.Context) error {
 			if s.run.Now().Sub(began) < dnsRemovalGracePeriod {
 				return []string{"the DNS record of " + s.targetReplica().String() + " to be removed"}, nil
 			}
-			s.emitNote("the DNS servers still resolve " + name + ". Check the DNS records with `quorate " +
-				"dns " +
-				"verify`")
+			s.emitNote("the DNS servers still resolve " + name + ". Check the DNS records with `quorate dns verify`")
 			return nil, nil
 		},
 	})
@@ -212,8 +210,7 @@ func (k pvRetention) createRetainedPVCIfAllowed(ctx context.Context, disk region
 	if k.run.Now().Sub(began) < min(resourceQuotaLag, k.waitTimeout()/2) {
 		return pendingError("PVC " + regions.SafeValue(disk.RetainedPVCName()) + " in " + cluster + " to be admitted")
 	}
-	k.emitNote(fmt.Sprintf("PV %s in %s is retained, but creating a PVC for it failed: %s. To list "+
-		"retained "+
+	k.emitNote(fmt.Sprintf("PV %s in %s is retained, but creating a PVC for it failed: %s. To list retained "+
 		"PVs, run `quorate volumes`", regions.SafeValue(disk.Volume), cluster, regions.SafeLine(err.Error())))
 	return nil
 }

@@ -71,8 +71,7 @@ func (r releasePartitionStep) verifyStep(ctx context.Context) error {
 		sts *regions.StatefulSetState,
 	) error {
 		if sts.Partition > 0 {
-			r.emitNote(fmt.Sprintf("StatefulSet %s/%s still has rolling-update partition %d. quorate "+
-				"left "+
+			r.emitNote(fmt.Sprintf("StatefulSet %s/%s still has rolling-update partition %d. quorate left "+
 				"that value unchanged, because another field manager set it: %v", r.step.Cluster, sts.Name, sts.Partition,
 				sts.PartitionManagers))
 		}

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"strings"
 	"testing"
 
 	"gotest.tools/v3/assert"
@@ -119,7 +120,8 @@ func TestOnlyTombstonedClustersWithUnqueriedReplicasAreReported(t *testing.T) {
 	tombstoneStatusCases()["tombstone-reachable"].edit(s)
 	status := s.buildStatus()
 	status.Tombstones = append(status.Tombstones, TombstoneStatus{Name: "aps1", State: tombstoneReachable, UnqueriedReplicas: 2})
-	facts := status.collectFacts().Tombstones
-	assert.Equal(t, len(facts.Reachable), 2)
-	assert.DeepEqual(t, facts.UnqueriedClusters, []string{"aps1"})
+	queried, check := status.Tombstones[0], status.CheckSurvival()
+	assert.Equal(t, queried.State, tombstoneReachable)
+	assert.Equal(t, check.Reason, "tombstone-not-queried")
+	assert.Assert(t, strings.Contains(check.Message, "aps1") && !strings.Contains(check.Message, queried.Name), check.Message)
 }
