@@ -175,31 +175,6 @@ func (c Client) DataVersion(ctx context.Context, in planner.Input, hook kustomiz
 	return version
 }
 
-// StorageUsage runs a command in one cluster and parses its output. It does so even if the command fails, because only members that are
-// down may be missing. The error does not name the cluster, so that callers can group clusters with the same problem.
-func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, hook kustomize.Hook, parse func(string) error) error {
-	pod, found := c.ReadyPod(state)
-	if !found {
-		return errNoReadyPod
-	}
-	stdout, queryErr := c.query(ctx, pod, hook)
-	switch {
-	case c.Forbidden(queryErr):
-		return errors.New("no permission to query the database (pods/exec)")
-	case queryErr != nil && strings.TrimSpace(stdout) == "":
-		c.reportQueryError(ctx, "storage usage", state.Cluster, queryErr)
-		return errors.New("the database query failed")
-	}
-	err := parse(stdout)
-	if err == nil {
-		return nil
-	}
-	if queryErr == nil {
-		err = ParseError{err}
-	}
-	return fmt.Errorf("could not parse the database's response: %w", err)
-}
-
 // Placement counts the ranges that still depend on one region, trying one cluster after another. The query takes longer with more ranges,
 // so it gets the hook's own timeout, unless the replication query has already failed. permitted is false if no pod could be tried, or if
 // every attempt was forbidden.

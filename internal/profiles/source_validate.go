@@ -155,9 +155,11 @@ func (v *userProfileValidator) validatePrerequisites() {
 		"members.draining": m.Draining != nil, "members.draining.value": m.Draining != nil && m.Draining.Value != "",
 		"members.address": m.Address != nil, "members.recovery": m.Recovery != nil, "snapshots": v.Snapshots != nil,
 		"commandLine.checks.directories": len(v.Running.Checks.Directories) > 0,
+		"hooks.quota.inOwnStatus":        h.Space != nil && h.Space.InOwnStatus,
 	}
 	for _, rule := range [][]string{
 		{"hooks.noQuorum", "hooks.quorumRead"},
+		{"hooks.quota.inOwnStatus", "hooks.ownStatus"},
 		{"hooks.ownStatus", "hooks.quorumRead", "hooks.noQuorum", "members.list"},
 		{"hooks.quota", "hooks.healthCheck"},
 		{"members.list", "hooks.healthCheck"},

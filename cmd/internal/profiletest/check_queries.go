@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -92,6 +93,10 @@ func (c *checker) statusQueries() (all []query) {
 	}
 	if q := h.Space; q != nil {
 		all = append(all, query{key: "hooks.quota.show", hook: &q.Show, parse: parseWith(answers.ReadQuotaUsage, *q)})
+		if q.InOwnStatus {
+			parse := parseWith(dbclient.ParseOwnQuotaUsage, *q)
+			all = append(all, query{key: "hooks.quota.inOwnStatus", hook: &h.OwnStatus.Status, parse: parse})
+		}
 	}
 	return all
 }

@@ -10,11 +10,14 @@ import (
 )
 
 // database returns the client for queries outside a run.
-func (w *Clusters) database() dbclient.Client {
+func (w *Clusters) database() dbclient.Client { return w.databaseWithTimingGroup("") }
+
+// databaseWithTimingGroup returns a client whose response times are compared only with those of clients in the same group.
+func (w *Clusters) databaseWithTimingGroup(group string) dbclient.Client {
 	return dbclient.Client{
 		Topology: w.Topology, Port: w.Profile.SeedPort, Timeout: w.stragglers.queryTimeout(dbQueryTimeout), Forbidden: isForbidden,
 		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
-			return w.stragglers.exec(ctx, id, argv, func(ctx context.Context) (answers.Output, error) {
+			return w.stragglers.exec(ctx, id, group+commandKey(id, argv), func(ctx context.Context) (answers.Output, error) {
 				result, err := PodsPort{w}.Exec(ctx, id, argv)
 				return result.Output(), err
 			})

@@ -26,6 +26,9 @@ const (
 	maxConcurrentKubeletQueries = 16
 	// kubeletCacheTTL also applies to failures. Kubelets do not measure more often (--volume-stats-agg-period).
 	kubeletCacheTTL = time.Minute
+	// sizeTimingGroup separates the size queries from the replica reports, which may run the same command later. If the earlier
+	// responses counted as peers, a database that has become slow in all replicas would be reported as timed out.
+	sizeTimingGroup = "sizes"
 )
 
 type kubeletResponse struct {
@@ -45,7 +48,7 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 		readings[i].State = state
 		group.Go(func() { readings[i].Nodes = w.queryKubelets(ctx, state) })
 		group.Go(func() {
-			query := func() sizeReading { return readDatabaseSizes(ctx, w.database(), hooks, state) }
+			query := func() sizeReading { return readDatabaseSizes(ctx, w.databaseWithTimingGroup(sizeTimingGroup), hooks, state) }
 			if prefetched, found := w.sizePrefetches.LoadAndDelete(sizeQueryKey(state.Cluster, hooks)); found {
 				query, _ = prefetched.(func() sizeReading)
 			}
@@ -78,8 +81,8 @@ func sizeQueryKey(cluster string, hooks kustomize.Hooks) string {
 	return strings.Join(words, "\x00")
 }
 
-// prefetchDatabaseSizes starts the size queries of a status as soon as their cluster has been read. They may wait for the members in an
-// unreachable cluster, and that time then overlaps with the wait for its API server.
+// prefetchDatabaseSizes starts the size queries of a status as soon as their cluster has been read. They may wait for a hung member,
+// and that time then overlaps with the wait for an unreachable API server.
 func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.ClusterState, compare bool) {
 	if w.stragglers == nil || compare || !regions.DatabaseHasData(w.Topology, []regions.ClusterState{state}) {
 		return
@@ -87,7 +90,7 @@ func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.Clus
 	// The queries have timeouts and can outlive the observation, which may replace these fields of w.
 	snapshot := &Clusters{Deployment: w.Deployment, ByName: w.ByName, Scopes: w.Scopes, Log: w.Log, stragglers: w.stragglers}
 	snapshot.InterceptExec = w.InterceptExec
-	hooks, db, ctx := w.hooksForCluster(state), snapshot.database(), context.WithoutCancel(ctx)
+	hooks, db, ctx := w.hooksForCluster(state), snapshot.databaseWithTimingGroup(sizeTimingGroup), context.WithoutCancel(ctx)
 	query := sync.OnceValue(func() sizeReading { return readDatabaseSizes(ctx, db, hooks, state) })
 	w.sizePrefetches.Store(sizeQueryKey(state.Cluster, hooks), query)
 	go query()
@@ -101,7 +104,7 @@ func readDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.
 	return out
 }
 
-// queryDatabaseSizes queries one cluster's replica for the database's disk and quota usage.
+// queryDatabaseSizes queries the database in one cluster for its disk and quota usage.
 func queryDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.Hooks, into *diskusage.ClusterObservation) error {
 	var disksErr, membersErr error
 	if spec := hooks.Stores; spec != nil {
@@ -110,11 +113,8 @@ func queryDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize
 			return err
 		})
 	}
-	if spec := hooks.Space; spec != nil {
-		membersErr = db.StorageUsage(ctx, into.State, spec.Show, func(stdout string) (err error) {
-			into.Members, err = answers.ReadQuotaUsage(*spec, stdout)
-			return err
-		})
+	if hooks.Space != nil {
+		into.Members, membersErr = db.QuotaUsage(ctx, into.State, hooks)
 	}
 	return errors.Join(disksErr, membersErr)
 }

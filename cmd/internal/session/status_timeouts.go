@@ -67,7 +67,7 @@ type stragglerDetector struct {
 	mu sync.Mutex
 	// readClusters has the timings of the clusters that were read completely.
 	readClusters map[string]*requestTimer
-	commands     map[string]*commandTimings // by commandKey
+	commands     map[string]*commandTimings // by timing group and commandKey
 	// lateClusters and lateReplicas have timed out once, and do not get the full margin again.
 	lateClusters map[string]error
 	lateReplicas map[regions.ReplicaID]lateReplicaError
@@ -165,17 +165,18 @@ type lateReplicaError struct {
 
 func (lateReplicaError) Error() string { return "timed out. To wait longer, pass --timeout" }
 
-// exec calls run, and abandons it once any command in the replica takes replicaMargin longer than in at least half of the replicas.
+// exec calls run, and abandons it once any command in the replica takes replicaMargin longer than in at least half of the replicas. key
+// identifies the command.
 //
 // A command that started and hangs is returned as a failed command, as if the database client's own timeout had expired. An error would
 // mean that nothing is known about the replica, and a status would then trust the readiness of its pod.
-func (d *stragglerDetector) exec(ctx context.Context, id regions.ReplicaID, argv []string,
+func (d *stragglerDetector) exec(ctx context.Context, id regions.ReplicaID, key string,
 	run func(context.Context) (answers.Output, error),
 ) (answers.Output, error) {
 	if d == nil {
 		return run(ctx)
 	}
-	timer, start, peers := &requestTimer{}, time.Now(), d.startCommand(commandKey(id, argv))
+	timer, start, peers := &requestTimer{}, time.Now(), d.startCommand(key)
 	result := make(chan answers.Output, 1)
 	err := runUnlessLate(timer.attachTo(ctx), func(ctx context.Context) error {
 		out, err := run(ctx)

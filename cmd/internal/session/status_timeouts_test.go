@@ -290,21 +290,38 @@ func TestStatusWaitsForAHungReplicaOnlyOnce(t *testing.T) {
 	}
 }
 
-// When a region is lost, etcdctl waits for its member while quorate waits for its API server.
+// The size queries run while quorate waits for the API server of a lost region, and do not wait for the members there.
 func TestSizeQueriesOverlapWithTheObservation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w, observed := newStatusClusters(t, "etcd", &StatusTimeouts{}, threeServers{}), runningReplicas(true)[:2]
-		w.InterceptExec = fakeEtcd{nodeHangs: true}.exec
+		const latency = 100 * time.Millisecond
+		w.InterceptExec = fakeEtcd{latency: latency, nodeHangs: true}.exec
 		for _, o := range observed {
 			w.prefetchDatabaseSizes(t.Context(), o.State, false)
 		}
 		sleepUnlessCancelled(t.Context(), stragglerMargin)
-		for _, want := range []time.Duration{0, 2 * time.Second} { // a prefetched result is used only once
+		for _, want := range []time.Duration{0, latency} { // a prefetched result is used only once
 			start := time.Now()
 			w.QueryDiskUsage(t.Context(), observed)
 			assert.Equal(t, time.Since(start), want)
 		}
+	})
+}
+
+// The size queries run the same command as the replica reports, but earlier.
+func TestFastSizeQueriesDoNotShortenTheTimeoutOfReplicaReports(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, observed := newStatusClusters(t, "etcd", &StatusTimeouts{}, threeServers{}), runningReplicas(true)
+		w.InterceptExec = fakeEtcd{latency: 100 * time.Millisecond}.exec
+		for _, o := range observed {
+			w.prefetchDatabaseSizes(t.Context(), o.State, false)
+		}
+		sleepUnlessCancelled(t.Context(), stragglerMargin)
+		w.InterceptExec = fakeEtcd{latency: statusBudget}.exec
+		reports := w.QueryReportsForStatus(t.Context(), observed)
+		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), len(observed), "%+v", reports)
 	})
 }
 

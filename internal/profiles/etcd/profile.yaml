@@ -347,6 +347,7 @@ hooks:
     show:
       argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", endpoint, status, --cluster, --write-out=json, --command-timeout=2s]
       timeout: 15s
+    inOwnStatus: true
     address: Endpoint
     size: Status.dbSize
     inUse: Status.dbSizeInUse
