@@ -48,7 +48,8 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 		readings[i].State = state
 		group.Go(func() { readings[i].Nodes = w.queryKubelets(ctx, state) })
 		group.Go(func() {
-			query := func() sizeReading { return readDatabaseSizes(ctx, w.databaseWithTimingGroup(sizeTimingGroup), hooks, state) }
+			db := w.databaseWithTimingGroup(sizeTimingGroup)
+			query := func() sizeReading { return readDatabaseSizes(ctx, db, hooks, state) }
 			if prefetched, found := w.sizePrefetches.LoadAndDelete(sizeQueryKey(state.Cluster, hooks)); found {
 				query, _ = prefetched.(func() sizeReading)
 			}
