@@ -29,9 +29,11 @@ RESULTS   := $(BIN)/test-results
 MODULES   := . cmd/sandbox cmd/internal/e2e/certmanager
 LDFLAGS   := -s -w -X quorate.dev/quorate/cmd/internal/cli.Version=$(VERSION)
 # Each group of tools has its own module, so that running tests does not build the linter.
-LINT      := go tool -modfile=$(CURDIR)/.tools/lint/go.mod golangci-lint
+# `go tool` ignores the build flags in GOFLAGS, so it would compile a second copy of the standard library. Most of the linter's packages
+# are analysers that are not enabled, so they are compiled without inlining.
+LINT      := go run -modfile=$(CURDIR)/.tools/lint/go.mod '-gcflags=github.com/...=-l -dwarf=false' \
+	github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 FORMAT     = --format pkgname --format-hide-empty-pkg $(if $(TIMES),--jsonfile "$(TIMES)/$$(date +%s%N).json")
-# `go tool` ignores the build flags in GOFLAGS, so it would compile a second copy of the standard library for gotestsum.
 RUN_TESTS  = go run -modfile=$(CURDIR)/.tools/test/go.mod $(1) gotest.tools/gotestsum $(FORMAT)
 GOTESTSUM  = $(call RUN_TESTS)
 # The race detector needs cgo. gotestsum does not, so reuse the binary that the other test targets build.
