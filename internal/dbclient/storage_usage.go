@@ -1,13 +1,13 @@
 package dbclient
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -21,67 +21,6 @@ func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, ho
 	if !found {
 		return errNoReadyPod
 	}
-	return c.storageUsageInPod(ctx, pod, hook, parse)
-}
-
-// QuotaUsage returns the data size and quota of each reachable member in one Kubernetes cluster, and possibly of members in other
-// clusters. It can return a partial result together with an error.
-func (c Client) QuotaUsage(ctx context.Context, state regions.ClusterState, hooks kustomize.Hooks) ([]answers.QuotaUsage, error) {
-	spec := *hooks.Space
-	if spec.InOwnStatus && hooks.OwnStatus != nil {
-		return c.quotaUsageFromOwnStatus(ctx, state, spec, *hooks.OwnStatus)
-	}
-	var members []answers.QuotaUsage
-	err := c.StorageUsage(ctx, state, spec.Show, func(stdout string) (err error) {
-		members, err = answers.ReadQuotaUsage(spec, stdout)
-		return err
-	})
-	return members, err
-}
-
-// quotaUsageFromOwnStatus queries each replica about itself, concurrently, so that it waits for no member in another cluster. A member
-// without a leader may have missed an alarm, so a cluster has a result only if it has a ready pod and a member with a leader.
-func (c Client) quotaUsageFromOwnStatus(ctx context.Context, state regions.ClusterState, spec kustomize.QuotaHooks,
-	own kustomize.OwnStatusQuery,
-) ([]answers.QuotaUsage, error) {
-	if _, found := c.ReadyPod(state); !found {
-		return nil, errNoReadyPod
-	}
-	states := []regions.ClusterState{state}
-	pods := c.possiblyRunningPods(states)
-	rows, hasLeader, errs := make([][]answers.QuotaUsage, len(pods)), make([]bool, len(pods)), make([]error, len(pods))
-	c.runConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
-		errs[i] = c.forNodeOf(pods[i], states).storageUsageInPod(ctx, pods[i], own.Status, func(stdout string) error {
-			row, err := ParseOwnQuotaUsage(spec, stdout)
-			if err != nil {
-				return err
-			}
-			row.Host = pods[i].Host // the row has the address that the command connected to, such as 127.0.0.1
-			rows[i] = []answers.QuotaUsage{row}
-			hasLeader[i] = answers.ReadOwnStatus(own, pods[i].ID, answers.Output{Stdout: stdout}, answers.Output{}).HasLeader
-			return nil
-		})
-	})
-	if !slices.Contains(hasLeader, true) {
-		return nil, cmp.Or(cmp.Or(errs...), errors.New("no member in this cluster has a leader"))
-	}
-	return slices.Concat(rows...), cmp.Or(errs...)
-}
-
-// ParseOwnQuotaUsage parses the output of hooks.ownStatus.status, for a profile that sets hooks.quota.inOwnStatus.
-func ParseOwnQuotaUsage(spec kustomize.QuotaHooks, stdout string) (answers.QuotaUsage, error) {
-	rows, err := answers.ReadQuotaUsage(spec, stdout)
-	if err != nil {
-		return answers.QuotaUsage{}, err
-	}
-	if len(rows) != 1 {
-		return answers.QuotaUsage{}, fmt.Errorf("hooks.quota.inOwnStatus requires one row from hooks.ownStatus.status, but it printed %d",
-			len(rows))
-	}
-	return rows[0], nil
-}
-
-func (c Client) storageUsageInPod(ctx context.Context, pod Pod, hook kustomize.Hook, parse func(string) error) error {
 	stdout, queryErr := c.query(ctx, pod, hook)
 	switch {
 	case c.Forbidden(queryErr):
@@ -98,4 +37,53 @@ func (c Client) storageUsageInPod(ctx context.Context, pod Pod, hook kustomize.H
 		err = ParseError{err}
 	}
 	return fmt.Errorf("could not parse the database's response: %w", err)
+}
+
+// OwnQuotaUsage queries every replica for its own quota usage, which does not wait for unreachable members. The result has one entry per
+// state. It is nil unless the profile sets hooks.quota.inOwnStatus, and every pod is ready and reports a leader: a member without a leader
+// may have a stale alarm, and a replica that exec cannot reach may still respond to its peers.
+func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks kustomize.Hooks) [][]answers.QuotaUsage {
+	if hooks.Space == nil || !hooks.Space.InOwnStatus || hooks.OwnStatus == nil || slices.ContainsFunc(states, hasUnreadyPod) {
+		return nil
+	}
+	pods := c.possiblyRunningPods(states)
+	rows, usable := make([]answers.QuotaUsage, len(pods)), make([]bool, len(pods))
+	c.runConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
+		rows[i], usable[i] = c.forNodeOf(pods[i], states).queryOwnQuotaUsage(ctx, pods[i], hooks)
+	})
+	if slices.Contains(usable, false) {
+		return nil
+	}
+	byCluster := map[string][]answers.QuotaUsage{}
+	for i, pod := range pods {
+		byCluster[pod.ID.Cluster] = append(byCluster[pod.ID.Cluster], rows[i])
+	}
+	return lists.Map(states, func(state regions.ClusterState) []answers.QuotaUsage { return byCluster[state.Cluster] })
+}
+
+func hasUnreadyPod(state regions.ClusterState) bool {
+	return slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return !pod.Ready })
+}
+
+func (c Client) queryOwnQuotaUsage(ctx context.Context, pod Pod, hooks kustomize.Hooks) (row answers.QuotaUsage, usable bool) {
+	stdout, err := c.query(ctx, pod, hooks.OwnStatus.Status)
+	if err != nil {
+		return row, false
+	}
+	row, err = ParseOwnQuotaUsage(*hooks.Space, stdout)
+	row.Host = pod.Host // the row has the address that the command connected to, such as 127.0.0.1
+	return row, err == nil && answers.ReadOwnStatus(*hooks.OwnStatus, pod.ID, answers.Output{Stdout: stdout}, answers.Output{}).HasLeader
+}
+
+// ParseOwnQuotaUsage parses the output of hooks.ownStatus.status, for a profile that sets hooks.quota.inOwnStatus.
+func ParseOwnQuotaUsage(spec kustomize.QuotaHooks, stdout string) (answers.QuotaUsage, error) {
+	rows, err := answers.ReadQuotaUsage(spec, stdout)
+	if err != nil {
+		return answers.QuotaUsage{}, err
+	}
+	if len(rows) != 1 {
+		return answers.QuotaUsage{}, fmt.Errorf("hooks.quota.inOwnStatus requires one row from hooks.ownStatus.status, but it printed %d",
+			len(rows))
+	}
+	return rows[0], nil
 }

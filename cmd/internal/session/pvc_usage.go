@@ -47,13 +47,22 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 	for i, state := range states {
 		readings[i].State = state
 		group.Go(func() { readings[i].Nodes = w.queryKubelets(ctx, state) })
+	}
+	// hooks.quota.show may wait for each member of an unreachable cluster in turn.
+	var ownUsage [][]answers.QuotaUsage
+	if len(states) < len(observed) {
+		ownUsage = w.databaseWithTimingGroup(sizeTimingGroup).OwnQuotaUsage(ctx, states, hooks)
+	}
+	for i, state := range states {
 		group.Go(func() {
-			db := w.databaseWithTimingGroup(sizeTimingGroup)
-			query := func() sizeReading { return readDatabaseSizes(ctx, db, hooks, state) }
-			if prefetched, found := w.sizePrefetches.LoadAndDelete(sizeQueryKey(state.Cluster, hooks)); found {
-				query, _ = prefetched.(func() sizeReading)
+			var sizes sizeReading
+			if ownUsage == nil {
+				sizes = w.prefetchedOrQueriedSizes(ctx, hooks, state)
+			} else {
+				w.sizePrefetches.Delete(sizeQueryKey(state.Cluster, hooks))
+				sizes = readDatabaseSizes(ctx, w.database(), kustomize.Hooks{Stores: hooks.Stores}, state)
+				sizes.Members = ownUsage[i]
 			}
-			sizes := query()
 			readings[i].Disks, readings[i].Members, readings[i].DatabaseProblem = sizes.Disks, sizes.Members, sizes.DatabaseProblem
 		})
 	}
@@ -70,6 +79,15 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 // sizeReading has only the fields that the database reports.
 type sizeReading = diskusage.ClusterObservation
 
+// prefetchedOrQueriedSizes uses a prefetched result only once.
+func (w *Clusters) prefetchedOrQueriedSizes(ctx context.Context, hooks kustomize.Hooks, state regions.ClusterState) sizeReading {
+	prefetched, _ := w.sizePrefetches.LoadAndDelete(sizeQueryKey(state.Cluster, hooks))
+	if wait, found := prefetched.(func() sizeReading); found {
+		return wait()
+	}
+	return readDatabaseSizes(ctx, w.database(), hooks, state)
+}
+
 // sizeQueryKey identifies the size queries in one cluster.
 func sizeQueryKey(cluster string, hooks kustomize.Hooks) string {
 	words := []string{cluster}
@@ -82,8 +100,8 @@ func sizeQueryKey(cluster string, hooks kustomize.Hooks) string {
 	return strings.Join(words, "\x00")
 }
 
-// prefetchDatabaseSizes starts the size queries of a status as soon as their cluster has been read. They may wait for a hung member,
-// and that time then overlaps with the wait for an unreachable API server.
+// prefetchDatabaseSizes starts the size queries of a status as soon as their cluster has been read. They may wait for the members in an
+// unreachable cluster, and that time then overlaps with the wait for its API server.
 func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.ClusterState, compare bool) {
 	if w.stragglers == nil || compare || !regions.DatabaseHasData(w.Topology, []regions.ClusterState{state}) {
 		return
@@ -91,7 +109,7 @@ func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.Clus
 	// The queries have timeouts and can outlive the observation, which may replace these fields of w.
 	snapshot := &Clusters{Deployment: w.Deployment, ByName: w.ByName, Scopes: w.Scopes, Log: w.Log, stragglers: w.stragglers}
 	snapshot.InterceptExec = w.InterceptExec
-	hooks, db, ctx := w.hooksForCluster(state), snapshot.databaseWithTimingGroup(sizeTimingGroup), context.WithoutCancel(ctx)
+	hooks, db, ctx := w.hooksForCluster(state), snapshot.database(), context.WithoutCancel(ctx)
 	query := sync.OnceValue(func() sizeReading { return readDatabaseSizes(ctx, db, hooks, state) })
 	w.sizePrefetches.Store(sizeQueryKey(state.Cluster, hooks), query)
 	go query()
@@ -105,7 +123,7 @@ func readDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.
 	return out
 }
 
-// queryDatabaseSizes queries the database in one cluster for its disk and quota usage.
+// queryDatabaseSizes queries one cluster's replica for the database's disk and quota usage.
 func queryDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.Hooks, into *diskusage.ClusterObservation) error {
 	var disksErr, membersErr error
 	if spec := hooks.Stores; spec != nil {
@@ -114,8 +132,11 @@ func queryDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize
 			return err
 		})
 	}
-	if hooks.Space != nil {
-		into.Members, membersErr = db.QuotaUsage(ctx, into.State, hooks)
+	if spec := hooks.Space; spec != nil {
+		membersErr = db.StorageUsage(ctx, into.State, spec.Show, func(stdout string) (err error) {
+			into.Members, err = answers.ReadQuotaUsage(*spec, stdout)
+			return err
+		})
 	}
 	return errors.Join(disksErr, membersErr)
 }

@@ -201,7 +201,8 @@ func (e fakeEtcd) exec(ctx context.Context, id regions.ReplicaID, argv []string,
 func fakeEtcdOutput(id regions.ReplicaID, argv []string) string {
 	clusters := []string{"one", "two", "three"}
 	if !slices.Contains(argv, "member") {
-		return fmt.Sprintf(`[{"Status":{"header":{"cluster_id":1,"member_id":%d},"leader":1}}]`, slices.Index(clusters, id.Cluster)+1)
+		return fmt.Sprintf(`[{"Endpoint":"http://127.0.0.1:2379","Status":{"header":{"cluster_id":1,"member_id":%d,"revision":1},`+
+			`"leader":1,"dbSize":2000,"dbSizeInUse":1000,"dbSizeQuota":4000}}]`, slices.Index(clusters, id.Cluster)+1)
 	}
 	var members []string
 	for i, cluster := range clusters {
@@ -290,18 +291,17 @@ func TestStatusWaitsForAHungReplicaOnlyOnce(t *testing.T) {
 	}
 }
 
-// The size queries run while quorate waits for the API server of a lost region, and do not wait for the members there.
+// When a region is lost, etcdctl waits for its member while quorate waits for its API server.
 func TestSizeQueriesOverlapWithTheObservation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w, observed := newStatusClusters(t, "etcd", &StatusTimeouts{}, threeServers{}), runningReplicas(true)[:2]
-		const latency = 100 * time.Millisecond
-		w.InterceptExec = fakeEtcd{latency: latency, nodeHangs: true}.exec
+		w.InterceptExec = fakeEtcd{nodeHangs: true}.exec
 		for _, o := range observed {
 			w.prefetchDatabaseSizes(t.Context(), o.State, false)
 		}
 		sleepUnlessCancelled(t.Context(), stragglerMargin)
-		for _, want := range []time.Duration{0, latency} { // a prefetched result is used only once
+		for _, want := range []time.Duration{0, 2 * time.Second} { // a prefetched result is used only once
 			start := time.Now()
 			w.QueryDiskUsage(t.Context(), observed)
 			assert.Equal(t, time.Since(start), want)
@@ -309,19 +309,47 @@ func TestSizeQueriesOverlapWithTheObservation(t *testing.T) {
 	})
 }
 
-// The size queries run the same command as the replica reports, but earlier.
-func TestFastSizeQueriesDoNotShortenTheTimeoutOfReplicaReports(t *testing.T) {
+// withLostThirdCluster returns the observations of a database whose cluster three is unreachable.
+func withLostThirdCluster() []planner.Observation {
+	return append(runningReplicas(true)[:2], planner.Observation{Cluster: "three", Unreachable: "timed out"})
+}
+
+func TestQuotaUsageDoesNotWaitForTheMembersOfALostCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w, observed := newStatusClusters(t, "etcd", &StatusTimeouts{}, threeServers{}), runningReplicas(true)
-		w.InterceptExec = fakeEtcd{latency: 100 * time.Millisecond}.exec
-		for _, o := range observed {
-			w.prefetchDatabaseSizes(t.Context(), o.State, false)
-		}
-		sleepUnlessCancelled(t.Context(), stragglerMargin)
+		const latency = 100 * time.Millisecond
+		w, observed := newStatusClusters(t, "etcd", &StatusTimeouts{}, threeServers{}), withLostThirdCluster()
+		w.InterceptExec = fakeEtcd{latency: latency, nodeHangs: true}.exec
+		start := time.Now()
+		report := w.QueryDiskUsage(t.Context(), observed)
+		assert.Equal(t, time.Since(start), latency)
+		assert.Equal(t, len(report.Quotas), 2, "%+v", report)
+
+		// These fast responses must not shorten the timeout of the replica reports, which run the same command.
 		w.InterceptExec = fakeEtcd{latency: statusBudget}.exec
 		reports := w.QueryReportsForStatus(t.Context(), observed)
-		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), len(observed), "%+v", reports)
+		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), 2, "%+v", reports)
+	})
+}
+
+// A result without one of the replicas would change the suggested commands.
+func TestQuotaUsageFallsBackToTheClusterWideQuery(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newStatusClusters(t, "etcd", &StatusTimeouts{}, threeServers{})
+		w.InterceptExec = func(_ context.Context, id regions.ReplicaID, argv []string, _ func() (rollout.ExecResult, error),
+		) (rollout.ExecResult, error) {
+			output := fakeEtcdOutput(id, argv)
+			if slices.Contains(argv, "--cluster") {
+				return rollout.ExecResult{Stdout: strings.Replace(output, "127.0.0.1", "bank-0."+id.Cluster+".bank.example.com", 1)}, nil
+			}
+			if id.Cluster == "two" {
+				return rollout.ExecResult{ExitCode: 1}, nil
+			}
+			return rollout.ExecResult{Stdout: output}, nil
+		}
+		report := w.QueryDiskUsage(t.Context(), withLostThirdCluster())
+		assert.Equal(t, len(report.Quotas), 2, "%+v", report)
 	})
 }
 

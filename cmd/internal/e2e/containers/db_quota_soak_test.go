@@ -15,6 +15,7 @@ func TestStatusCommandsFreeQuotaSpace(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) { s.DataQuota, s.Secure = "1Mi", true })
 	d.mustApply()
 	d.fillQuotaWithLiveData()
+	d.checkAlarmIsReportedWithoutARegion()
 
 	// The first status suggests the deletion, and the second has the revision to compact to.
 	for _, keywords := range [][]string{{"-- del "}, {"-- compact ", "-- defrag ", " disarm"}} {
@@ -35,6 +36,20 @@ func TestStatusCommandsFreeQuotaSpace(t *testing.T) {
 	if after := d.readQuotaStatus(); after.Alarm != "" || after.Way.Field != "" {
 		t.Errorf("status afterwards: %+v", after)
 	}
+}
+
+// checkAlarmIsReportedWithoutARegion covers hooks.quota.inOwnStatus, which applies only while a cluster is unreachable.
+func (d *etcdDeployment) checkAlarmIsReportedWithoutARegion() {
+	d.t.Helper()
+	d.stopClusters("ap1")
+	eventually(d.t, "status reports the alarm", func() string {
+		if r := subprocess.Run(d.t, d.quorateCommand("status")); !strings.Contains(r.Stdout, "NOSPACE") {
+			return r.Stdout + r.Stderr
+		}
+		return ""
+	})
+	d.startClusters("ap1")
+	eventually(d.t, "the member is back", func() string { return failureOf(d.etcdctl("ap1", "get", "key")) })
 }
 
 // runSuggestedCommands runs the commands in the status output that contain keyword.
