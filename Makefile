@@ -74,9 +74,10 @@ NAMED       := ^(TestDNSPropagationLatency|TestDNSRecordsSurviveAPIServerOutages
 # Tests that run external programs bypass the test cache. With REUSE=1, cached results are used if those programs are unchanged too.
 FRESH        = $(if $(REUSE),-ldflags "-X quorate.dev/quorate.Inputs=$$($(CURDIR)/.ci/inputs $(1) || date +%s%N)",-count 1)
 SERVERS     := named knotd pdns_server nsd unbound
+EXPORT_TOOLS = tools="$$($(SANDBOX) build --print-path)"; \
+	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_KUBECTL="$$tools/kubectl" QUORATE_KUSTOMIZE="$$tools/kustomize"
 # Shell setup for end-to-end tests: exports the paths of their programs, and sets `without` to skip NAMED if DNS servers are missing.
-TOLD = tools="$$($(SANDBOX) build --print-path)"; \
-	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_KUBECTL="$$tools/kubectl" QUORATE_KUSTOMIZE="$$tools/kustomize"; \
+E2E_SETUP = $(EXPORT_TOOLS); \
 	QUORATE_TERRAFORM="$$(.ci/terraform)"; export QUORATE_TERRAFORM QUORATE_E2E=1; \
 	without=(); \
 	if .ci/packages names runc && $(SANDBOX) build --containers; then \
@@ -89,6 +90,7 @@ TOLD = tools="$$($(SANDBOX) build --print-path)"; \
 		echo "skipped: end-to-end monitoring tests: missing dependencies (see above)" | tee -a $(RESULTS); [ -z "$${CI:-}" ]; \
 		without=(-skip "$${without[1]:+$${without[1]}|}^TestMonitorFiresAlerts|^TestAlertRules"); \
 	fi
+BUILD_CERT_MANAGER := go -C cmd/internal/e2e/certmanager build -o /dev/null .
 # The sandbox that the integration tests share. It is stopped on exit, even after a failure.
 SHARED      := make-test
 # Exits a stage that cannot run on this machine, and records it as skipped. In CI, the stage fails instead.
@@ -221,16 +223,19 @@ test-race: needs-cc ## run the unit tests of quorate's concurrent packages with 
 	$(RACE) --post-run-command '$(COUNT_AS) race/fleet' -- -race -timeout 15m -run '$(BESIDE)' ./planner/fleet || status=1; \
 	exit $$status
 
-# A skipped test fails this stage, because it indicates a missing dependency.
+# A skipped test fails this stage, because it indicates a missing dependency. The first tests mostly wait, so the programs for the
+# end-to-end tests are compiled meanwhile. A failed background build is repeated in the foreground, which reports the error.
 .PHONY: test-integration
 test-integration: build sandbox-binaries ## run the integration tests against real control planes on loopback
-	@mkdir -p $(BIN); $(TOLD); \
-	(cd cmd/internal/e2e/certmanager && go build -o /dev/null .); \
+	@mkdir -p $(BIN); $(EXPORT_TOOLS); \
+	{ nice -n 19 $(BUILD_CERT_MANAGER) && .ci/packages runc --check && nice -n 19 $(SANDBOX) build --containers; } > /dev/null 2>&1 & builds=$$!; \
 	trap '$(SANDBOX) down --name $(SHARED)' EXIT; status=0; \
 	$(SANDBOX) up --name $(SHARED) --cluster one=test-region; \
 	QUORATE_TEST_KUBECONFIG="$$($(SANDBOX) kubeconfig --name $(SHARED))" \
 		$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration all' -- -p 1 $(call FRESH,quorate sandbox) -timeout 10m ./kustomize/build/... ./regions/kube/... || status=1; \
 	$(SANDBOX) down --name $(SHARED); \
+	echo 'Waiting for the builds of cert-manager and the containers runtime, which take minutes the first time.'; \
+	wait $$builds || $(BUILD_CERT_MANAGER); $(E2E_SETUP); \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/stories all' -- -p 1 -parallel 6 $(call FRESH,quorate sandbox $(SERVERS) prometheus) -timeout 40m "$${without[@]}" ./cmd/internal/e2e/... || status=1; \
 	exit $$status
 
@@ -307,7 +312,7 @@ STORY      := ^(TestLifecycle|TestStatefulSetPerZone|TestBrokenImageStopsAfterOn
 
 .PHONY: soak-stories
 soak-stories: build sandbox-binaries ## run every variant of the end-to-end scenarios (`make test-integration` runs a sample): STORIES=TestAdopt
-	@mkdir -p $(BIN); $(TOLD); \
+	@mkdir -p $(BIN); $(E2E_SETUP); \
 	$(GOTESTSUM) -- -tags soak -parallel 6 -count 1 -timeout 90m "$${without[@]}" -run '$(or $(STORIES),.)' ./cmd/internal/e2e
 
 .PHONY: soak-containers
