@@ -1,23 +1,23 @@
-# What CockroachDB needs. Flags and manifests are in base/ and overlay/.
+# The CockroachDB profile. Its flags and manifests are in base/ and overlay/.
 apiVersion: quorate.dev/v1alpha1
 kind: Profile
 name: cockroachdb
-# As of commit 9edf4ca. What has come since only reads, or is a step of its own.
+# The digest at commit 9edf4ca. Later additions are read-only commands or separate plan steps.
 compatibleDigests: ["sha256:92f40cdaa7a585d86e0b0af5942be389b39ae60bc94b4873d0f1932db63b0e21"]
 model: ranges
 container: cockroachdb
 
-# The ports that its Services name. RPC and SQL share one.
+# The named ports of the Services. RPC and SQL share one port.
 ports:
   grpc: 26257
   http: 8080
 seedPort: 26257
 
-# The flags by which a replica is found, finds the others, and is told its place.
+# The flags that set a replica's addresses, join list and locality.
 fixedFlags: [--insecure, --listen-addr, --sql-addr, --http-addr, --http-port, --port, --host, --join, --advertise-host, --advertise-addr, --advertise-port, --locality, --locality-file]
 
-# Voters of each range by the failure that is to be survived: the defaults of
-# ALTER DATABASE … SURVIVE ZONE FAILURE (3) and SURVIVE REGION FAILURE (5).
+# The default number of voters per range for each survival goal, as set by ALTER DATABASE … SURVIVE ZONE FAILURE (3) and SURVIVE REGION
+# FAILURE (5).
 defaultVoters:
   node: 3
   zone: 3
@@ -27,9 +27,8 @@ topology:
   image: cockroachdb/cockroach:v25.4.1
   userBase: true
 
-# The command line of a node that others installed. Images may start cockroach by their entry point.
-# What the commands below say in place of {arguments} and {parameters}, without certificates and with them.
-# Queries of crdb_internal name the database system, because defaultdb can be dropped (cockroachlabs.com, "SHOW DATABASES").
+# The values of {arguments} and {parameters} in the commands below, without and with TLS. Queries of crdb_internal connect to the system
+# database, because defaultdb can be dropped (cockroachlabs.com, "SHOW DATABASES").
 connections:
   plain:
     arguments: [--insecure]
@@ -38,20 +37,21 @@ connections:
     arguments: ["--certs-dir={certificates}"]
     parameters: sslmode=verify-full&sslrootcert={certificates}/ca.crt&sslcert={certificates}/client.root.crt&sslkey={certificates}/client.root.key
 
-# The names are fixed (pkg/security/certnames), and so are the users: node for the replicas among one another, root for commands.
+# CockroachDB fixes the file names (pkg/security/certnames) and the users: node for connections between replicas, root for commands.
 certificates:
   directory: /cockroach/cockroach-certs
   trusted: ca.crt
   issued:
     - {file: node, user: node, organization: Cockroach, server: true, client: true}
     - {file: client.root, user: root, organization: Cockroach, client: true}
-  # Certificates are read again on SIGHUP; one that would not do is refused, and the former one kept (pkg/security/certificate_manager.go).
+  # SIGHUP reloads the certificates. If a new one is invalid, the node keeps the previous one (pkg/security/certificate_manager.go).
   reload: [/bin/sh, -c, kill -HUP 1]
   # cockroachlabs.com, "Rotate Security Certificates"
   issuedBy: cockroach cert create-node NAMES --overwrite
   print: [cat]
   port: http
 
+# Describes the command line in user-supplied manifests. An image may start cockroach through its entrypoint.
 commandLine:
   title: CockroachDB
   start: '(^|[\s/])cockroach start( |$)|^start .*--join'
@@ -82,15 +82,15 @@ commandLine:
     # arguments, because its image may be mirrored under any name.
     rotator: {command: '(^| )rotate( .*)? --(ca|node)( |$)', statefulSetEnv: STATEFULSET_NAME}
 
-# Every second release from v24.2 on is an Innovation release, which may be left out; all others are Regular ones, which may not
-# (cockroachlabs.com, "Upgrade CockroachDB self-hosted", "Compatible versions", and "CockroachDB Releases"). These are the
-# Regular ones.
+# The stops are the Regular releases, which cannot be skipped. Since v24.2, every second release is an Innovation release, which can
+# (cockroachlabs.com, "Upgrade CockroachDB self-hosted", "Compatible versions", and "CockroachDB Releases").
 upgrade:
   path:
     stops: [v19.1, v19.2, v20.1, v20.2, v21.1, v21.2, v22.1, v22.2, v23.1, v23.2, v24.1, v24.3, v25.2, v25.4, v26.2]
     knownTo: v26.4
-  # Once the last node runs a new version the data is finalized by itself, and only a backup leads back (cockroachlabs.com, "Upgrade
-  # CockroachDB self-hosted"). The setting takes the version that the data has, and no other (pkg/clusterversion/setting.go).
+  # An upgrade is finalized automatically once every node runs the new version. After that, a rollback requires restoring a backup
+  # (cockroachlabs.com, "Upgrade CockroachDB self-hosted"). The setting accepts only the current cluster version
+  # (pkg/clusterversion/setting.go).
   finalization:
     setting: cluster.preserve_downgrade_option
     version:
@@ -107,8 +107,9 @@ upgrade:
     unpin:
       argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", "--execute=RESET CLUSTER SETTING cluster.preserve_downgrade_option"]
       timeout: 30s
-    # Whoever has set this finalizes each upgrade by a statement, which is refused while preserve_downgrade_option is set (cockroachlabs.com, "Upgrade
-    # CockroachDB self-hosted", "Disable auto-finalization" and "Finalize a major-version upgrade manually"). The setting came with v23.2.
+    # If cluster.auto_upgrade.enabled (v23.2 and later) is false, each upgrade is finalized with a SQL statement. That statement fails while
+    # preserve_downgrade_option is set (cockroachlabs.com, "Upgrade CockroachDB self-hosted", "Disable auto-finalization" and "Finalize a
+    # major-version upgrade manually").
     manual:
       show:
         argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", --format=csv, "--execute=SHOW CLUSTER SETTING cluster.auto_upgrade.enabled"]
@@ -129,8 +130,8 @@ upgrade:
         description: for dead nodes that were never decommissioned
         blocking: true
         timeout: 30s
-      # 0 without a licence, negative after its end (pkg/server/license; cockroachlabs.com, "Licensing FAQs": from v24.3 on such a
-      # database runs five transactions at a time after seven days, and is not finalized).
+      # The result is 0 without a licence, and negative after it expires (pkg/server/license). Since v24.3, such a database cannot finalize
+      # an upgrade, and is limited to five concurrent transactions after seven days (cockroachlabs.com, "Licensing FAQs").
       - argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT floor(value / 86400)::INT AS days FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"]
         value: '(?m)^(0|-\d+)\s*$'
         message: the database has no valid licence; without a licence, v24.3 and later cannot finalize an upgrade and throttle concurrent transactions
@@ -147,18 +148,19 @@ upgrade:
         message: cluster.auto_upgrade.enabled is false, so this run does not finalize the upgrade; you can roll back to the previous version until you run `quorate finalize`
         description: whether auto-finalization is enabled
         timeout: 30s
-      # No statement tells of which kind a licence is (cockroachlabs.com, "Upgrade CockroachDB self-hosted", "License limitations").
+      # No SQL statement reports the licence type (cockroachlabs.com, "Upgrade CockroachDB self-hosted", "License limitations").
       - argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", --format=csv, "--execute=SHOW CLUSTER SETTING diagnostics.reporting.enabled"]
         value: '(?m)^"?(f|false)"?\s*$'
         message: telemetry is disabled, which blocks finalization with an Enterprise Free or Trial licence; if you use such a licence, run `SET CLUSTER SETTING diagnostics.reporting.enabled = true`
         description: whether telemetry is enabled, which an Enterprise Free or Trial licence requires
         timeout: 30s
 
-# A new node joins by itself. One that leaves hands its copies to the others first, and is not ready meanwhile (cockroachlabs.com, "Node
-# Shutdown", "Remove nodes", and "cockroach node").
+# A new node joins automatically. A decommissioning node first transfers its range replicas to other nodes, and is not ready during the
+# transfer (cockroachlabs.com, "Node Shutdown", "Remove nodes", and "cockroach node").
 members:
-  # What `node status --decommission` reads (pkg/cli/node.go). That has NULL for the address of a node which has been silent for two hours
-  # (pkg/gossip, NodeDescriptorTTL), and answers without a quorum. The record of a node's status lasts until it is decommissioned, and needs one.
+  # Reads the same tables as `node status --decommission` (pkg/cli/node.go). Gossip is available without a quorum, but drops the address of
+  # a node that has been unreachable for two hours (pkg/gossip, NodeDescriptorTTL). The node status record keeps the address until the node
+  # is decommissioned, but reading it needs a quorum.
   list:
     argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT l.node_id AS id, coalesce(g.address, s.address) AS address, coalesce(g.is_live, false) AS is_live, g.ranges AS gossiped_replicas, l.membership FROM crdb_internal.gossip_liveness AS l LEFT JOIN crdb_internal.gossip_nodes AS g ON g.node_id = l.node_id LEFT JOIN crdb_internal.kv_node_status AS s ON s.node_id = l.node_id ORDER BY l.node_id"]
     timeout: 30s
@@ -170,15 +172,16 @@ members:
     state: membership
     removing: decommissioning
     removed: decommissioned
-  # It checks that every range has another place, and returns at once. Once no copy is left, the same command drains the nodes and marks
-  # them as decommissioned (pkg/cli/node.go, runDecommissionNodeImpl).
+  # Checks that every range can be moved to another node, and returns immediately. Once the nodes have no range replicas left, the same
+  # command drains them and marks them as decommissioned (pkg/cli/node.go, runDecommissionNodeImpl).
   preRemove:
     argv: [cockroach, node, decommission, "{target}", --wait=none, --format=csv, "{arguments}", "--host={host}:{port}"]
     timeout: 10m
-  # A node that is down tells of no copies. The third column counts them in the descriptors of the ranges (cockroachdb/docs#4435).
+  # A node that is down reports no range replicas, so use the third column, which counts them in the range descriptors
+  # (cockroachdb/docs#4435).
   remaining: '(?m)^\d+,(?:true|false),(\d+),'
   removeTogether: true
-  # The pre-flight checks exist from v23.1 on (cockroachlabs.com, "cockroach node", and "Node Shutdown", "Remove nodes").
+  # The decommissioning pre-flight checks require v23.1 (cockroachlabs.com, "cockroach node", and "Node Shutdown", "Remove nodes").
   checks:
     dryRun: --dry-run
     timeout: 2m
@@ -191,7 +194,8 @@ members:
     argv: [cockroach, node, status, --decommission, --format=csv, "{arguments}", "--host={host}:{port}"]
     value: '(?m)^(\d+),.*,true\s*$'
     timeout: 30s
-  # cockroachlabs.com, "cockroach start", "cockroach init" and "cockroach node". The flag that disables the check needs some name beside it.
+  # --disable-cluster-name-verification requires some value for --cluster-name (cockroachlabs.com, "cockroach start", "cockroach init" and
+  # "cockroach node").
   clusterName:
     flag: --cluster-name
     commands: '^cockroach (init|node (decommission|recommission|drain)) '
@@ -199,33 +203,33 @@ members:
   cancelRemoval:
     argv: [cockroach, node, recommission, "{target}", "{arguments}", "--host={host}:{port}"]
     timeout: 60s
-  # The checks also fail for as long as the only store that could take a copy is suspect, as it is for a while after a restart
+  # The pre-flight checks also fail while the only possible target store is marked as suspect, which lasts for a while after a restart
   # (pkg/kv/kvserver/allocator/allocatorimpl).
   retryPattern: cannot dial server|failed to connect to the node|connection lost|deadline exceeded|stores are currently throttled
 
-# What `quorate sql` runs (cockroachlabs.com, "cockroach sql").
+# The command that `quorate sql` runs (cockroachlabs.com, "cockroach sql").
 client:
   argv: [cockroach, sql, "{arguments}", "--host={host}:{port}"]
   shell: true
   statement: --execute=
 
-# argv only, run inside the database's container: images may have no shell.
-# `cockroach` is found by the image's PATH (build/deploy/Dockerfile: /cockroach).
+# Hooks run in the database container without a shell, because an image may not have one. The image's PATH includes the directory of
+# `cockroach` (build/deploy/Dockerfile).
 hooks:
   init:
     argv: [cockroach, init, "{arguments}", "--host={host}:{port}"]
-    # The answer to a second init; it means that there is nothing left to do.
+    # The error from a second init, which counts as success.
     alreadyDone: cluster has already been initialized
     timeout: 60s
 
   clusterID:
-    # From v26.1 on this function is refused to sessions that do not ask for internals. Older servers take note of a session
-    # variable that they do not know, and go on (pkg/sql/pgwire/server.go, loadParameter); SET would fail there.
+    # Since v26.1, this function requires the session variable allow_unsafe_internals. It is passed in the URL, because older servers ignore
+    # an unknown variable there (pkg/sql/pgwire/server.go, loadParameter), but reject it in a SET statement.
     argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT crdb_internal.cluster_id()"]
     value: '(?m)^"?([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})"?\s*$'
     timeout: 30s
 
-  # A session is served by the node that was dialled.
+  # node_id() returns the ID of the node that the client connected to.
   memberIdentity:
     argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT crdb_internal.cluster_id(), crdb_internal.node_id()"]
     value: '(?m)^([0-9a-f-]{36},\d+)\s*$'
@@ -233,10 +237,8 @@ hooks:
 
   healthCheck:
     tables:
-      # One row for every node that is not decommissioned (pkg/cli/node.go). A node
-      # without store metrics has NULL in the ranges_* columns, which is not 0. Nodes
-      # that died long ago have rows too, with the figures of the moment at which they
-      # died (crdb_internal.kv_store_status keeps them).
+      # One row for every node that is not decommissioned (pkg/cli/node.go). A node without store metrics has NULL in the ranges_* columns,
+      # which must not be read as 0. A dead node keeps its row, with its last reported values (crdb_internal.kv_store_status).
       - name: nodes
         argv: [cockroach, node, status, --ranges, --format=csv, "{arguments}", "--host={host}:{port}"]
         timeout: 30s
@@ -245,26 +247,26 @@ hooks:
         keyValue: "{host}:{port}"
         mustBeTrue: [is_live, is_available]
         mustBeZero: [ranges_unavailable, ranges_underreplicated]
-        # Live voters below the target (kvserver/replica_metrics.go), which a lost region brings about until they are made elsewhere.
+        # Counts ranges with too few live voters (kvserver/replica_metrics.go). After the loss of a region, it is non-zero until the ranges
+        # are re-replicated.
         countsMissing: [ranges_underreplicated]
-    # The range metrics are recomputed every 10 s, so that two looks must lie
-    # further apart than two such rounds; cockroach-operator waits 22 s between
-    # its two (pkg/healthchecker/healthchecker.go).
+    # The range metrics are recomputed every 10 s, so two health checks must be more than two such periods apart. cockroach-operator also
+    # waits 22 s (pkg/healthchecker/healthchecker.go).
     interval: 22s
 
-  # It reads the table of settings (pkg/sql/show_cluster_setting.go), whose range needs most of its voters like any other.
+  # Reads the settings table (pkg/sql/show_cluster_setting.go), whose range needs a quorum like any other.
   quorumRead:
     argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", --format=csv, "--execute=SHOW CLUSTER SETTING version"]
     timeout: 5s
 
-  # The same, but the node itself ends it in time, and says so. Once the range has been without its voters for a minute, it says that at once
-  # (pkg/kv/kvserver/replica_circuit_breaker.go).
+  # The same query with a server-side timeout, so that the node reports the failure. After the range has had no quorum for a minute, the
+  # circuit breaker fails the query immediately (pkg/kv/kvserver/replica_circuit_breaker.go).
   noQuorum:
     argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-cstatement_timeout%3D3s", --format=csv, "--execute=SHOW CLUSTER SETTING version"]
     alreadyDone: canceled due to statement timeout|replica unavailable|lost quorum
     timeout: 10s
 
-  # Copies that are missing for server.time_until_store_dead, 5 minutes, are made anew on other disks up to 95 % of each
+  # After server.time_until_store_dead (5 minutes), a dead store's ranges are re-replicated to stores that are less than 95% full
   # (pkg/kv/kvserver/allocator/allocatorimpl, maxDiskUtilizationThreshold; columns: pkg/sql/crdb_internal.go).
   diskUsage:
     show:
@@ -275,16 +277,16 @@ hooks:
     available: available
     used: used
     maxFill: 0.95
-    # cockroachlabs.com, "Common Issues to Monitor": not persistently more than 80 %.
+    # CPU usage should not stay above 80% (cockroachlabs.com, "Common Issues to Monitor").
     cpu: busy
     maxCPU: 0.8
 
-  # bash opens TCP connections by itself (Bash Reference Manual, "Redirections").
+  # Uses the /dev/tcp redirection of bash (Bash Reference Manual, "Redirections").
   connectivity:
     argv: [timeout, "4", bash, -c, 'exec 3<>"/dev/tcp/$0/$1"', "{target}", "{port}"]
     timeout: 10s
 
-  # A new cluster has the database defaultdb. Where somebody has dropped it, the drill says that nothing could be written.
+  # A new cluster has the database defaultdb. If it has been dropped, the drill reports that it could not write.
   writeAudit:
     prepare:
       argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", "--execute=CREATE TABLE IF NOT EXISTS defaultdb.public.quorate_drill (n INT8 PRIMARY KEY)"]
@@ -300,16 +302,16 @@ hooks:
       argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", "--execute=DROP TABLE IF EXISTS defaultdb.public.quorate_drill"]
       timeout: 30s
 
-  # SHOW JOBS leaves out what ended more than 12 hours ago; this table has all jobs of jobs.retention_time, 14 days by default
+  # SHOW JOBS omits jobs that finished more than 12 hours ago. This table keeps them for jobs.retention_time, 14 days by default
   # (cockroachlabs.com, "SHOW JOBS"; pkg/sql/crdb_internal.go).
   backup:
     argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT floor(extract(epoch FROM max(finished)))::INT AS ended FROM crdb_internal.jobs WHERE job_type = 'BACKUP' AND status = 'succeeded'"]
     value: '(?m)^(\d+)\s*$'
     timeout: 30s
 
-  # Zone configurations (cockroachlabs.com, "Replication Controls"). A new database has three voters of everything, whatever is to be
-  # survived (pkg/config/zonepb/zone.go, DefaultZoneConfig). num_voters counts, or else num_replicas; what a rule leaves out comes
-  # from the one above it.
+  # Zone configurations (cockroachlabs.com, "Replication Controls"). A new cluster defaults to three voters per range, regardless of the
+  # survival goal (pkg/config/zonepb/zone.go, DefaultZoneConfig). num_voters takes precedence over num_replicas, and unset fields are
+  # inherited from the parent configuration.
   replication:
     setting: num_replicas of RANGE default
     show:
@@ -318,7 +320,7 @@ hooks:
     name: target
     rule: raw_config_sql
     voters: ['num_voters = (\d+)', 'num_replicas = (\d+)']
-    # A list, and not a number of voters for each region, as SURVIVE ZONE FAILURE has it (pkg/sql/region_util.go).
+    # Matches constraints in list form, as SURVIVE ZONE FAILURE sets them, but not per-region voter counts (pkg/sql/region_util.go).
     oneRegion: '(?m)^\s*(voter_)?constraints = ''\[[^\]]*\+region='
     internal: '^(RANGE (meta|liveness|system|timeseries|tenants)|DATABASE system)$|^TABLE system\.| (INDEX|TABLE) system\.|^INDEX system\.'
     default: RANGE default
@@ -327,10 +329,10 @@ hooks:
       argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", "--execute=ALTER RANGE default CONFIGURE ZONE USING num_replicas = {target}"]
       timeout: 30s
 
-  # The ranges of which one region has half of the voters or more, or whose voters do not all have a known region. replica_localities
-  # runs beside replicas, which are the stores of voters and of non-voters, and has NULL for a node that nobody has heard of any more
-  # (pkg/sql, crdb_internal.ranges_no_leases; voting_replicas came with v21.1, cockroachdb/cockroach#61962). The region is the first tier of
-  # the locality (own/spread.yaml).
+  # Counts the ranges that have at least half of their voters in one region, or a voter in an unknown region. replica_localities has one
+  # entry per entry of replicas, which lists the stores of voters and non-voters. The entry is NULL for a node that is no longer known
+  # (pkg/sql, crdb_internal.ranges_no_leases; voting_replicas requires v21.1, cockroachdb/cockroach#61962). The region is the first locality
+  # tier (own/spread.yaml).
   placement:
     argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT count(DISTINCT range_id) AS ranges FROM (SELECT range_id FROM (SELECT range_id, voting_replicas, unnest(replicas) AS store_id, unnest(replica_localities) AS tiers FROM crdb_internal.ranges_no_leases) AS r WHERE store_id = ANY (voting_replicas) GROUP BY range_id, split_part(tiers, ',', 1) HAVING 2 * count(*) >= max(array_length(voting_replicas, 1)) OR bool_or(coalesce(tiers, '') NOT LIKE 'region=%')) AS g"]
     value: '(?m)^(\d+)\s*$'
@@ -339,9 +341,9 @@ hooks:
     internal: 5
 
 settings:
-  # A pod that ends is still sent connections until every node and load balancer knows. By default they are refused at once; now the
-  # database says that it is not ready, and goes on for ten seconds (cockroachlabs.com, "Node Shutdown"). Newer releases call the setting
-  # server.shutdown.initial_wait, and know this name too.
+  # A terminating pod receives new connections until all nodes and load balancers have updated their endpoints. By default, the database
+  # refuses them immediately. With this setting, it reports that it is not ready and keeps serving for ten seconds (cockroachlabs.com, "Node
+  # Shutdown"). Newer releases name the setting server.shutdown.initial_wait, and still accept this name.
   - name: server.shutdown.drain_wait
     before: 0s
     after: 10s
