@@ -88,8 +88,8 @@ upgrade:
   path:
     stops: [v19.1, v19.2, v20.1, v20.2, v21.1, v21.2, v22.1, v22.2, v23.1, v23.2, v24.1, v24.3, v25.2, v25.4, v26.2]
     knownTo: v26.4
-  # An upgrade is finalized automatically once every node runs the new version. After that, a rollback requires restoring a backup
-  # (cockroachlabs.com, "Upgrade CockroachDB self-hosted"). The setting accepts only the current cluster version
+  # By default, a major-version upgrade is finalized once every node runs the new version. After that, a rollback requires restoring a
+  # backup (cockroachlabs.com, "Upgrade CockroachDB self-hosted"). The setting accepts only the current cluster version
   # (pkg/clusterversion/setting.go).
   finalization:
     setting: cluster.preserve_downgrade_option
@@ -158,9 +158,9 @@ upgrade:
 # A new node joins automatically. A decommissioning node first transfers its range replicas to other nodes, and is not ready during the
 # transfer (cockroachlabs.com, "Node Shutdown", "Remove nodes", and "cockroach node").
 members:
-  # Reads the same tables as `node status --decommission` (pkg/cli/node.go). Gossip is available without a quorum, but drops the address of
-  # a node that has been unreachable for two hours (pkg/gossip, NodeDescriptorTTL). The node status record keeps the address until the node
-  # is decommissioned, but reading it needs a quorum.
+  # Reads the gossip tables, as `node status --decommission` does (pkg/cli/node.go), and also kv_node_status. Gossip drops the address of a
+  # node that has been unreachable for two hours (pkg/gossip, NodeDescriptorTTL). kv_node_status keeps it until the node is decommissioned,
+  # but needs a quorum.
   list:
     argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT l.node_id AS id, coalesce(g.address, s.address) AS address, coalesce(g.is_live, false) AS is_live, g.ranges AS gossiped_replicas, l.membership FROM crdb_internal.gossip_liveness AS l LEFT JOIN crdb_internal.gossip_nodes AS g ON g.node_id = l.node_id LEFT JOIN crdb_internal.kv_node_status AS s ON s.node_id = l.node_id ORDER BY l.node_id"]
     timeout: 30s
@@ -172,8 +172,8 @@ members:
     state: membership
     removing: decommissioning
     removed: decommissioned
-  # Checks that every range can be moved to another node, and returns immediately. Once the nodes have no range replicas left, the same
-  # command drains them and marks them as decommissioned (pkg/cli/node.go, runDecommissionNodeImpl).
+  # Checks that every range can be moved to another node, marks the nodes as decommissioning, and returns without waiting. Once they have no
+  # range replicas left, the same command drains them and marks them as decommissioned (pkg/cli/node.go, runDecommissionNodeImpl).
   preRemove:
     argv: [cockroach, node, decommission, "{target}", --wait=none, --format=csv, "{arguments}", "--host={host}:{port}"]
     timeout: 10m
@@ -247,8 +247,8 @@ hooks:
         keyValue: "{host}:{port}"
         mustBeTrue: [is_live, is_available]
         mustBeZero: [ranges_unavailable, ranges_underreplicated]
-        # Counts ranges with too few live voters (kvserver/replica_metrics.go). After the loss of a region, it is non-zero until the ranges
-        # are re-replicated.
+        # Counts ranges with fewer live voters than configured (kvserver/replica_metrics.go). After the loss of a region, it is non-zero
+        # until the ranges are re-replicated.
         countsMissing: [ranges_underreplicated]
     # The range metrics are recomputed every 10 s, so two health checks must be more than two such periods apart. cockroach-operator also
     # waits 22 s (pkg/healthchecker/healthchecker.go).
@@ -309,9 +309,9 @@ hooks:
     value: '(?m)^(\d+)\s*$'
     timeout: 30s
 
-  # Zone configurations (cockroachlabs.com, "Replication Controls"). A new cluster defaults to three voters per range, regardless of the
-  # survival goal (pkg/config/zonepb/zone.go, DefaultZoneConfig). num_voters takes precedence over num_replicas, and unset fields are
-  # inherited from the parent configuration.
+  # Zone configurations (cockroachlabs.com, "Replication Controls"). In a new cluster, RANGE default has three voters, regardless of the
+  # topology's `survive` field (pkg/config/zonepb/zone.go, DefaultZoneConfig). num_voters takes precedence over num_replicas, and unset
+  # fields are inherited from the parent configuration.
   replication:
     setting: num_replicas of RANGE default
     show:

@@ -73,14 +73,16 @@ members:
   # A new member joins as a learner, so that it does not count toward the quorum until it has caught up (etcd.io, "Learner").
   preAdd:
     argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", member, add, "{pod}.{cluster}", --learner, "--peer-urls={advertised}://{host}:2380"]
-    # The first error also occurs for a member that has lost its volume; only the member list distinguishes the two cases. The second error
-    # occurs if the command is repeated within the same second, because the member ID is derived from the time.
+    # "Peer URLs already exists" means either that an earlier attempt added the member, or that an existing member has lost its volume. The
+    # member list shows which. "member ID already exist" occurs on a retry within the same second, because the ID depends on the time.
     alreadyDone: Peer URLs already exists|member ID already exist
     timeout: 30s
-  # Runs in the leader: a follower forwards it without the user of the client certificate (etcdserver/cluster_util.go, promoteMemberHTTP).
+  # Runs on the leader, because a follower forwards the request without the identity from the client certificate
+  # (etcdserver/cluster_util.go, promoteMemberHTTP).
   postAdd:
     argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", member, promote, "{target:hex}"]
-    # The error for a learner that has not caught up starts with the same words (api/v3rpc/rpctypes/error.go).
+    # Matches the error for a member that is already a voter. The pattern is anchored, because the error for a learner that has not caught
+    # up starts with the same text (api/v3rpc/rpctypes/error.go).
     alreadyDone: '(?m)can only promote a learner member("|\s*$)'
     timeout: 30s
   preRemove:
@@ -94,8 +96,8 @@ members:
     alarms:
       argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", alarm, list]
       timeout: 15s
-    # While it is active, all members reject writes and fail /readyz, even after the corrupt one is removed (etcd.io, "Data Corruption").
-    # Without a majority of equal hashes the member ID is 0, which is not printed (etcdserver/corrupt.go).
+    # While a CORRUPT alarm is active, all members reject writes and fail /readyz, even after the corrupt member is removed (etcd.io, "Data
+    # Corruption"). If no majority of members has the same hash, the alarm has member ID 0, which etcdctl omits (etcdserver/corrupt.go).
     corrupt: '^(?:memberID:(\d+) +)?alarm:CORRUPT'
     disarm:
       argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", alarm, disarm]
@@ -215,9 +217,9 @@ envFlagConflict:
   pattern: 'conflicting environment variable.*"environment-variable":"ETCDCTL_(\w+)"'
   address: --endpoints
   localAddress: "://127.0.0.1:"
-  # make-mirror is the only command that accepts an endpoint without --endpoints. It authenticates there, and then exits because of the
-  # conflicting prefix flags, before it copies anything (ctlv3/command/make_mirror_command.go). Tested with v3.6.16 and v3.7.3. If a later
-  # version continues, no key matches --prefix.
+  # Tests the connection to a member although ETCDCTL_ENDPOINTS is set: make-mirror takes its destination as a positional argument. The
+  # prefix flags conflict on purpose, so etcdctl exits after it has tried to authenticate (ctlv3/command/make_mirror_command.go). Tested
+  # with v3.6.16 and v3.7.3. If a later version accepts the flags, it still copies nothing, because --prefix matches no key.
   probe:
     argv: [/usr/local/bin/etcdctl, "{arguments}", make-mirror, "--dest-{arguments}", "--dest-user=quorate:none", --dest-prefix=quorate, --no-dest-prefix, --prefix=quorate/nothing/, "{scheme}://{host}:{port}"]
     alreadyDone: 'etcdserver: authentication (is not enabled|failed)'
@@ -283,7 +285,7 @@ snapshots:
     databaseID: '"cluster_id":([1-9][0-9]*)'
     memberID: '"member_id":([1-9][0-9]*)'
     corrupt: '"(?:memberID:(\d+) +)?alarm:CORRUPT'
-    # Only this output format prints a count of 0, and it has no keys or values.
+    # --write-out=fields is the only format that prints the key count when it is 0. The output contains no key names or values.
     read:
       argv: [/usr/local/bin/etcdctl, "--cacert={tls}/tls.crt", "--cert={tls}/tls.crt", "--key={tls}/tls.key", --endpoints=https://127.0.0.1:12379, --command-timeout=5m, get, "", --prefix, --count-only, --write-out=fields]
       timeout: 6m
@@ -300,11 +302,10 @@ snapshots:
     problems:
       removed all voters: the member was a learner, and etcd cannot start from a learner's data alone
 
-# Hooks run in the database container without a shell, because the image has none. They connect to the local member, so each result is that
-# member's own view.
+# Hooks run in the database container without a shell, because the image has none. They connect to the local member.
 hooks:
-  # The cluster ID is derived from the initial member list and the cluster token. Every response header includes it, even without a quorum
-  # (api/etcdserverpb/rpc.proto).
+  # The cluster ID is derived from the initial member list and the cluster token. It is in the header of every response, including those
+  # served without a quorum (api/etcdserverpb/rpc.proto).
   clusterID:
     argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", endpoint, status, --write-out=json]
     value: '"cluster_id":([1-9][0-9]*)'
@@ -327,8 +328,8 @@ hooks:
     alreadyDone: 'etcdserver: no leader'
     timeout: 10s
 
-  # Both commands are served from the member's local state. A learner rejects the second one, and etcdctl has --consistency for it only
-  # since v3.6. A member that restarted without a quorum responds to neither. Tested with v3.6.16 and v3.7.3.
+  # `endpoint status` and `member list --consistency=s` (etcdctl v3.6 or later) are served from the member's local state. A learner rejects
+  # `member list`. A member that restarted without a quorum responds to neither command. Tested with v3.6.16 and v3.7.3.
   ownStatus:
     status:
       argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", endpoint, status, --write-out=json, --command-timeout=3s]
@@ -430,8 +431,8 @@ hooks:
         mustBeTrue: [health]
         messages: {health: is not healthy}
         reasonColumn: error
-        # etcdctl checks the alarms only after the read succeeds, and prints one word per member that raised an alarm. Under NOSPACE,
-        # members still restart, become ready and transfer leadership. Tested with v3.6.16 and v3.7.3.
+        # `endpoint health` checks the alarms only after its test read succeeds, and prints the alarm type once per affected member. Under
+        # NOSPACE, members still restart, become ready and transfer leadership. Tested with v3.6.16 and v3.7.3.
         quotaAlarm: {column: error, pattern: '^Active Alarm\(s\):( NOSPACE)+ ?$', exempts: health, exitCode: 1}
       # Members are matched by name. A member that was added but has not started has no name. The output omits false fields, such as
       # isLearner.

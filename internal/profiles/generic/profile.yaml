@@ -13,8 +13,8 @@ hooks:
     argv: [timeout, "4", bash, -c, 'exec 3<>"/dev/tcp/$0/$1"', "{target}", "{port}"]
     timeout: 10s
 
-# Applies if the topology sets the model ranges. Three voters tolerate the loss of one, and five tolerate the loss of a region that holds
-# two.
+# Applies if the topology selects the `ranges` model. Three voters tolerate the loss of one voter. Five tolerate the loss of a region that
+# hosts at most two of them.
 defaultVoters:
   node: 3
   zone: 3
