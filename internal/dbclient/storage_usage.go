@@ -39,9 +39,9 @@ func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, ho
 	return fmt.Errorf("could not parse the database's response: %w", err)
 }
 
-// OwnQuotaUsage queries every replica for its own quota usage, which does not wait for unreachable members. The result has one entry per
-// state. It is nil unless the profile sets hooks.quota.inOwnStatus, and every pod is ready and reports a leader: a member without a leader
-// may have a stale alarm, and a replica that exec cannot reach may still respond to its peers.
+// OwnQuotaUsage queries every replica for its own quota usage, which avoids timeouts on unreachable members. It returns one slice per
+// Kubernetes cluster, in the order of states. It returns nil if hooks.quota.inOwnStatus is unset, or if any pod is not ready, cannot be
+// queried or reports no leader. The result would then be incomplete, or might contain a stale alarm.
 func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks kustomize.Hooks) [][]answers.QuotaUsage {
 	if hooks.Space == nil || !hooks.Space.InOwnStatus || hooks.OwnStatus == nil || slices.ContainsFunc(states, hasUnreadyPod) {
 		return nil

@@ -10,9 +10,9 @@ import (
 type QuotaHooks struct {
 	// Show prints a JSON list with a row per member. It may fail and still print the rows of reachable members.
 	Show Hook `yaml:"show"`
-	// InOwnStatus declares that hooks.ownStatus.status prints the local replica's quota usage, as one row in the format of Show.
-	// While a cluster is unreachable, `quorate status` and `quorate monitor` then run that hook in each remaining replica, because Show
-	// may wait for each unreachable member in turn. They fall back to Show unless every replica is ready and reports a leader.
+	// InOwnStatus declares that hooks.ownStatus.status prints the local replica's quota usage as one row, in the same format as
+	// hooks.quota.show. While a cluster is unreachable, `quorate status` then runs the status hook in each remaining replica, which avoids
+	// one timeout per unreachable member. If any of these replicas is not ready or reports no leader, it uses hooks.quota.show.
 	InOwnStatus bool `yaml:"inOwnStatus" json:"-"`
 	// Address is the column with the replica's URL. Size, InUse and Quota are the columns with its total size, used size and quota in
 	// bytes.

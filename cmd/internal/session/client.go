@@ -41,7 +41,7 @@ type Clusters struct {
 	EphemeralCA   *EphemeralCA
 
 	stragglers       *stragglerDetector
-	sizePrefetches   sync.Map // func() sizeReading by sizeQueryKey
+	sizePrefetches   sync.Map // sizePrefetch by sizeQueryKey
 	replicationCache replicationCache
 	profileGuard     *profileGuard
 	caState          certissuer.SharedCAState

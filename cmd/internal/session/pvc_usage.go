@@ -48,20 +48,27 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 		readings[i].State = state
 		group.Go(func() { readings[i].Nodes = w.queryKubelets(ctx, state) })
 	}
-	// hooks.quota.show may wait for each member of an unreachable cluster in turn.
+	// hooks.quota.show may wait for each member of an unreachable cluster in turn. Only a status has prefetched it as a fallback.
 	var ownUsage [][]answers.QuotaUsage
-	if len(states) < len(observed) {
+	if w.stragglers != nil && len(states) < len(observed) {
 		ownUsage = w.databaseWithTimingGroup(sizeTimingGroup).OwnQuotaUsage(ctx, states, hooks)
 	}
 	for i, state := range states {
 		group.Go(func() {
+			stored, _ := w.sizePrefetches.LoadAndDelete(sizeQueryKey(state.Cluster, hooks))
+			prefetch, prefetched := stored.(sizePrefetch)
+			if prefetched {
+				defer prefetch.cancel() // or its timeout could count against a replica in the next refresh
+			}
 			var sizes sizeReading
-			if ownUsage == nil {
-				sizes = w.prefetchedOrQueriedSizes(ctx, hooks, state)
-			} else {
-				w.sizePrefetches.Delete(sizeQueryKey(state.Cluster, hooks))
+			switch {
+			case ownUsage != nil:
 				sizes = readDatabaseSizes(ctx, w.database(), kustomize.Hooks{Stores: hooks.Stores}, state)
 				sizes.Members = ownUsage[i]
+			case prefetched:
+				sizes = prefetch.wait()
+			default:
+				sizes = readDatabaseSizes(ctx, w.database(), hooks, state)
 			}
 			readings[i].Disks, readings[i].Members, readings[i].DatabaseProblem = sizes.Disks, sizes.Members, sizes.DatabaseProblem
 		})
@@ -79,13 +86,10 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 // sizeReading has only the fields that the database reports.
 type sizeReading = diskusage.ClusterObservation
 
-// prefetchedOrQueriedSizes uses a prefetched result only once.
-func (w *Clusters) prefetchedOrQueriedSizes(ctx context.Context, hooks kustomize.Hooks, state regions.ClusterState) sizeReading {
-	prefetched, _ := w.sizePrefetches.LoadAndDelete(sizeQueryKey(state.Cluster, hooks))
-	if wait, found := prefetched.(func() sizeReading); found {
-		return wait()
-	}
-	return readDatabaseSizes(ctx, w.database(), hooks, state)
+// sizePrefetch is a size query that runs in the background.
+type sizePrefetch struct {
+	wait   func() sizeReading
+	cancel context.CancelFunc
 }
 
 // sizeQueryKey identifies the size queries in one cluster.
@@ -109,9 +113,10 @@ func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.Clus
 	// The queries have timeouts and can outlive the observation, which may replace these fields of w.
 	snapshot := &Clusters{Deployment: w.Deployment, ByName: w.ByName, Scopes: w.Scopes, Log: w.Log, stragglers: w.stragglers}
 	snapshot.InterceptExec = w.InterceptExec
-	hooks, db, ctx := w.hooksForCluster(state), snapshot.database(), context.WithoutCancel(ctx)
+	hooks, db := w.hooksForCluster(state), snapshot.database()
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	query := sync.OnceValue(func() sizeReading { return readDatabaseSizes(ctx, db, hooks, state) })
-	w.sizePrefetches.Store(sizeQueryKey(state.Cluster, hooks), query)
+	w.sizePrefetches.Store(sizeQueryKey(state.Cluster, hooks), sizePrefetch{wait: query, cancel: cancel})
 	go query()
 }
 

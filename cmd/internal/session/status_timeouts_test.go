@@ -332,6 +332,23 @@ func TestQuotaUsageDoesNotWaitForTheMembersOfALostCluster(t *testing.T) {
 	})
 }
 
+func TestUnusedSizePrefetchDoesNotAffectTheNextRefresh(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = time.Second // shorter than the cluster-wide query
+		w, observed := newStatusClusters(t, "etcd", &StatusTimeouts{Fixed: timeout}, threeServers{}), withLostThirdCluster()
+		w.InterceptExec = fakeEtcd{latency: 100 * time.Millisecond, nodeHangs: true}.exec
+		for _, state := range planner.ReachableStates(observed) {
+			w.prefetchDatabaseSizes(t.Context(), state, false)
+		}
+		w.QueryDiskUsage(t.Context(), observed)
+		w.stragglers.reset()
+		sleepUnlessCancelled(t.Context(), 2*timeout)
+		reports := w.QueryReportsForStatus(t.Context(), observed)
+		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), 2, "%+v", reports)
+	})
+}
+
 // A result without one of the replicas would change the suggested commands.
 func TestQuotaUsageFallsBackToTheClusterWideQuery(t *testing.T) {
 	t.Parallel()
