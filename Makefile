@@ -228,15 +228,16 @@ test-race: needs-cc ## run the unit tests of quorate's concurrent packages with 
 .PHONY: test-integration
 test-integration: build sandbox-binaries ## run the integration tests against real control planes on loopback
 	@mkdir -p $(BIN); $(EXPORT_TOOLS); \
-	{ nice -n 19 $(BUILD_CERT_MANAGER) && .ci/packages runc --check && nice -n 19 $(SANDBOX) build --containers; } > /dev/null 2>&1 & builds=$$!; \
-	trap '$(SANDBOX) down --name $(SHARED)' EXIT; status=0; \
+	set -m; { nice -n 19 $(BUILD_CERT_MANAGER) && .ci/packages runc --check && nice -n 19 $(SANDBOX) build --containers; } \
+		< /dev/null > /dev/null 2>&1 & builds=$$!; set +m; \
+	trap '[ -z "$$builds" ] || kill -- -$$builds 2> /dev/null || true; $(SANDBOX) down --name $(SHARED)' EXIT; status=0; \
 	$(SANDBOX) up --name $(SHARED) --cluster one=test-region; \
 	QUORATE_TEST_KUBECONFIG="$$($(SANDBOX) kubeconfig --name $(SHARED))" \
 		$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration all' -- -p 1 $(call FRESH,quorate sandbox) -timeout 10m ./kustomize/build/... ./regions/kube/... || status=1; \
 	$(SANDBOX) down --name $(SHARED); \
 	echo 'Waiting for the builds of cert-manager and the containers runtime, which take minutes the first time.'; \
-	wait $$builds || $(BUILD_CERT_MANAGER); $(E2E_SETUP); \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/stories all' -- -p 1 -parallel 6 $(call FRESH,quorate sandbox $(SERVERS) prometheus) -timeout 40m "$${without[@]}" ./cmd/internal/e2e/... || status=1; \
+	wait $$builds || $(BUILD_CERT_MANAGER); builds=; $(E2E_SETUP); \
+	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/stories all' -- -p 1 -parallel 6 $(call FRESH,quorate sandbox containers-runtime $(SERVERS) prometheus) -timeout 40m "$${without[@]}" ./cmd/internal/e2e/... || status=1; \
 	exit $$status
 
 # Runs third-party DNS servers on loopback.
@@ -255,6 +256,7 @@ test-browser: ## check HTML reports for layout and accessibility at phone and de
 	QUORATE_BROWSER="$$(command -v chromium)"; QUORATE_AXE="$$(.ci/axe)"; export QUORATE_BROWSER QUORATE_AXE; \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) browser all' -- -count 1 -timeout 10m -run '^TestHTMLReportInBrowser$$' ./cmd/internal/report
 
+# The container tests often wait. Meanwhile, the snapshot tests run, and NATS is built for the last container tests.
 .PHONY: test-containers
 test-containers: ## run the tests that need real nodes and containers, in isolated namespaces (Linux, root)
 	@mkdir -p $(BIN); .ci/packages containers || $(call SKIP,container tests: missing dependencies); \
@@ -263,8 +265,10 @@ test-containers: ## run the tests that need real nodes and containers, in isolat
 	$(SANDBOX) build --containers; \
 	tools="$$($(SANDBOX) build --containers --print-path)"; \
 	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_COREDNS="$$tools/coredns" QUORATE_KUBECTL="$$tools/kubectl" QUORATE_CONTAINERS=1; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers all' -- $(call FRESH,quorate sandbox busybox) -timeout 45m $(VARIANTS) ./cmd/internal/e2e/containers; \
-	QUORATE_CONTAINER_TOOLS="$$tools" $(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/snapshots all' -- -run '^TestEtcd' ./cmd/internal/helperpod
+	{ QUORATE_CONTAINER_TOOLS="$$tools" $(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/snapshots all' -- -run '^TestEtcd' ./cmd/internal/helperpod \
+		&& nice -n 19 $(SANDBOX) build --nats; } > $(BIN)/snapshot-tests.out 2>&1 & snapshots=$$!; status=0; \
+	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers all' -- $(call FRESH,quorate sandbox containers-runtime busybox) -timeout 45m $(VARIANTS) ./cmd/internal/e2e/containers || status=1; \
+	wait $$snapshots || status=1; cat $(BIN)/snapshot-tests.out; exit $$status
 
 # Every end-to-end test uses the sandbox, so CI omits these tests. Run them after you change cmd/sandbox.
 .PHONY: test-sandbox

@@ -29,7 +29,7 @@ func DatabaseNames() []string { return []string{"nats", "zookeeper"} }
 func PrepareDatabaseImages(ctx context.Context, database, cache string, sources fs.FS, progressOut io.Writer) ([]DatabaseImage, error) {
 	switch database {
 	case "nats":
-		set, err := natsRecipe().ensureBuilt(ctx, cache, sources, progressOut)
+		set, err := EnsureNATS(ctx, cache, sources, progressOut)
 		if err != nil {
 			return nil, err
 		}
@@ -45,6 +45,11 @@ func PrepareDatabaseImages(ctx context.Context, database, cache string, sources 
 }
 
 const natsServerModule = "github.com/nats-io/nats-server/v2"
+
+// EnsureNATS is like Ensure for the NATS server and CLI.
+func EnsureNATS(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
+	return natsRecipe().ensureBuilt(ctx, cache, sources, progressOut)
+}
 
 // natsRecipe builds two consecutive server releases, for upgrade tests, and the CLI.
 func natsRecipe() buildRecipe {

@@ -107,6 +107,8 @@ END
 kubectl --context $c -n bank rollout status statefulset bank; done`
 
 // The commands of each guide run from top to bottom in a shell on a terminal, and the test answers quorate's prompts.
+//
+// This is the longest test, so it should start first. Go resumes parallel tests in reverse order, so the name of this file sorts last.
 func TestGuideCommandsRunAsWritten(t *testing.T) {
 	t.Parallel()
 	assertAllGuidesCovered(t)
