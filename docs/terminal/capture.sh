@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes the captures of this directory and the pictures of docs/images from real runs: three real control planes in a
-# sandbox, terminals of 80 and 160 columns played by tmux, a pipe, and reports in Chromium. Run it as `make pictures`.
+# Regenerates the sample output in this directory and the images in docs/images from real runs on three sandbox control planes. It captures
+# tmux terminals of 80 and 160 columns, piped output, and HTML reports in Chromium. Run it with `make pictures`.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -8,7 +8,7 @@ root=$(cd "$here/../.." && pwd)
 bin=$root/bin
 images=$root/docs/images
 work=$(mktemp -d)
-terminals=0 terminal=quorate-capture-0 # a tmux server each
+terminals=0 terminal=quorate-capture-0 # one tmux server per terminal
 export PATH=$bin:$PATH XDG_STATE_HOME=$work/state
 
 finish() {
@@ -27,37 +27,37 @@ KUBECONFIG=$(sandbox kubeconfig --name capture)
 export KUBECONFIG
 cd "$work"
 
-# terminal COLUMNS ROWS COMMAND starts a command in a terminal that stays when the command has ended.
+# terminal COLUMNS ROWS COMMAND starts a command in a terminal that stays open after the command exits.
 terminal() {
   tmux -L "$terminal" kill-server 2>/dev/null || true
   terminal=quorate-capture-$((++terminals))
-  rm -f "$work/ended"
-  tmux -L "$terminal" -f /dev/null new-session -d -x "$1" -y "$2" "$3; touch $work/ended; sleep 600"
+  rm -f "$work/exited"
+  tmux -L "$terminal" -f /dev/null new-session -d -x "$1" -y "$2" "$3; touch $work/exited; sleep 600"
 }
-# look keeps what the terminal shows, with its colours, and prints it without.
-look() {
+# capture_screen saves the terminal's screen with its colours, and prints it as plain text.
+capture_screen() {
   tmux -L "$terminal" capture-pane -p -e | sed -e :a -e '/^[[:space:]]*$/{$d;N;ba' -e '}' >"$work/frame"
   sed -e 's/\x1b\[[0-9;]*m//g' -e 's/[[:space:]]*$//' "$work/frame"
 }
-# until_shown waits until the terminal shows a text, two minutes at most.
-until_shown() {
+# wait_for_text waits up to two minutes for a pattern to appear on the screen.
+wait_for_text() {
   local deadline=$((SECONDS + 120))
-  until look | grep -- "$1" >/dev/null; do
-    ((SECONDS < deadline)) || { echo "the terminal does not show: $1" >&2; look >&2; exit 1; }
+  until capture_screen | grep -- "$1" >/dev/null; do
+    ((SECONDS < deadline)) || { echo "the terminal does not show: $1" >&2; capture_screen >&2; exit 1; }
   done
 }
-until_ended() {
+wait_for_exit() {
   local deadline=$((SECONDS + 180))
-  until [[ -e $work/ended ]]; do
-    ((SECONDS < deadline)) || { echo "the command has not ended" >&2; look >&2; exit 1; }
+  until [[ -e $work/exited ]]; do
+    ((SECONDS < deadline)) || { echo "the command did not exit within three minutes" >&2; capture_screen >&2; exit 1; }
     sleep 0.1
   done
-  look >/dev/null
+  capture_screen >/dev/null
 }
-# text FILE COMMAND keeps what was shown at the last look; image draws it.
+# text FILE COMMAND writes the last captured screen as text; image renders it as SVG.
 text() { { printf '$ %s\n' "$2"; sed -e 's/\x1b\[[0-9;]*m//g' -e 's/[[:space:]]*$//' "$work/frame"; } >"$here/$1"; }
 image() { pictures -command "$2" <"$work/frame" >"$images/$1"; }
-# piped FILE COMMAND... keeps what goes to a pipe.
+# piped FILE COMMAND... saves a command's piped output.
 piped() { local file=$1; shift; { printf '$ %s\n' "$*"; "$@" 2>&1 | cat; } >"$here/$file"; }
 
 piped apply-pipe.txt quorate apply --auto-approve
@@ -66,44 +66,44 @@ sed -i 's/v25.4.0/v25.4.1/' topology.yaml
 piped plan-pipe.txt quorate plan
 for columns in 80 160; do
   terminal $columns 140 'quorate plan'
-  until_ended; text "plan-$columns.txt" 'quorate plan'
+  wait_for_exit; text "plan-$columns.txt" 'quorate plan'
 done
 terminal 110 140 'quorate plan'
-until_ended; image plan.svg 'quorate plan'
+wait_for_exit; image plan.svg 'quorate plan'
 
-# An upgrade at 160 columns, while it runs and at its end.
+# An upgrade at 160 columns, captured in progress and after it finishes.
 terminal 160 34 'quorate apply'
-until_shown "Only 'yes'"
+wait_for_text "Only 'yes'"
 tmux -L "$terminal" send-keys yes Enter
-until_shown '◌ bank\|2[0-9] of 34 steps done'
+wait_for_text '◌ bank\|2[0-9] of 34 steps done'
 text apply-160.txt 'quorate apply'
-until_ended; text apply-160-end.txt 'quorate apply'
+wait_for_exit; text apply-160-end.txt 'quorate apply'
 
-# And back again at 80 columns; the picture is of this one at 110.
+# A downgrade at 80 columns, then another upgrade at 110 columns for the image.
 sed -i 's/v25.4.1/v25.4.0/' topology.yaml
 terminal 80 34 'quorate apply'
-until_shown "Only 'yes'"
+wait_for_text "Only 'yes'"
 tmux -L "$terminal" send-keys yes Enter
-until_shown '◌ bank\|2[0-9] of 34 steps done'
+wait_for_text '◌ bank\|2[0-9] of 34 steps done'
 text apply-80.txt 'quorate apply'
-until_ended; text apply-80-end.txt 'quorate apply'
+wait_for_exit; text apply-80-end.txt 'quorate apply'
 
 sed -i 's/v25.4.0/v25.4.1/' topology.yaml
 terminal 110 30 'quorate apply'
-until_shown "Only 'yes'"
+wait_for_text "Only 'yes'"
 tmux -L "$terminal" send-keys yes Enter
-until_shown '◌ bank\|2[0-9] of 34 steps done'
+wait_for_text '◌ bank\|2[0-9] of 34 steps done'
 image apply.svg 'quorate apply'
 tmux -L "$terminal" send-keys C-c
-until_ended
+wait_for_exit
 
 for columns in 80 160; do
   terminal $columns 60 'quorate status'
-  until_ended; text "status-$columns.txt" 'quorate status'
+  wait_for_exit; text "status-$columns.txt" 'quorate status'
 done
 piped status-pipe.txt quorate status
 
-# The upgrade that was interrupted ends, and a region is lost; both with a report.
+# Resume the interrupted upgrade and run a region-loss drill, each with an HTML report.
 quorate apply --auto-approve --report "$work/run.html"
 quorate drill run region-loss --lose us-east1 --duration 20s --observe 5s --max-recovery-time 30s --write --auto-approve \
   --report "$work/drill.html"
@@ -113,7 +113,7 @@ for page in run drill; do
     --screenshot="$images/report-$page.png" "file://$work/$page.html"
 done
 
-# What an error looks like: a region is away.
+# The error for an unreachable region.
 sandbox stop euw1 --name capture >/dev/null
 terminal 80 110 'quorate plan'
-until_ended; text "unreachable-80.txt" 'quorate plan'
+wait_for_exit; text "unreachable-80.txt" 'quorate plan'
