@@ -77,14 +77,28 @@ func formatRatio(ours, baseline time.Duration) string {
 	return fmt.Sprintf("%.3f", ours.Seconds()/baseline.Seconds())
 }
 
-// describeMachine returns the number of cores and the memory size.
+// describeMachine returns the number of cores, the CPU model and the memory size.
 func describeMachine() string {
 	text := fmt.Sprintf("%d cores", runtime.NumCPU())
+	cpuinfo, _ := os.ReadFile("/proc/cpuinfo") // empty on systems other than Linux
+	if model := parseCPUModel(string(cpuinfo)); model != "" {
+		text += " of " + model
+	}
 	if kib := readProcValue("/proc/meminfo", "MemTotal:"); kib > 0 {
 		const gibi = 1 << 20
 		text += fmt.Sprintf(", %.0f GB", kib/gibi)
 	}
 	return text
+}
+
+// parseCPUModel returns the first model name in the text of /proc/cpuinfo, or "" if there is none, as on arm64.
+func parseCPUModel(cpuinfo string) string {
+	for line := range strings.Lines(cpuinfo) {
+		if key, model, _ := strings.Cut(line, ":"); strings.TrimSpace(key) == "model name" {
+			return strings.NewReplacer("(R)", "", "(TM)", "").Replace(strings.TrimSpace(model))
+		}
+	}
+	return ""
 }
 
 // describeLoadAverage returns a suffix for the machine's description, or "" if the load cannot be read.

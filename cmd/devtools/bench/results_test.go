@@ -201,3 +201,16 @@ func TestFailedScenarioIsStillTimed(t *testing.T) {
 		}
 	}
 }
+
+func TestParseCPUModel(t *testing.T) {
+	t.Parallel()
+	for cpuinfo, want := range map[string]string{
+		"model\t\t: 85\nmodel name\t: Intel(R) Xeon(R) Processor @ 2.00GHz\nmodel name\t: other\n": "Intel Xeon Processor @ 2.00GHz",
+
+		"processor\t: 0\nCPU part\t: 0xd0c\n": "",
+	} {
+		if got := parseCPUModel(cpuinfo); got != want {
+			t.Errorf("parseCPUModel(%q) = %q, want %q", cpuinfo, got, want)
+		}
+	}
+}
