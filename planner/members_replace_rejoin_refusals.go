@@ -18,6 +18,10 @@ func refuseBlockedMemberAdd(r replacement, b *planBuilder) {
 	if cfg == nil || added || len(b.plan.Refusals) > 0 {
 		return
 	}
+	if r.databaseMembers() == nil {
+		refuseUnverifiedMemberAdd(r, b)
+		return
+	}
 	isOwn := func(m regions.DatabaseMember) bool { return m.Replica == r.id() }
 	connected := slices.DeleteFunc(r.planState.connectedVoters(), isOwn)
 	down := otherVotersDown(r, connected)
@@ -27,13 +31,13 @@ func refuseBlockedMemberAdd(r replacement, b *planBuilder) {
 	title, names := cmp.Or(r.Profile.Running.Title, r.Profile.Name), regions.SafeValue(joinIDs(replicasOfMembers(down)))
 	hint := fmt.Sprintf("recover %s first. If the data of %s is lost, run `%s`", names, names, strings.Join(commandsForLostVoters(r,
 		connected, down), "`, then `"))
-	version, fixedIn, known := r.planState.versionBlockingAdd(connected)
+	version, fixedIn, known := r.planState.versionBlockingAdd(replicasOfMembers(connected))
 	refusal := Refusal{Code: "member-add-blocked", Cluster: r.id().Cluster, Hint: hint}
 	switch voters := len(slices.DeleteFunc(votingMembers(r.databaseMembers()), isOwn)); {
 	case fixedIn != "":
 		refusal.Message = fmt.Sprintf("%s %s cannot add a member while a voter is down (that requires %s or later). Down: %s",
 			title, version, fixedIn, names)
-	case 2*(voters-len(down)) <= voters+1:
+	case !hasQuorumAfterAdd(voters, len(down)):
 		refusal.Message = fmt.Sprintf("%s cannot add a member: only %d voters are connected. With the new member there would be %d "+
 			"voters, and too few would be connected for a quorum. Down: %s", title, voters-len(down), voters+1, names)
 	case !known:
@@ -45,6 +49,38 @@ func refuseBlockedMemberAdd(r replacement, b *planBuilder) {
 	}
 	b.addRefusal(refusal)
 }
+
+// refuseUnverifiedMemberAdd makes the same check if the member list is unknown, for example during a leader election. It assumes that
+// every replica is still a voter, and refuses unless the database would accept the new member even then.
+func refuseUnverifiedMemberAdd(r replacement, b *planBuilder) {
+	if r.recorded != nil && !r.mustStartOver() && r.isMemberRemoved(*r.recorded) {
+		return // refusing no longer protects anything
+	}
+	var connected, down []regions.ReplicaID
+	for _, m := range b.members.Layout.Members {
+		switch {
+		case m.ID == r.id():
+		case b.members.Down[m.ID] || r.observedPod(m.ID) == nil:
+			down = append(down, m.ID)
+		default:
+			connected = append(connected, m.ID)
+		}
+	}
+	_, fixedIn, known := r.versionBlockingAdd(connected)
+	if len(down) == 0 || known && fixedIn == "" && hasQuorumAfterAdd(len(connected)+len(down), len(down)) {
+		return
+	}
+	b.addRefusal(Refusal{
+		Code: "replicas-down", Cluster: r.id().Cluster,
+		Message: fmt.Sprintf("cannot replace %s: other replicas are down (%s), and the query for the database's member list failed, so "+
+			"quorate cannot verify that the database would accept a new member", r.id(), joinIDs(down)),
+		Hint: "re-run the command, because the query fails during a leader election. If it keeps failing, add " +
+			"--log-level debug to see the error",
+	})
+}
+
+// hasQuorumAfterAdd reports whether the connected voters are still a majority after a member is added.
+func hasQuorumAfterAdd(voters, down int) bool { return 2*(voters-down) > voters+1 }
 
 // otherVotersDown returns the voters besides the replaced one that are known to be down.
 func otherVotersDown(r replacement, connected regions.DatabaseMembers) regions.DatabaseMembers {
@@ -73,9 +109,9 @@ func commandsForLostVoters(r replacement, connected, down regions.DatabaseMember
 
 // versionBlockingAdd returns a version among the members that adds no member while a voter is down, and the release that fixed that.
 // known is false if some member's version cannot be read from its image.
-func (ps *planState) versionBlockingAdd(members regions.DatabaseMembers) (version, fixedIn string, known bool) {
+func (ps *planState) versionBlockingAdd(members []regions.ReplicaID) (version, fixedIn string, known bool) {
 	known = true
-	for _, id := range replicasOfMembers(members) {
+	for _, id := range members {
 		version = kustomize.VersionOf(ps.observedPod(id).Image)
 		fixedIn, exact := ps.Profile.Members.Recovery.MinVersionForDegradedAdd(version)
 		if fixedIn != "" {

@@ -212,6 +212,7 @@ func TestReplaceWhileAnotherVoterIsDown(t *testing.T) {
 		"rebuilt cluster": recovers(old, func(f *testSimulator, w testTopology) {
 			f.rebuildCluster("east", "second")
 			f.mustRun(f.prepareApplyConfirmingRebuilt(w, "rebuilt", "east"))
+			time.Sleep(5 * time.Second) // if the leader was in east, the members cannot be listed until the election ends
 		}),
 		"two of three voters in any version": recovers(adoptedEtcd(4).withCrossClusterDNSNames(), func(f *testSimulator, w testTopology) {
 			f.loseVolume(first)
@@ -225,5 +226,29 @@ func TestReplaceWhileAnotherVoterIsDown(t *testing.T) {
 			f.mustReplaceEach(w, "replace", first, second)
 			f.assertMembersConverged(w, 0)
 		},
+	})
+}
+
+// The member list query fails during a leader election. That must not skip the check of whether etcd accepts the new member.
+func TestReplaceWithoutAMemberList(t *testing.T) {
+	first, second := replicaIn("east", 0), replicaIn("east", 1)
+	plans := func(version string, lost []regions.ReplicaID, want ...string) func(*testSimulator) {
+		return func(f *testSimulator) {
+			w := fiveMemberEtcd().withImage("example.com/etcd:" + version)
+			f.mustApply(w, "install")
+			for _, id := range lost {
+				f.loseVolume(id)
+			}
+			in, _ := f.Replace(f.observeInput(w, "replace"), first)
+			for i := range in.Observed {
+				in.Observed[i].State.Members = nil
+			}
+			assert.DeepEqual(f.t, refusalCodes(&preparedRun{plan: planner.BuildReplace(in, first)}), want)
+		}
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"another voter is down":               plans("v3.6.10", []regions.ReplicaID{first, second}, "replicas-down"),
+		"no other voter is down":              plans("v3.6.10", []regions.ReplicaID{first}),
+		"the version adds members regardless": plans("v3.6.11", []regions.ReplicaID{first, second}),
 	})
 }
