@@ -28,9 +28,11 @@ func CheckRemoval(
 ) RemovalCheck {
 	profile := in.EffectiveProfile()
 	cfg := profile.Members
-	if cfg.Checks == nil || !cfg.CanRemove() || in.ReadOnly ||
-		!slices.ContainsFunc(in.availableStates(), func(s regions.ClusterState) bool { return s.Members != nil }) {
+	if cfg.Checks == nil || !cfg.CanRemove() || in.ReadOnly {
 		return RemovalCheck{}
+	}
+	if !slices.ContainsFunc(in.availableStates(), func(s regions.ClusterState) bool { return s.Members != nil }) {
+		return removalCheckWithoutMemberList(replaced)
 	}
 	targets, members := removalTargets(in, replaced)
 	if !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return !m.Leaving }) {
@@ -64,6 +66,15 @@ func CheckRemoval(
 		}
 	}
 	return result
+}
+
+// removalCheckWithoutMemberList is inconclusive for a replacement, which replaces the volume before it removes the member. A scale-down
+// starts with the removal, whose command includes the checks.
+func removalCheckWithoutMemberList(replaced []regions.ReplicaID) RemovalCheck {
+	if len(replaced) == 0 {
+		return RemovalCheck{}
+	}
+	return RemovalCheck{Message: "the query for the member list failed; re-run the command to repeat the dry run"}
 }
 
 // removalTargets returns the replicas and the members that are removed.

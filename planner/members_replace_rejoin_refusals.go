@@ -51,19 +51,21 @@ func refuseBlockedMemberAdd(r replacement, b *planBuilder) {
 }
 
 // refuseUnverifiedMemberAdd makes the same check if the member list is unknown, for example during a leader election. It assumes that
-// every replica is still a voter, and refuses unless the database would accept the new member even then.
+// every replica of a voting pool is a voter, and refuses unless the database would accept the new member even then.
 func refuseUnverifiedMemberAdd(r replacement, b *planBuilder) {
 	if r.recorded != nil && !r.mustStartOver() && r.isMemberRemoved(*r.recorded) {
 		return // refusing no longer protects anything
 	}
 	var connected, down []regions.ReplicaID
-	for _, m := range b.members.Layout.Members {
-		switch {
-		case m.ID == r.id():
-		case b.members.Down[m.ID] || r.observedPod(m.ID) == nil:
-			down = append(down, m.ID)
-		default:
-			connected = append(connected, m.ID)
+	for _, p := range r.allPools() {
+		for _, id := range p.firstReplicas(max(p.members, p.want)) {
+			switch {
+			case id == r.id() || !r.Topology.IsVotingPool(id.Pool):
+			case p.isReady(id.Ordinal):
+				connected = append(connected, id)
+			default:
+				down = append(down, id)
+			}
 		}
 	}
 	_, fixedIn, known := r.versionBlockingAdd(connected)
@@ -72,10 +74,10 @@ func refuseUnverifiedMemberAdd(r replacement, b *planBuilder) {
 	}
 	b.addRefusal(Refusal{
 		Code: "replicas-down", Cluster: r.id().Cluster,
-		Message: fmt.Sprintf("cannot replace %s: other replicas are down (%s), and the query for the database's member list failed, so "+
-			"quorate cannot verify that the database would accept a new member", r.id(), joinIDs(down)),
-		Hint: "re-run the command, because the query fails during a leader election. If it keeps failing, add " +
-			"--log-level debug to see the error",
+		Message: fmt.Sprintf("cannot replace %s: the query for the database's member list failed. Without it, quorate cannot verify that "+
+			"the database accepts a new member while these replicas are not ready: %s", r.id(), joinIDs(down)),
+		Hint: "re-run the command, in case a leader election caused the failure. If it fails again, check the quorum with " +
+			"`quorate status`, and pass --log-level debug to see the query's error",
 	})
 }
 

@@ -229,26 +229,42 @@ func TestReplaceWhileAnotherVoterIsDown(t *testing.T) {
 	})
 }
 
-// The member list query fails during a leader election. That must not skip the check of whether etcd accepts the new member.
+// The member list query fails during a leader election. That must not silently skip the checks that depend on the list.
 func TestReplaceWithoutAMemberList(t *testing.T) {
 	first, second := replicaIn("east", 0), replicaIn("east", 1)
-	plans := func(version string, lost []regions.ReplicaID, want ...string) func(*testSimulator) {
+	planWithoutList := func(f *testSimulator, w testTopology) *preparedRun {
+		in, _ := f.Replace(f.observeInput(w, "replace"), first)
+		for i := range in.Observed {
+			in.Observed[i].State.Members = nil
+		}
+		in.RemovalCheck = f.databaseClient(in).CheckRemoval(f.t.Context(), in, first)
+		return f.preparePlan(in, planner.BuildReplace(in, first), "replace")
+	}
+	etcdAfter := func(version string, fault func(*testSimulator), refusals ...string) func(*testSimulator) {
 		return func(f *testSimulator) {
 			w := fiveMemberEtcd().withImage("example.com/etcd:" + version)
 			f.mustApply(w, "install")
-			for _, id := range lost {
-				f.loseVolume(id)
-			}
-			in, _ := f.Replace(f.observeInput(w, "replace"), first)
-			for i := range in.Observed {
-				in.Observed[i].State.Members = nil
-			}
-			assert.DeepEqual(f.t, refusalCodes(&preparedRun{plan: planner.BuildReplace(in, first)}), want)
+			fault(f)
+			f.loseVolume(first)
+			assert.DeepEqual(f.t, refusalCodes(planWithoutList(f, w)), refusals)
 		}
 	}
+	loseSecond := func(f *testSimulator) { f.loseVolume(second) }
 	runScenarios(t, map[string]func(*testSimulator){
-		"another voter is down":               plans("v3.6.10", []regions.ReplicaID{first, second}, "replicas-down"),
-		"no other voter is down":              plans("v3.6.10", []regions.ReplicaID{first}),
-		"the version adds members regardless": plans("v3.6.11", []regions.ReplicaID{first, second}),
+		"another voter is down":               etcdAfter("v3.6.10", loseSecond, "replicas-down"),
+		"no other voter is down":              etcdAfter("v3.6.10", func(*testSimulator) {}),
+		"the version adds members regardless": etcdAfter("v3.6.11", loseSecond),
+		"another voter has no pod and no PVC": etcdAfter("v3.6.10", func(f *testSimulator) {
+			f.mutateLocked(func() {
+				f.clusters["west"].statefulSets["bank"].updateSpec(func(s *statefulSetSpec) { s.replicas = 1 })
+			})
+			time.Sleep(2 * time.Minute)
+			f.mutateLocked(func() { f.clusters["west"].deletePVCManually(replicaIn("west", 1), reclaimPolicyDelete) })
+		}, "replicas-down"),
+		"the skipped dry run is noted": func(f *testSimulator) {
+			w := sevenNodeCockroach()
+			f.mustApply(w, "install")
+			assert.Equal(f.t, len(planWithoutList(f, w).plan.Notes), len(f.prepareReplace(w, first, "listed").plan.Notes)+1)
+		},
 	})
 }
