@@ -68,8 +68,8 @@ func CheckRemoval(
 	return result
 }
 
-// removalCheckWithoutMemberList is inconclusive for a replacement, which replaces the volume before it removes the member. A scale-down
-// starts with the removal, whose command includes the checks.
+// removalCheckWithoutMemberList reports the skipped dry run of a replacement, because that run replaces the volume before it tries to
+// remove the member.
 func removalCheckWithoutMemberList(replaced []regions.ReplicaID) RemovalCheck {
 	if len(replaced) == 0 {
 		return RemovalCheck{}

@@ -50,11 +50,11 @@ func refuseBlockedMemberAdd(r replacement, b *planBuilder) {
 	b.addRefusal(refusal)
 }
 
-// refuseUnverifiedMemberAdd makes the same check if the member list is unknown, for example during a leader election. It assumes that
-// every replica of a voting pool is a voter, and refuses unless the database would accept the new member even then.
+// refuseUnverifiedMemberAdd is the fallback for refuseBlockedMemberAdd when the member list is unknown, for example during a leader
+// election. It counts every replica of a voting pool as a voter, and refuses unless the database is certain to accept the new member.
 func refuseUnverifiedMemberAdd(r replacement, b *planBuilder) {
 	if r.recorded != nil && !r.mustStartOver() && r.isMemberRemoved(*r.recorded) {
-		return // refusing no longer protects anything
+		return // the member is already removed, so let the run resume
 	}
 	var connected, down []regions.ReplicaID
 	for _, p := range r.allPools() {

@@ -252,6 +252,7 @@ func TestReplaceWithoutAMemberList(t *testing.T) {
 	loseSecond := func(f *testSimulator) { f.loseVolume(second) }
 	runScenarios(t, map[string]func(*testSimulator){
 		"another voter is down":               etcdAfter("v3.6.10", loseSecond, "replicas-down"),
+		"the image tag has no patch version":  etcdAfter("v3.6", loseSecond, "replicas-down"),
 		"no other voter is down":              etcdAfter("v3.6.10", func(*testSimulator) {}),
 		"the version adds members regardless": etcdAfter("v3.6.11", loseSecond),
 		"another voter has no pod and no PVC": etcdAfter("v3.6.10", func(f *testSimulator) {

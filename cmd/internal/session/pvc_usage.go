@@ -48,7 +48,8 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 		readings[i].State = state
 		group.Go(func() { readings[i].Nodes = w.queryKubelets(ctx, state) })
 	}
-	// hooks.quota.show may wait for each member of an unreachable cluster in turn. Only a status has prefetched it as a fallback.
+	// hooks.quota.show may wait for each member of an unreachable cluster in turn, so `quorate status` queries each replica instead.
+	// The monitor does not, because it has no prefetched result to fall back on.
 	var ownUsage [][]answers.QuotaUsage
 	if w.stragglers != nil && len(states) < len(observed) {
 		ownUsage = w.databaseWithTimingGroup(sizeTimingGroup).OwnQuotaUsage(ctx, states, hooks)
