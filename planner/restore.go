@@ -16,6 +16,9 @@ type RecoveryRequest struct {
 	Lost []string
 	// ChoosesSide is set if the user named the clusters to keep, so that the lost ones are fenced even if they have a quorum.
 	ChoosesSide bool
+	// RequireSnapshot, with ChoosesSide, refuses the plan if replicas run in the lost clusters and a snapshot of Recovery.Serving would
+	// not save their data.
+	RequireSnapshot bool
 	// Unfenced are the lost clusters whose replicas the user accepts may still run, or restart later.
 	Unfenced []string
 	// Prompts is set if the caller prompts for the other such clusters (Recovery.Unconfirmed), so that the plan is not refused.
@@ -60,7 +63,7 @@ type Recovery struct {
 	Stopped     []string `json:"stopped,omitempty"`
 	Unfenced    []string `json:"unfenced,omitempty"`
 	Unconfirmed []string `json:"unconfirmed,omitempty"`
-	// Serving is a replica of a lost cluster that has a quorum, from which the caller saves a snapshot before the run.
+	// Serving is the replica of a lost cluster from which the caller saves a snapshot before the run. It has a quorum, if any does.
 	Serving regions.ReplicaID `json:"serving,omitzero"`
 }
 

@@ -15,6 +15,9 @@ func (r *recoveryPlanner) planRecover(ps *planState, b *planBuilder) {
 	if r.refuseServingLostClusters(ps, b); len(b.plan.Refusals) > 0 {
 		return
 	}
+	if r.requireSnapshotOfOtherSide(ps, b); len(b.plan.Refusals) > 0 {
+		return
+	}
 	unfinished := lists.Filter(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Restore.IsUnfinished() })
 	for _, s := range unfinished {
 		if record := s.Record.Restore; !r.canContinue(*record) {

@@ -33,7 +33,8 @@ func recoverCommand(a *app) *cobra.Command {
 			"removes the lost clusters from the deployment lock and the state. If the survivors already have a quorum, nothing is " +
 			"rebuilt. Afterwards, add regions with `quorate apply`.\n\n" +
 			"In a split brain, --keep chooses the side that continues. recover saves a snapshot of the other side, stops its replicas " +
-			"and retains its volumes.\n\n" +
+			"and retains its volumes. If that side is running and no snapshot can be taken, recover refuses unless you pass " +
+			"--skip-snapshot.\n\n" +
 			"No volume is deleted. After an interruption or crash, re-run the command to resume. See docs/guides/disaster-recovery.md.",
 		Example: "  quorate recover --lost us-east,ap-south --dry-run\n  quorate recover --lost us-east,ap-south\n\n" +
 			"  # End a split brain: name every cluster of the side that continues\n  quorate recover --keep eu1,us2,ap2\n\n" +
@@ -62,6 +63,7 @@ func (c *recoverCmd) recoverDatabase(ctx context.Context) (err error) {
 			"run `quorate status`, which names the next command, or see docs/guides/disaster-recovery.md")
 	}
 	c.request.Operation, c.request.ChoosesSide = planner.OperationRecover, len(c.selection.Keep) > 0
+	c.request.RequireSnapshot = !c.skipSnapshot
 	if c.request.SkipVolumes, err = parseReplicaIDs("--skip-volume", c.skipVolumes); err != nil {
 		return err
 	}
@@ -72,7 +74,7 @@ func (c *recoverCmd) recoverDatabase(ctx context.Context) (err error) {
 // saveOtherSide saves a snapshot of the database that is about to be fenced, so that its writes can be read without its volumes.
 func (c *recoverCmd) saveOtherSide(ctx context.Context) error {
 	w, from := c.prepared.clusters, c.prepared.plan.Recovery.Serving
-	if from == (regions.ReplicaID{}) || c.skipSnapshot || w.Profile.Snapshots == nil {
+	if from == (regions.ReplicaID{}) || c.skipSnapshot {
 		return nil
 	}
 	name := fmt.Sprintf("%s-%s-%s.db", c.prepared.plan.Deployment, from.Cluster, c.now().UTC().Format("20060102T150405Z"))
