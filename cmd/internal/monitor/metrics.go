@@ -91,6 +91,12 @@ func deploymentMetrics(s Snapshot, check view.SurvivalCheck) []*dto.MetricFamily
 	for _, c := range s.Status.Clusters {
 		m.addReplicaCounts(s.Topology, c)
 	}
+	unqueried := 0
+	for _, t := range s.Status.Tombstones {
+		unqueried += t.UnqueriedReplicas
+	}
+	m.add("quorate_tombstone_replicas_unqueried", "Number of running replicas in tombstoned (removed) clusters that may have a quorum "+
+		"of their own.", float64(unqueried))
 	m.addRunActivity(s.Status)
 	if !regions.DatabaseHasData(s.Topology, s.States) {
 		return m.families

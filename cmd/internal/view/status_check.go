@@ -109,9 +109,13 @@ func (s *Status) toleranceRules(f condition.Facts, goal regions.Failure) []check
 			"the result depends on ready replicas that could not be queried; check that `kubectl exec` works in every cluster",
 		},
 		{
-			f.Tombstones.UnqueriedReplicas > 0 && !s.ReadinessOnly, GoalUnknown, "tombstone-not-queried",
+			f.Tombstones.UnqueriedReplicas > 0, GoalUnknown, "tombstone-not-queried",
 			"a split brain cannot be ruled out, because replicas in a tombstoned (removed) cluster could not be queried; " +
 				"check that `kubectl exec` works in " + strings.Join(f.Tombstones.UnqueriedClusters, ", "),
+		},
+		{
+			f.Tombstones.Conflict && (f.Quorum.Verdict != quorum.Held || s.confirmedTolerance != nil), GoalUnknown, "tombstone-not-queried",
+			"a split brain cannot be ruled out, because two groups of clusters have removed each other, and not all replicas were queried",
 		},
 		// A replica that is down or restarting explains a failing health check, and the fault tolerance already counts that replica.
 		{

@@ -72,7 +72,13 @@ func newTombstoneStatus(c planner.TombstonedCluster) TombstoneStatus {
 		t.State, t.CAKey = tombstoneReachable, c.HasCAKey
 		t.RunningReplicas = len(lists.Filter(c.Observed.State.Pods, regions.PodState.Running))
 		t.HasQuorum = slices.ContainsFunc(c.Reports, regions.ReplicaReport.HasQuorum)
-		t.UnqueriedReplicas = len(lists.Filter(c.Reports, func(r regions.ReplicaReport) bool { return r.Unqueried }))
+		t.UnqueriedReplicas = len(lists.Filter(planner.PossiblyRunningReplicas([]regions.ClusterState{c.Observed.State}),
+			func(id regions.ReplicaID) bool {
+				if at := slices.IndexFunc(c.Reports, func(r regions.ReplicaReport) bool { return r.Replica == id }); at >= 0 {
+					return !c.Reports[at].HasQuorum() && !c.Reports[at].NoLeader
+				}
+				return regions.FindPod(c.Observed.State, id).Running()
+			}))
 	}
 	return t
 }

@@ -114,6 +114,33 @@ func TestUnqueriedTombstonedReplicasMayBeASplitBrain(t *testing.T) {
 	assert.Equal(t, s.buildStatus().Tombstones[0].UnqueriedReplicas, 1)
 }
 
+// A monitor without --query-database relies on pod readiness, which says nothing about a second database.
+func TestRunningTombstonedReplicasAreNeverAssumedHarmless(t *testing.T) {
+	t.Parallel()
+	for name, edit := range map[string]func(s *statusFixture, last *regions.ReplicaReport){
+		"queries are disabled": func(_ *statusFixture, r *regions.ReplicaReport) {
+			*r = regions.ReplicaReport{Replica: r.Replica, Unqueried: true}
+		},
+		"the database does not respond": func(_ *statusFixture, r *regions.ReplicaReport) {
+			*r = regions.ReplicaReport{Replica: r.Replica, Problem: "context deadline exceeded"}
+		},
+		"the profile has no quorum check": func(s *statusFixture, _ *regions.ReplicaReport) { s.reports = nil },
+	} {
+		s := newStatusFixture(t)
+		tombstoneStatusCases()["tombstone-reachable"].edit(s)
+		edit(s, &s.reports[len(s.reports)-1])
+		status := s.buildStatus()
+		status.ReadinessOnly = true
+		assert.Check(t, status.CheckSurvival().Reason == "tombstone-not-queried" && status.Tombstones[0].UnqueriedReplicas == 1, name)
+	}
+
+	s := newStatusFixture(t)
+	tombstoneStatusCases()["tombstone-conflict"].edit(s)
+	status := s.buildStatus()
+	status.ReadinessOnly = true
+	assert.Equal(t, status.CheckSurvival().Reason, "tombstone-not-queried")
+}
+
 func TestOnlyTombstonedClustersWithUnqueriedReplicasAreReported(t *testing.T) {
 	t.Parallel()
 	s := newStatusFixture(t)

@@ -21,6 +21,17 @@ groups:
           summary: Separate groups of replicas of {{ $labels.deployment }} each have a quorum.
           runbook_url: https://git.example.com/quorate/docs/guides/disaster-recovery.md#split-brain
 
+      # One monitor suffices, because the others may not reach the cluster that has returned.
+      - alert: QuorateSplitBrainPossible
+        expr: |
+          max by (deployment) (quorate_tombstone_replicas_unqueried) > 0
+            or max by (deployment) (quorate_survival_check_info{reason="tombstone-not-queried"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Replicas of {{ $labels.deployment }} are running in a removed cluster, and may be serving as a second database.
+          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
+
       - alert: QuorateSurvivalGoalNotMet
         expr: |
           max by (deployment) (quorate_survival_check{result="not-met"}) == 1

@@ -64,6 +64,34 @@ tests:
           - {value: 1, labels: '{alertname="QuorateSplitBrain", deployment="split"}'}
           - {value: 1, labels: '{alertname="QuorateCriticalState", deployment="deleted", state="data-goes"}'}
 
+  - name: only one monitor sees a removed cluster return, or another reason hides it
+    interval: 1m
+    input_series:
+      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+        values: 1x300
+      - series: quorate_survival_check_info{deployment="bank", instance="a", reason="tombstone-not-queried"}
+        values: _ _ 1x3 stale
+      - series: quorate_survival_check_info{deployment="bank", instance="b", reason=""}
+        values: 1x9
+      - series: quorate_tombstone_replicas_unqueried{deployment="bank", instance="b"}
+        values: 0x9
+      - series: quorate_survival_check_info{deployment="evacuated", reason="evacuated"}
+        values: 1x9
+      - series: quorate_tombstone_replicas_unqueried{deployment="evacuated"}
+        values: 0x1 2x3 0x3
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {value: 1, labels: '{alertname="QuorateSplitBrainPossible", deployment="bank"}'}
+          - {value: 1, labels: '{alertname="QuorateSplitBrainPossible", deployment="evacuated"}'}
+      - expr: *firing
+        eval_time: 7m
+        exp_samples: []
+
   - name: one monitor is cut off, and after 20 minutes both are
     interval: 1m
     input_series:
