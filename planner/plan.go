@@ -55,6 +55,8 @@ type Plan struct {
 	Without []string `json:"without,omitempty"`
 	// ExpectsNodes is set if no step waits for a schedulable node, because nodes are added on demand.
 	ExpectsNodes bool `json:"expects_nodes,omitempty"`
+	// AcceptsOutage is set if the user accepts that the run leaves the database without a quorum.
+	AcceptsOutage bool `json:"accepts_outage,omitempty"`
 	// Unasked are the topology fields, such as rollout.backupCommand, whose checks were skipped during planning. The run makes them
 	// first, and is refused if one fails.
 	Unasked []string `json:"unasked,omitempty"`

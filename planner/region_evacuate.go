@@ -37,6 +37,7 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 		e.addSteps(ps, b, 0)
 	}})
 	p.Summary.Added = 0 // only an apply starts missing replicas
+	p.AcceptsOutage = e.Unavailable
 	return p
 }
 

@@ -70,6 +70,7 @@ func (g healthChecker) waitUntilHealthyFor(ctx context.Context, interval time.Du
 			fallthrough
 		default:
 			g.run.recordReplicationStatus(v, fullyReplicated)
+			g.run.recordHealthCheck(err == nil) // a replica may belong to another database
 			return nil, err
 		}
 		return missing, nil
@@ -95,6 +96,7 @@ func (g healthChecker) checkHealthAndIdentity(ctx context.Context, v clusterSnap
 
 // checkHealth queries every cluster. It returns the problems, and whether the data is fully replicated.
 func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (missing []string, fullyReplicated bool) {
+	defer func() { g.run.recordHealthCheck(len(missing) == 0) }()
 	if unreachable := v.describeUnreachable(g.run.activeClusters()); len(unreachable) > 0 {
 		return unreachable, false
 	}
@@ -175,7 +177,11 @@ func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id 
 		check.Tables[i].RunOn = hooks.RunOnOneReplicaPerCluster
 	}
 	responses, _ := db.client().QueryHealth(ctx, check, id.Cluster, []dbclient.Pod{{ID: id, Host: db.advertisedHost(id)}})
-	return len(answers.EvaluateHealthExcluding(check, g.run.Profile.SeedPort, responses, g.expectedHosts(v), g.optionalHosts(v))) == 0
+	if len(answers.EvaluateHealthExcluding(check, g.run.Profile.SeedPort, responses, g.expectedHosts(v), g.optionalHosts(v))) > 0 {
+		g.run.recordHealthCheck(false) // only a check of all clusters clears this
+		return false
+	}
+	return true
 }
 
 // queryCluster runs the health check's commands in a cluster. It returns nothing for a cluster that should have no replicas. Ready

@@ -75,6 +75,7 @@ type planExecution struct {
 	activeFaults      activeFaults
 	history           *historyRecorder
 	replication       replicationTracker
+	health            healthReporter
 	verifiedTemplates verifiedTemplates
 	fullRestart       *fullRestartBaseline // nil until a full restart deletes the pods
 	sharedReads       sharedReads
@@ -163,6 +164,9 @@ func (x *planExecution) runPlan(parent context.Context) error {
 	}
 	if err == nil {
 		err = x.verifyFinalState(ctx)
+	}
+	if err == nil {
+		err = x.verifyFinalQuorum(ctx)
 	}
 	x.history.setOutcome(parent, err)
 	if err == nil {

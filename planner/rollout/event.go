@@ -59,8 +59,10 @@ type Health struct {
 	Replicas []ReplicaHealth        `json:"replicas"`         // including those being removed, in rollout order
 	Silent   []string               `json:"silent,omitempty"` // unreachable clusters, sorted
 	Exposure regions.FaultTolerance `json:"exposure"`         // the current fault tolerance
-	// Unsure means that Exposure is based only on readiness: the database has not confirmed full replication yet.
+	// Unsure means that the fault tolerance is unknown. Exposure is then based only on readiness, which the database has not confirmed.
 	Unsure bool `json:"unsure,omitempty"`
+	// HealthCheckFailed means that Unsure is set because the last database health check failed or got no response.
+	HealthCheckFailed bool `json:"health_check_failed,omitempty"`
 }
 
 // ReplicaHealth is the status of one replica.

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"quorate.dev/quorate/planner"
@@ -16,20 +18,40 @@ import (
 // minHealthEventInterval keeps short-lived states out of the output.
 const minHealthEventInterval = time.Second
 
+// healthReporter holds what the health events know besides the watched state.
+type healthReporter struct {
+	checkFailed atomic.Bool // the last database health check failed or got no response
+	mu          sync.Mutex  // keeps the events in order
+	last        *Health
+}
+
+// recordHealthCheck stores the result of a database health check, and triggers a health event if it changed. Replicas can be ready while
+// they are cut off from their peers, so the fault tolerance is unknown from a failed check until the next successful one.
+func (x *planExecution) recordHealthCheck(passed bool) {
+	if x.health.checkFailed.Swap(!passed) == passed {
+		x.watchCache.mu.Lock()
+		defer x.watchCache.mu.Unlock()
+		x.watchCache.wakeWaiters()
+	}
+}
+
 // emitHealthEvents emits an event whenever health changes, and a final one when ctx is cancelled.
 func (x *planExecution) emitHealthEvents(ctx context.Context) {
-	var last *Health
-	for ended := false; ; {
-		v, changed := x.watchCache.latestSnapshot()
-		if current := x.currentHealth(v); len(v.states) > 0 && !reflect.DeepEqual(current, last) {
-			last = current
-			x.emitEvent(Event{Type: EventHealth, Health: current})
-		}
-		if ended {
-			return
-		}
-		ended = !x.waitForNextChange(ctx, changed)
+	for x.waitForNextChange(ctx, x.emitHealthIfChanged()) {
 	}
+	x.emitHealthIfChanged()
+}
+
+// emitHealthIfChanged returns a channel that is closed at the next change.
+func (x *planExecution) emitHealthIfChanged() <-chan struct{} {
+	x.health.mu.Lock()
+	defer x.health.mu.Unlock()
+	v, changed := x.watchCache.latestSnapshot()
+	if current := x.currentHealth(v); len(v.states) > 0 && !reflect.DeepEqual(current, x.health.last) {
+		x.health.last = current
+		x.emitEvent(Event{Type: EventHealth, Health: current})
+	}
+	return changed
 }
 
 // waitForNextChange waits for minHealthEventInterval and then for a change. It returns false once ctx is cancelled.
@@ -43,8 +65,18 @@ func (x *planExecution) currentHealth(v clusterSnapshot) *Health {
 	if rules := x.rebalancedRules.Load(); rules != nil {
 		h.Exposure = planner.DisplayedFaultTolerance(*rules, x.Topology, v.reachableStates(), departures)
 	}
-	h.Unsure = toleratesAnyFailure(h.Exposure) && x.replication.isUnconfirmed(v) || hasUnconfirmedRemoval(v, x.plan, departures)
+	h.HealthCheckFailed = x.health.checkFailed.Load() && h.Exposure.HasQuorum() // without a quorum, there is nothing to overstate
+	h.Unsure = h.HealthCheckFailed || toleratesAnyFailure(h.Exposure) && x.replication.isUnconfirmed(v) ||
+		hasUnconfirmedRemoval(v, x.plan, departures)
 	return h
+}
+
+// replicationRules returns the rules that determine the fault tolerance at this point of the run.
+func (x *planExecution) replicationRules() []regions.ReplicationRule {
+	if rules := x.rebalancedRules.Load(); rules != nil {
+		return regions.DistinctRules(*rules)
+	}
+	return x.plan.Promise.Replication
 }
 
 // hasUnconfirmedRemoval reports whether the pod of a replica that is being removed has stopped before the database confirmed the removal.

@@ -108,6 +108,9 @@ func (a *app) applyOnFailurePolicy(ctx context.Context, w *session.Clusters, pla
 		plan.Summary.Disruptive == 0 {
 		return runErr
 	}
+	if lost, ok := errors.AsType[*rollout.NoQuorumError](runErr); ok && !lost.CausedByUpdate {
+		return runErr
+	}
 	if w.AutoRollback == nil || w.AutoRollback.Target.Worked {
 		return a.addRollbackHint(ctx, w, runErr)
 	}

@@ -175,6 +175,9 @@ func renderFaultTolerance(p PlanRecord) safeHTML {
 }
 
 func describeFaultTolerance(h *rollout.Health) string {
+	if h.HealthCheckFailed {
+		return view.DescribeUnknownTolerance(h)
+	}
 	if h.Unsure {
 		return "unknown (full replication not yet confirmed by the database)"
 	}

@@ -138,6 +138,8 @@ func (r *runState) heartbeatText(now time.Time) string {
 	}
 	if e := r.currentFaultTolerance(); e != nil {
 		parts = append(parts, "the database "+e.String())
+	} else if r.hasFailedHealthCheck() {
+		parts = append(parts, "the fault tolerance is "+DescribeUnknownTolerance(r.health))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -220,9 +222,11 @@ func (p *ProgressPrinter) End(err error) {
 	}
 }
 
-// printSummary prints the outcome, followed by the fault tolerance if it is known.
+// printSummary prints the outcome and the fault tolerance.
 func (p *ProgressPrinter) printSummary(outcome string) {
 	switch e := p.state.currentFaultTolerance(); {
+	case p.state.hasFailedHealthCheck():
+		outcome += " The fault tolerance is " + DescribeUnknownTolerance(p.state.health) + "."
 	case e == nil:
 	case !e.HasQuorum() && HasUnreachableReplicas(p.state.health):
 		outcome += " Too few replicas are reachable to confirm a quorum."

@@ -69,7 +69,7 @@ func (r *runState) describeFaultTolerance(s Style) string {
 	case r.installing:
 		return "Fault tolerance: " + notInitialisedText
 	case r.health.Unsure:
-		return "Fault tolerance: unknown until the database reports that all data is fully replicated"
+		return "Fault tolerance: " + DescribeUnknownTolerance(r.health)
 	case !e.HasQuorum():
 		return label + s.colourise(ansiRed, text)
 	case r.survivalGoal != "" && r.survivalGoal != regions.FailureNone && !e.Survives[r.survivalGoal]:

@@ -49,6 +49,16 @@ func (r *runState) currentFaultTolerance() *regions.FaultTolerance {
 	return &r.health.Exposure
 }
 
+func (r *runState) hasFailedHealthCheck() bool { return r.health != nil && r.health.HealthCheckFailed }
+
+// DescribeUnknownTolerance returns the text that replaces the fault tolerance if h.Unsure is set.
+func DescribeUnknownTolerance(h *rollout.Health) string {
+	if h.HealthCheckFailed {
+		return "unknown, because the last database health check did not pass"
+	}
+	return "unknown until the database reports that all data is fully replicated"
+}
+
 func (r *runState) updateHealth(health *rollout.Health) {
 	if r.health = health; health == nil {
 		return

@@ -19,3 +19,17 @@ func TestFaultToleranceIsHiddenUntilDataIsReplicated(t *testing.T) {
 		t.Errorf("fault tolerance is shown although it is unknown:\n%s", lines())
 	}
 }
+
+func TestOutputAfterAFailedHealthCheckSaysThatTheToleranceIsUnknown(t *testing.T) {
+	t.Parallel()
+	var summary strings.Builder
+	p := &ProgressPrinter{out: &summary, state: *sampleRunState()}
+	r, now := &p.state, sampleRunStart.Add(time.Minute)
+	r.health.Unsure, r.health.HealthCheckFailed = true, true
+	p.printSummary("")
+	for _, text := range []string{summary.String(), r.heartbeatText(now), r.describeFaultTolerance(Style{})} {
+		if !strings.Contains(text, DescribeUnknownTolerance(r.health)) || strings.Contains(strings.ToLower(text), "tolerates") {
+			t.Errorf("the fault tolerance is not shown as unknown: %s", text)
+		}
+	}
+}
