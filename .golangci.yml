@@ -93,7 +93,7 @@ linters:
       rules:
         pure:
           list-mode: lax
-          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/{hooks,manifest,profiles,survival}/*.go", "!$test"]
+          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/{hooks,manifest,profiles,safety,survival}/*.go", "!$test"]
           deny:
             - {pkg: os$, desc: pure packages take an fs.FS}
             - {pkg: os/exec, desc: pure packages must not start processes}

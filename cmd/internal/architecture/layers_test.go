@@ -81,6 +81,7 @@ func layerRules() []layerRule {
 		{"planner", layerPure, []string{
 			"regions", "regions/certificates", "dns", "kustomize", "kustomize/answers", "kustomize/startup", "internal/*",
 		}},
+		{"internal/safety", layerPure, []string{"regions", "planner", "internal/quorum", "internal/evidence"}},
 		{"planner/access", layerPure, []string{"regions"}},
 		{"planner/preflight", layerPure, []string{"regions", "regions/addresses", "internal/hostnetwork"}},
 		{"planner/journal", layerEngine, []string{"planner"}},

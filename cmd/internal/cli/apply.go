@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -103,7 +104,7 @@ func (a applyCmd) applyOnce(ctx context.Context, approval approvalOptions, skipP
 				return preparedPlan{}, err
 			}
 			a.session.RecordRebuiltClusterUIDs(w, observed)
-			if target := a.session.FindInterruptedRollback(w, observed); target != nil {
+			if target := safety.FindInterruptedRollback(w.PlanInput(observed)); target != nil {
 				return a.resumeRollback(ctx, w, *target, approval)
 			}
 			plan := planner.Build(w.PlanInput(observed))

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -122,7 +123,7 @@ func (a applyCmd) resumeSavedPlan(ctx context.Context, file string, saved *plann
 	if err != nil {
 		return preparedPlan{}, err
 	}
-	if target := a.session.FindInterruptedRollback(w, observed); target != nil {
+	if target := safety.FindInterruptedRollback(w.PlanInput(observed)); target != nil {
 		return a.resumeRollback(ctx, w, *target, approval)
 	}
 	plan, drift := planner.ReplanSaved(saved, w.PlanInput(observed))

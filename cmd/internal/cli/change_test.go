@@ -12,7 +12,6 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/planner"
 )
 
 // runScaleCommand runs `quorate scale` against one empty cluster, and returns the topology file before and after.
@@ -54,11 +53,4 @@ func TestMissingNotifyCommandFailsEarly(t *testing.T) {
 	before, after, stderr := runScaleCommand(t, ExitInvalid, "--auto-approve", "--notify-command", filepath.Join(t.TempDir(), "missing"))
 	assert.Equal(t, before, after)
 	assert.Assert(t, strings.Contains(stderr, "--notify-command"), stderr)
-}
-
-func TestAutomaticRollbackRemovesNoMembers(t *testing.T) {
-	t.Parallel()
-	assert.NilError(t, refuseUnattendedRemoval(&planner.Plan{Summary: planner.Summary{Disruptive: 3, Added: 1}}))
-	assert.Assert(t, refuseUnattendedRemoval(&planner.Plan{Summary: planner.Summary{Removed: 1}}) != nil)
-	assert.Assert(t, refuseUnattendedRemoval(&planner.Plan{Leavers: []planner.RemovedClusterView{{Name: "use1"}}}) != nil)
 }

@@ -17,7 +17,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/safety"
 )
 
 func TestStatusCheckExitCode(t *testing.T) {
@@ -36,7 +36,7 @@ func TestStatusCheckExitCode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			code, output := runAgainstEtcd(t, test.members, "status", "--check")
-			var got struct{ Check view.SurvivalCheck }
+			var got struct{ Check safety.SurvivalCheck }
 			assert.NilError(t, json.Unmarshal([]byte(output), &got))
 			assert.Equal(t, string(got.Check.Result)+" "+got.Check.Reason, test.result+" "+test.reason, output)
 			assert.Equal(t, got.Check.DatabaseChecked, !test.members[0].denyExec)
@@ -125,7 +125,7 @@ func TestMonitorRefreshReloadsFilesAndStaysWithinItsRole(t *testing.T) {
 	o := monitorOptions{timeout: time.Hour}
 	a.session = a.newSession("quorate monitor")
 	a.session.Monitor = &o.access
-	expectResult := func(want view.CheckResult) {
+	expectResult := func(want safety.CheckResult) {
 		t.Helper()
 		snapshot, err := monitorCmd{a}.collectSnapshot(t.Context(), o)
 		assert.NilError(t, err)
@@ -137,14 +137,14 @@ func TestMonitorRefreshReloadsFilesAndStaysWithinItsRole(t *testing.T) {
 		}
 		return found
 	}
-	expectResult(view.GoalUnknown)
+	expectResult(safety.GoalUnknown)
 	replaceInFile(t, kubeconfig, "token: expired", "token: rotated")
-	expectResult(view.GoalMet)
+	expectResult(safety.GoalMet)
 	for _, text := range []string{"/exec", "/proxy", "/secrets", "POST", "PATCH", "PUT"} {
 		assert.Check(t, !sent(text), text)
 	}
 	o.access = session.MonitorAccess{QueryDatabase: true, QueryKubelets: true}
-	expectResult(view.GoalUnknown) // the API servers deny exec
+	expectResult(safety.GoalUnknown) // the API servers deny exec
 	assert.Check(t, sent("/exec") && sent("/proxy"))
 	replaceInFile(t, topology, "profile:", "typo:")
 	_, err := monitorCmd{a}.collectSnapshot(t.Context(), o)

@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -101,18 +102,28 @@ func (a *app) confirmUnverifiedRun(ctx context.Context, target regions.RollbackT
 	return err
 }
 
-// applyOnFailurePolicy applies rollout.onFailure after a failed run, and returns the combined outcome. It does not roll back if the same
-// pod templates have worked before, as when a repair or a certificate renewal fails.
+// failureCauseOf classifies the result of a run for the rollback policy.
+func failureCauseOf(runErr error) safety.FailureCause {
+	lost, isLost := errors.AsType[*rollout.NoQuorumError](runErr)
+	switch {
+	case !hasErrorType[*rollout.StoppedError](runErr) || exitCode(runErr) != ExitError:
+		return safety.OtherCause
+	case !isLost:
+		return safety.StepFailed
+	case lost.CausedByUpdate:
+		return safety.QuorumLostByUpdate
+	}
+	return safety.QuorumLost
+}
+
+// applyOnFailurePolicy applies rollout.onFailure after a failed run, and returns the combined outcome.
 func (a *app) applyOnFailurePolicy(ctx context.Context, w *session.Clusters, plan *planner.Plan, runErr error) error {
-	if !hasErrorType[*rollout.StoppedError](runErr) || exitCode(runErr) != ExitError || w.RollbackFrom != "" ||
-		plan.Summary.Disruptive == 0 {
+	switch safety.AfterFailedRun(w.DescribeRun(plan), failureCauseOf(runErr), w.AutoRollback) {
+	case safety.ReportFailure:
 		return runErr
-	}
-	if lost, ok := errors.AsType[*rollout.NoQuorumError](runErr); ok && !lost.CausedByUpdate {
-		return runErr
-	}
-	if w.AutoRollback == nil || w.AutoRollback.Target.Worked {
+	case safety.SuggestRollback:
 		return a.addRollbackHint(ctx, w, runErr)
+	case safety.RollBack:
 	}
 	a.printError(runErr)
 	fmt.Fprintln(a.err, "rolling back automatically, as configured in rollout.onFailure")
@@ -135,9 +146,6 @@ func (a *app) applyOnFailurePolicy(ctx context.Context, w *session.Clusters, pla
 
 // addRollbackHint suggests a rollback after a failed run, if one is possible.
 func (a *app) addRollbackHint(ctx context.Context, w *session.Clusters, runErr error) error {
-	if w.IsMaintenance {
-		return runErr
-	}
 	observed, err := w.Observe(ctx, false)
 	if err != nil || a.session.SuggestRollback(ctx, w, observed) == nil {
 		return runErr
@@ -158,7 +166,7 @@ func (a *app) runRollback(ctx context.Context, w *session.Clusters, target regio
 	) {
 		p, err := a.observeAndPlanRollback(ctx, w, target)
 		if err == nil && approval.autoApprove {
-			err = refuseUnreviewedProfile(w.Topology, p.plan)
+			err = session.WithSafetyHint(safety.CheckUnreviewedProfile(w.Topology, p.plan))
 		}
 		return p, err
 	}})
@@ -173,29 +181,9 @@ func runAutomaticRollback(ctx context.Context, a *app, w *session.Clusters, targ
 			if err != nil {
 				return p, err
 			}
-			return p, cmp.Or(refuseUnattendedRemoval(p.plan), refuseUnreviewedProfile(w.Topology, p.plan))
+			return p, session.WithSafetyHint(safety.CheckAutoRollbackPlan(w.Topology, p.plan))
 		},
 	})
-}
-
-// refuseUnreviewedProfile rejects a rollback without a prompt that would approve another profile than the current topology's. The earlier
-// topology may name another directory, whose commands no plan has shown.
-func refuseUnreviewedProfile(current *regions.Topology, plan *planner.Plan) error {
-	if len(plan.ClustersApprovingProfile()) == 0 || current.ProfileSource != nil && current.ProfileSource.Digest == plan.Profile.Digest {
-		return nil
-	}
-	return failure.WithHint(fmt.Errorf("the rollback needs manual approval, because it would run the commands of profile %s",
-		regions.SafeValue(plan.Profile.Path)), "run `quorate rollback` to review and approve the plan")
-}
-
-// refuseUnattendedRemoval rejects an automatic rollback that removes replicas, because removal is irreversible and the plan was not
-// reviewed.
-func refuseUnattendedRemoval(plan *planner.Plan) error {
-	if plan.Summary.Removed+len(plan.Leavers) == 0 {
-		return nil
-	}
-	return failure.WithHint(errors.New("the rollback needs manual approval, because it would remove newly added replicas"),
-		"run `quorate rollback` to review and approve the plan")
 }
 
 func (a *app) observeAndPlanRollback(ctx context.Context, w *session.Clusters, target regions.RollbackTarget) (preparedPlan, error) {

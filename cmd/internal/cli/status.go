@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -79,18 +80,18 @@ func (a statusCmd) printStatus(ctx context.Context, check bool) error {
 }
 
 // survivalCheckError reports that the survival goal is not met or cannot be determined.
-type survivalCheckError struct{ check view.SurvivalCheck }
+type survivalCheckError struct{ check safety.SurvivalCheck }
 
 func (e survivalCheckError) Error() string {
-	if e.check.Result == view.GoalUnknown {
+	if e.check.Result == safety.GoalUnknown {
 		return "cannot determine whether the survival goal is met: " + e.check.Message
 	}
 	return "the survival goal (" + string(e.check.Goal) + ") is not met: " + e.check.Message
 }
 
 // newSurvivalCheckError returns nil if the goal is met.
-func newSurvivalCheckError(check view.SurvivalCheck) error {
-	if check.Result == view.GoalMet {
+func newSurvivalCheckError(check safety.SurvivalCheck) error {
+	if check.Result == safety.GoalMet {
 		return nil
 	}
 	return failure.WithHint(survivalCheckError{check}, "look up the reason "+check.Reason+" in docs/reference/states.md#survival-check")

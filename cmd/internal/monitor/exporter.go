@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/regions"
 )
 
@@ -111,7 +112,7 @@ func (e *Exporter) refresh(ctx context.Context) {
 }
 
 // logNewFindings logs the causes that labels cannot carry, once per occurrence, and returns the current findings.
-func (e *Exporter) logNewFindings(ctx context.Context, s *view.Status, check view.SurvivalCheck, logged map[string]bool) map[string]bool {
+func (e *Exporter) logNewFindings(ctx context.Context, s *view.Status, check safety.SurvivalCheck, logged map[string]bool) map[string]bool {
 	current := map[string]bool{}
 	warn := func(key, message string, attributes ...any) {
 		if current[key] = true; !logged[key] {
@@ -123,7 +124,7 @@ func (e *Exporter) logNewFindings(ctx context.Context, s *view.Status, check vie
 			warn("cluster "+c.Name, "cluster is unreachable", "cluster", c.Name, "err", regions.SafeLine(c.Error))
 		}
 	}
-	if check.Result != view.GoalMet {
+	if check.Result != safety.GoalMet {
 		warn("check "+check.Reason, "survival check failed: "+check.Message, "result", check.Result, "reason", check.Reason)
 	}
 	return current

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -77,7 +78,7 @@ func exporterMetrics(r refreshResult, current bool) []*dto.MetricFamily {
 }
 
 // deploymentMetrics omits every value that the snapshot does not establish.
-func deploymentMetrics(s Snapshot, check view.SurvivalCheck) []*dto.MetricFamily {
+func deploymentMetrics(s Snapshot, check safety.SurvivalCheck) []*dto.MetricFamily {
 	m := &metricSet{deployment: s.Status.Deployment}
 	m.addSurvivalCheck(s.Status, check)
 	for _, c := range s.Status.Clusters {
@@ -115,9 +116,9 @@ func deploymentMetrics(s Snapshot, check view.SurvivalCheck) []*dto.MetricFamily
 	return m.families
 }
 
-func (m *metricSet) addSurvivalCheck(s *view.Status, check view.SurvivalCheck) {
+func (m *metricSet) addSurvivalCheck(s *view.Status, check safety.SurvivalCheck) {
 	addEnum(m, "quorate_survival_check", "1 for the current result of `quorate status --check`.", "result", check.Result,
-		view.GoalMet, view.GoalNotMet, view.GoalUnknown)
+		safety.GoalMet, safety.GoalNotMet, safety.GoalUnknown)
 	m.add("quorate_survival_check_info", "The goal that applies now, and the reason if it is not met or unknown.", 1,
 		"goal", string(check.Goal), "reason", check.Reason, "conditional", strconv.FormatBool(check.Conditional),
 		"database_checked", strconv.FormatBool(check.DatabaseChecked))
@@ -129,7 +130,7 @@ func (m *metricSet) addSurvivalCheck(s *view.Status, check view.SurvivalCheck) {
 		"state", string(code), "level", severityNames[severity])
 }
 
-func (m *metricSet) addFaultTolerance(s *view.Status, check view.SurvivalCheck) {
+func (m *metricSet) addFaultTolerance(s *view.Status, check safety.SurvivalCheck) {
 	if s.Quorum != nil {
 		addEnum(m, "quorate_quorum_state", "1 for the current state of the database's quorum.", "state", s.Quorum.State,
 			quorum.Held, quorum.Presumed, quorum.Lost, quorum.Unknown, quorum.SplitBrain)
@@ -171,7 +172,7 @@ func (m *metricSet) addRunActivity(s *view.Status) {
 	m.add("quorate_run_active", "1 if a run holds the deployment lock.", oneIf(run.Active))
 	m.add("quorate_run_unfinished", "1 if a run ended early and left a change half done.", oneIf(run.Unfinished))
 	addEnum(m, "quorate_run_waiting", "1 if the active run may not take down the next replica for this reason.", "reason", run.WaitingFor,
-		view.WaitResume, view.WaitApproval, view.WaitWindow)
+		safety.WaitResume, safety.WaitApproval, safety.WaitWindow)
 	if !run.Started.IsZero() {
 		m.add("quorate_run_start_timestamp_seconds", "Unix time at which the active run started.", unixSeconds(run.Started))
 		m.add("quorate_run_last_progress_timestamp_seconds", "Unix time at which the active run last recorded progress.",
@@ -266,7 +267,7 @@ func (m *metricSet) addLastDrill(s Snapshot) {
 }
 
 // addAvailability marks whether expected data could be read. It skips unreachable clusters, which are already marked.
-func (m *metricSet) addAvailability(s Snapshot, kind DataKind, check view.SurvivalCheck) {
+func (m *metricSet) addAvailability(s Snapshot, kind DataKind, check safety.SurvivalCheck) {
 	add := func(available bool, labels ...string) {
 		m.add("quorate_data_available", "1 if this kind of data could be read completely.", oneIf(available),
 			append([]string{"kind", string(kind)}, labels...)...)

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/helperpod"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
@@ -94,7 +95,7 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 		At: started.UTC().Truncate(time.Second), Revision: result.Snapshot.Revision, DatabaseID: source.DatabaseID,
 		ToFile: request.Path != "", Quorum: source.Serves,
 	}
-	if source.isAuthoritative {
+	if source.IsAuthoritative {
 		w.recordBackup(ctx, candidates, &result, warnings)
 	}
 	result.Warnings = warnings.lines
@@ -177,9 +178,9 @@ func (w *Clusters) selectUsableClusters(
 		return nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("cluster %q is not in %s", name, w.File)),
 			"run `quorate status` to list the clusters and their replicas")
 	}
-	active := activeClusters(planner.ReachableStates(observed))
+	active := lists.Map(safety.ActiveClusters(planner.ReachableStates(observed)), func(s regions.ClusterState) string { return s.Cluster })
 	usable := lists.Filter(observed, func(o planner.Observation) bool {
-		return o.Unreachable == "" && (name != "" || containsCluster(active, o.Cluster))
+		return o.Unreachable == "" && (name != "" || slices.Contains(active, o.Cluster))
 	})
 	if len(usable) > 0 {
 		return usable, nil
@@ -195,7 +196,7 @@ func errNoActiveCluster() error {
 
 func (w *Clusters) chooseBackupSource(
 	ctx context.Context, observed []planner.Observation, from regions.ReplicaID, warnings *warningList,
-) (candidates backupCandidates, source backupSource, err error) {
+) (candidates safety.BackupCandidates, source safety.BackupSource, err error) {
 	usable, err := w.selectUsableClusters(ctx, access.Backup, observed, from.Cluster)
 	if err == nil {
 		err = w.requireModePermissions(ctx, access.Backup, usable)
@@ -212,15 +213,15 @@ func (w *Clusters) chooseBackupSource(
 	if ctx.Err() != nil {
 		return candidates, source, context.Cause(ctx)
 	}
-	if candidates = newBackupCandidates(w.Topology, states, reports); from == (regions.ReplicaID{}) {
-		source, err = candidates.choose()
+	if candidates = safety.NewBackupCandidates(w.Topology, states, reports); from == (regions.ReplicaID{}) {
+		source, err = candidates.Choose()
 	} else {
-		source, err = candidates.use(from)
+		source, err = candidates.Use(from)
 	}
-	for _, text := range source.warnings {
+	for _, text := range source.Warnings {
 		warnings.add(text)
 	}
-	return candidates, source, err
+	return candidates, source, WithSafetyHint(err)
 }
 
 // streamSnapshot writes a snapshot to out, and verifies the checksum of the bytes that it has written.
@@ -286,8 +287,8 @@ func (s *Session) writeSnapshotFile(
 
 // recordBackup writes result.Record to the active clusters that have a state ConfigMap. A failure is only a warning, because the backup is
 // complete.
-func (w *Clusters) recordBackup(ctx context.Context, candidates backupCandidates, result *BackupResult, warnings *warningList) {
-	states, record := slices.Clone(candidates.active), result.Record
+func (w *Clusters) recordBackup(ctx context.Context, candidates safety.BackupCandidates, result *BackupResult, warnings *warningList) {
+	states, record := slices.Clone(candidates.Active), result.Record
 	errs := make([]error, len(states))
 	var group sync.WaitGroup
 	for i := range states {
@@ -311,7 +312,7 @@ func (w *Clusters) recordBackup(ctx context.Context, candidates backupCandidates
 		result.RecordedIn = append(result.RecordedIn, states[i].Cluster)
 	}
 	if rollout := w.Topology.Spec.Rollout; record.Qualifies() && len(rollout.BackupCommand) == 0 {
-		latest := regions.NewStateQuorum(w.Topology, nil).LatestQualifyingBackup(states, candidates.databaseID, w.Now())
+		latest := regions.NewStateQuorum(w.Topology, nil).LatestQualifyingBackup(states, candidates.DatabaseID, w.Now())
 		if result.Qualifies = !latest.Before(record.At); !result.Qualifies && rollout.MaxBackupAge() > 0 {
 			warnings.add("this backup does not satisfy rollout.requireBackup, because it is not recorded in a majority of clusters")
 		}

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/certissuer"
 	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -73,7 +74,7 @@ type RunOptions struct {
 	// RollbackFrom is the digest of the StatefulSets that a rollback reverts. It is empty for other runs.
 	RollbackFrom string
 	// AutoRollback is what the run rolls back to if it fails, or nil if automatic rollback is not requested.
-	AutoRollback *AutoRollbackTarget
+	AutoRollback *safety.AutoRollback
 	// Drill is nil unless the run is a drill.
 	Drill *DrillMeasurement
 	// CanContinueWithout reports whether the run can continue without a cluster that became unreachable (see [rollout.RunConfig]).

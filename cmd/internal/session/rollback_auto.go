@@ -2,38 +2,46 @@ package session
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"io"
 	"slices"
-	"strings"
 
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
 // votingClusters omits the clusters of excluded regions.
 func (w *Clusters) votingClusters() regions.StateQuorum {
-	return regions.NewStateQuorum(w.Topology, planner.ClustersInRegions(w.Topology, w.PartialInput.Without))
+	return safety.VotingClusters(w.Topology, w.PartialInput.Without)
 }
 
-// AutoRollbackTarget is what a failed run rolls back to under rollout.onFailure.
-type AutoRollbackTarget struct {
-	Target regions.RollbackTarget
-	// Err explains why there is no target, or is nil.
-	Err error
+// DescribeRun returns the plan with the options that the rollback policy depends on.
+func (w *Clusters) DescribeRun(plan *planner.Plan) safety.Run {
+	return safety.Run{Plan: plan, IsMaintenance: w.IsMaintenance, IsRollback: w.RollbackFrom != ""}
+}
+
+// WithSafetyHint gives an error of package safety its exit code and next step. It returns any other error unchanged.
+func WithSafetyHint(err error) error {
+	decision, ok := errors.AsType[*safety.Error](err)
+	if !ok {
+		return err
+	}
+	if decision.Unsafe {
+		err = failure.UnsafePlan(err)
+	}
+	return failure.WithHint(err, decision.Hint)
 }
 
 // resolveAutoRollbackTarget determines the rollback target before the run changes anything. An automatic rollback is not confirmed, so
 // its pod templates must be the ones running now. If an interrupted run has already changed some, the target is the one that it recorded
 // in a majority of clusters; a run records it everywhere before disrupting a replica.
 func (s *Session) resolveAutoRollbackTarget(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) {
-	restarts := slices.ContainsFunc(plan.Steps, func(s planner.Step) bool {
-		return s.Disruptive() && !s.Traits().Resizes && !s.Traits().PreparesRemoval && !s.Traits().Reroutes
-	})
-	if w.RollbackFrom != "" || w.IsMaintenance || !restarts || w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
+	if !w.DescribeRun(plan).NeedsAutoRollback(w.Topology) {
 		return
 	}
-	w.AutoRollback = &AutoRollbackTarget{}
+	w.AutoRollback = &safety.AutoRollback{}
 	states, desiredDigest := planner.ReachableStates(observed), planner.StatefulSetsDigest(w.Desired)
 	target, err := w.votingClusters().AutoRollbackTarget(states, desiredDigest, s.Now())
 	if err == nil && !target.Begun {
@@ -48,11 +56,7 @@ func (s *Session) verifyTemplatesMatch(ctx context.Context, w *Clusters, target 
 	if err != nil {
 		return err
 	}
-	if others := planner.StatefulSetsOutOfSync(rollback.PlanInput(observed)); len(others) > 0 {
-		return fmt.Errorf("these StatefulSets no longer have the pod templates of run %s, the rollback target: %s", target.To.ID,
-			strings.Join(others, ", "))
-	}
-	return nil
+	return safety.CheckRollbackTarget(rollback.PlanInput(observed), target)
 }
 
 // ObserveForRollback observes the clusters against an earlier run's topology. It keeps only those plan options that concern the clusters.
@@ -101,25 +105,6 @@ func (s *Session) SuggestRollback(ctx context.Context, w *Clusters, observed []p
 		return nil
 	}
 	return out
-}
-
-// FindInterruptedRollback returns the unfinished rollback of an earlier run with the same pod templates, if rollout.onFailure requests
-// rollbacks, or nil.
-func (s *Session) FindInterruptedRollback(w *Clusters, observed []planner.Observation) *regions.RollbackTarget {
-	states, votes := planner.ReachableStates(observed), w.votingClusters()
-	if in := w.PartialInput; in.Again || in.ChangesTombstones() || len(in.ListedTombstones()) > 0 ||
-		w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
-		return nil
-	}
-	run := votes.FindRollbackOf(states, planner.StatefulSetsDigest(w.Desired), s.Now())
-	if run == nil || run.Doubt != "" || run.Outcome == regions.OutcomeDone {
-		return nil
-	}
-	target, err := votes.FindRollbackTarget(states, "", s.Now())
-	if err != nil || target.To.ID != run.ID {
-		return nil // the plan reports what to do
-	}
-	return &target
 }
 
 // dropUnlistedClusters removes and returns the clusters of a previous topology that the current one lacks, because changes there were not

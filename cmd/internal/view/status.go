@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -28,7 +28,7 @@ type Status struct {
 	WhileUpdating  regions.Failure        `json:"while_updating"`
 	FaultTolerance regions.FaultTolerance `json:"exposure"` // counting the replicas that are down now
 	// Check is set only by `quorate status --check`.
-	Check *SurvivalCheck `json:"check,omitempty"`
+	Check *safety.SurvivalCheck `json:"check,omitempty"`
 	// Conditional means that the survival goal is met only if the replicas form one database, which the profile cannot verify.
 	Conditional bool `json:"survival_conditional,omitempty"`
 	// StaleConfig lists the ConfigMaps and Secrets that changed after running pods started.
@@ -84,22 +84,20 @@ type Status struct {
 	// File is the topology file, if suggested commands need -f to find it.
 	File string `json:"-"`
 	// HasRunExited reports whether a run has exited although its lock has not expired. It may be nil.
-	HasRunExited        func(describeRun string) bool `json:"-"`
-	topology            *regions.Topology
-	states              []regions.ClusterState  // of the reachable clusters
-	databaseIDConflict  error                   // set if the state ConfigMaps disagree on the database ID
-	podIPs              map[string][]string     // by the replica's DNS name
-	optimisticTolerance regions.FaultTolerance  // counting the replicas of unreachable clusters as up
-	confirmedTolerance  *regions.FaultTolerance // counting unqueried replicas as down; nil if there are none
-	assessment          quorum.Assessment
-	tone                condition.Severity
-	activity            condition.Operation // of the active run, if any
-	summary             string              // the first part of Sentence
-	nextStep            string              // the rest of Sentence, if any
-	keepCommand         string              // fences the tombstoned clusters
-	separateClusters    []string            // the tombstoned clusters that have a quorum of their own
-	tombstonesConflict  bool
-	omitTimeDependent   bool // for detecting changes in watch mode
+	HasRunExited       func(describeRun string) bool `json:"-"`
+	topology           *regions.Topology
+	states             []regions.ClusterState // of the reachable clusters
+	databaseIDConflict error                  // set if the state ConfigMaps disagree on the database ID
+	podIPs             map[string][]string    // by the replica's DNS name
+	tolerance          safety.Tolerance
+	tone               condition.Severity
+	activity           condition.Operation // of the active run, if any
+	summary            string              // the first part of Sentence
+	nextStep           string              // the rest of Sentence, if any
+	keepCommand        string              // fences the tombstoned clusters
+	separateClusters   []string            // the tombstoned clusters that have a quorum of their own
+	tombstonesConflict bool
+	omitTimeDependent  bool // for detecting changes in watch mode
 }
 
 // UpgradeStatus is an upgrade that can still be rolled back.
@@ -184,7 +182,7 @@ type ReplicaStatus struct {
 	// LoadBalancer is omitted if the replica neither has nor needs one.
 	LoadBalancer *LoadBalancerStatus `json:"load_balancer,omitempty"`
 	// MemberState is set if the pod is ready, but the replica does not serve. Ready is then false.
-	MemberState MemberState `json:"member_state,omitempty"`
+	MemberState safety.MemberState `json:"member_state,omitempty"`
 	// DNSError is set if the DNS server could not be queried.
 	DNSError         string                       `json:"name_error,omitempty"`
 	MembershipChange regions.MembershipChangeKind `json:"move,omitempty"`
@@ -216,13 +214,12 @@ func NewStatus(t *regions.Topology, observed []planner.Observation, now time.Tim
 	s.DatabaseID, s.databaseIDConflict = regions.RecordedDatabaseID(s.states)
 	s.Conditional, s.StaleConfig = t.IsSurvivalConditional(), planner.RecordedStaleConfig(s.states)
 	s.Replication, s.LastBackup = regions.DistinctRules(rules), s.newBackupStatus()
-	s.FaultTolerance, s.SharedNames = planner.DisplayedFaultTolerance(rules, t, s.states, nil), planner.FindNameCollisions(t, s.states)
-	s.optimisticTolerance, s.Replacements = s.optimisticMembership().FaultTolerance(), membersSection{s}.findReplacements()
+	quorumSection{s}.assess(nil)
+	s.SharedNames, s.Replacements = planner.FindNameCollisions(t, s.states), membersSection{s}.findReplacements()
 	s.Upgrade, s.Certificates, s.Pause = newUpgradeStatus(t, s.states), newCertificateStatus(t, s.states), regions.ActivePause(s.states)
 	if s.Restore = newRestoreStatus(s.states); s.isRestoreBlockingRuns() {
 		s.Replacements = nil // the restore has taken the volumes off their PVC names
 	}
-	quorumSection{s}.assess(nil)
 	return s
 }
 

@@ -7,6 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/regions"
 )
 
@@ -55,7 +56,7 @@ func TestSurvivalCheckOfEveryState(t *testing.T) {
 			assert.Check(t, summariseCheck(s) == expected, "%s: %q, want %q", name, summariseCheck(s), expected)
 		}
 		if slices.Contains(neverMet, c.code) {
-			assert.Check(t, s.buildStatus().CheckSurvival().Result != GoalMet, name)
+			assert.Check(t, s.buildStatus().CheckSurvival().Result != safety.GoalMet, name)
 		}
 	}
 }
@@ -141,11 +142,11 @@ func TestRunActivityInfersWaitReason(t *testing.T) {
 	for name, test := range map[string]struct {
 		step string
 		edit func(*statusFixture)
-		want WaitReason
+		want safety.WaitReason
 	}{
 		"running":        {update, func(*statusFixture) {}, ""},
-		"paused":         {update, (*statusFixture).pauseRuns, WaitResume},
-		"not approved":   {update, requireApproval, WaitApproval},
+		"paused":         {update, (*statusFixture).pauseRuns, safety.WaitResume},
+		"not approved":   {update, requireApproval, safety.WaitApproval},
 		"another region": {"use1/partition/bank-2", requireApproval, ""},
 		"approved": {update, func(s *statusFixture) {
 			requireApproval(s)
@@ -155,7 +156,7 @@ func TestRunActivityInfersWaitReason(t *testing.T) {
 		}, ""},
 		"outside the windows": {update, func(s *statusFixture) {
 			s.topology.Spec.Rollout.Windows = []regions.Window{{From: "02:00", To: "04:00"}}
-		}, WaitWindow},
+		}, safety.WaitWindow},
 	} {
 		s := newStatusFixture(t)
 		s.recordRunAtStep(test.step)

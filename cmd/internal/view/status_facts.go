@@ -1,7 +1,6 @@
 package view
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -34,7 +33,7 @@ func (s *Status) collectFacts() condition.Facts {
 			return len(state.StatefulSets)+len(state.Pods) > 0
 		}),
 		SurvivalGoal: s.SurvivalGoal, WhileUpdating: s.WhileUpdating, FaultTolerance: s.FaultTolerance,
-		BestCaseTolerance: s.optimisticTolerance, ReplicationRule: describeWeakestReplicationRule(s.Replication),
+		BestCaseTolerance: s.tolerance.Optimistic, ReplicationRule: describeWeakestReplicationRule(s.Replication),
 		CanRollBack: s.Rollback != nil, PendingDataLoss: s.describeDataAtRisk(), SkippedChecks: s.describeSkippedChecks(),
 		NeedReplacement: membersSection{s}.replacementFacts(), MemberList: membersSection{s}.worstMemberListProblem(),
 	}
@@ -175,23 +174,6 @@ func (s *Status) forEachReplica(visit func(ClusterStatus, PoolStatus, ReplicaSta
 			}
 		}
 	}
-}
-
-func (s *Status) observedMembership() regions.Membership {
-	members := regions.ObservedMembership(s.topology, s.states, regions.SurplusCountsAsMember).WithPendingChanges(s.states, nil)
-	members.Layout.Replication = s.Replication
-	return members
-}
-
-// optimisticMembership counts the replicas of unreachable clusters as up.
-func (s *Status) optimisticMembership() regions.Membership {
-	members := s.observedMembership()
-	maps.DeleteFunc(members.Down, func(id regions.ReplicaID, _ bool) bool {
-		return slices.ContainsFunc(s.Clusters, func(c ClusterStatus) bool {
-			return c.Name == id.Cluster && !c.Reachable && c.Evacuation == nil
-		})
-	})
-	return members
 }
 
 // RestorableRegions returns the evacuated regions whose clusters are all reachable.

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -31,24 +32,13 @@ type QuorumGroup struct {
 	Replicas   []regions.ReplicaID `json:"replicas"`
 }
 
-// MemberState is why a running replica does not serve, according to the replica itself.
-type MemberState string
-
-// The values of MemberState.
-const (
-	memberNoLeader     MemberState = "no-leader"
-	memberLearner      MemberState = "learner"
-	memberStray        MemberState = "not-a-member"
-	memberUnresponsive MemberState = "unresponsive"
-)
-
-// describe returns the word for the replica table, and the reason.
-func (m MemberState) describe() (word, reason string) {
-	texts := map[MemberState][2]string{
-		memberNoLeader:     {"NoQuorum", "the member cannot reach a quorum"},
-		memberLearner:      {"Learner", "the member is a learner without a vote"},
-		memberStray:        {"NotAMember", "the replica is not a member of the database"},
-		memberUnresponsive: {"Unresponsive", "the member does not respond to queries"},
+// describeMemberState returns the word for the replica table, and the reason.
+func describeMemberState(m safety.MemberState) (word, reason string) {
+	texts := map[safety.MemberState][2]string{
+		safety.MemberNoLeader:     {"NoQuorum", "the member cannot reach a quorum"},
+		safety.MemberLearner:      {"Learner", "the member is a learner without a vote"},
+		safety.MemberStray:        {"NotAMember", "the replica is not a member of the database"},
+		safety.MemberUnresponsive: {"Unresponsive", "the member does not respond to queries"},
 	}[m]
 	return texts[0], texts[1]
 }
@@ -61,27 +51,39 @@ func (s *Status) AddReplicaReports(reports []regions.ReplicaReport) {
 	if len(reports) == 0 {
 		return
 	}
-	q := quorumSection{s}
-	q.assess(reports)
-	down, unqueried := q.markMemberStates(reports)
-	s.FaultTolerance = q.correctTolerance(s.observedMembership(), down)
-	s.optimisticTolerance = q.correctTolerance(s.optimisticMembership(), down)
-	if len(unqueried) > 0 {
-		s.confirmedTolerance = new(q.correctTolerance(s.observedMembership(), slices.Concat(down, unqueried)))
-	}
-	if s.assessment.Verdict == quorum.SplitBrain {
-		s.FaultTolerance = regions.Layout{Model: regions.ModelNone}.FaultTolerance(nil)
+	quorumSection{s}.assess(reports)
+	quorumSection{s}.markMemberStates(reports)
+	if s.tolerance.Quorum.Verdict == quorum.SplitBrain {
 		s.Replacements = nil // a replacement would discard one side's data
 	}
 }
 
+func (s quorumSection) quorumInput(reports []regions.ReplicaReport) quorum.Input {
+	return quorum.Input{Topology: s.topology, States: s.states, Reports: reports, Replication: s.Replication}
+}
+
 func (s quorumSection) assess(reports []regions.ReplicaReport) {
-	a := quorum.Assess(quorum.Input{Topology: s.topology, States: s.states, Reports: reports, Replication: s.Replication})
-	hasNoQuorumModel := s.topology.Spec.Survive.Model == regions.ModelNone && len(a.Groups) == 0
-	if hasNoQuorumModel || !regions.DatabaseHasData(s.topology, s.states) && a.Verdict != quorum.SplitBrain {
+	in := safety.ToleranceInput{Input: s.quorumInput(reports), CertificateUrgent: s.Certificates.isUrgent(s.Time)}
+	for _, c := range s.Clusters {
+		if !c.Reachable && c.Evacuation == nil {
+			in.Unobserved = append(in.Unobserved, c.Name)
+		}
+	}
+	s.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+		if !m.isJoiningOrLeaving() {
+			in.Expected = append(in.Expected, m.ID)
+		}
+	})
+	s.tolerance = safety.AssessTolerance(in)
+	s.FaultTolerance = s.tolerance.Observed
+	s.setQuorum(s.tolerance.Quorum)
+}
+
+func (s quorumSection) setQuorum(a quorum.Assessment) {
+	if a.Verdict == "" {
 		return
 	}
-	s.assessment, s.Quorum = a, &QuorumStatus{State: a.Verdict, Unobserved: a.Unobserved, LostRegions: a.LostRegions}
+	s.tolerance.Quorum, s.Quorum = a, &QuorumStatus{State: a.Verdict, Unobserved: a.Unobserved, LostRegions: a.LostRegions}
 	for _, g := range a.Groups {
 		group := QuorumGroup{DatabaseID: g.DatabaseID, Clusters: g.Clusters(), Replicas: g.Replicas}
 		if a.Verdict == quorum.SplitBrain {
@@ -91,85 +93,39 @@ func (s quorumSection) assess(reports []regions.ReplicaReport) {
 	}
 }
 
-// markMemberStates marks the replicas whose pods are ready although they do not serve. It returns those, which cannot vote, and the
-// ready replicas that could not be queried.
-func (s quorumSection) markMemberStates(reports []regions.ReplicaReport) (down, unqueried []regions.ReplicaID) {
-	byReplica := map[regions.ReplicaID]regions.ReplicaReport{}
-	for _, r := range reports {
-		byReplica[r.Replica] = r
-	}
+// markMemberStates marks the replicas whose pods are ready although they do not serve.
+func (s quorumSection) markMemberStates(reports []regions.ReplicaReport) {
 	for _, pool := range lists.FlatMap(s.Clusters, func(c ClusterStatus) []PoolStatus { return c.Pools }) {
 		for i := range pool.Members {
 			m := &pool.Members[i]
-			report, queried := byReplica[m.ID]
-			if pod := s.findPod(m.ID); !queried || pod == nil || !pod.IsUp() || m.isJoiningOrLeaving() {
+			if m.MemberState = s.tolerance.NotServing[m.ID]; m.MemberState == "" {
 				continue
 			}
-			if report.Unqueried {
-				unqueried = append(unqueried, m.ID)
-				continue
+			m.Ready = false
+			if _, m.Problem = describeMemberState(m.MemberState); m.MemberState == safety.MemberUnresponsive {
+				at := slices.IndexFunc(reports, func(r regions.ReplicaReport) bool { return r.Replica == m.ID })
+				m.Problem += ": " + reports[at].Problem
 			}
-			if m.MemberState = s.memberStateOf(report); m.MemberState == "" {
-				continue
-			}
-			_, m.Problem = m.MemberState.describe()
-			if m.MemberState == memberUnresponsive {
-				m.Problem += ": " + report.Problem
-			}
-			m.Ready, down = false, append(down, m.ID)
 		}
 	}
-	return down, unqueried
-}
-
-func (s quorumSection) memberStateOf(r regions.ReplicaReport) MemberState {
-	switch a := s.assessment; {
-	case a.Verdict == quorum.Held && a.Groups[0].IsStray(r):
-		return memberStray
-	case r.Learner:
-		return memberLearner
-	case r.NoLeader:
-		return memberNoLeader
-	case !r.HasQuorum() && !s.Certificates.isUrgent(s.Time): // the query needs a valid certificate
-		return memberUnresponsive
-	}
-	return ""
-}
-
-// correctTolerance counts more replicas as down, and counts only the voters in the member list of a database that has a quorum.
-func (s quorumSection) correctTolerance(members regions.Membership, down []regions.ReplicaID) regions.FaultTolerance {
-	if voters := s.confirmedVoters(); len(voters) > 0 {
-		members.Layout.Replication = []regions.ReplicationRule{{Voters: len(voters)}}
-		members.Layout.Members = lists.Filter(members.Layout.Members, func(m regions.Member) bool { return slices.Contains(voters, m.ID) })
-	}
-	return members.FaultTolerance(down...)
-}
-
-// confirmedVoters returns the voters of a single quorum group that has a quorum, or nil unless each of them is a known replica.
-func (s quorumSection) confirmedVoters() []regions.ReplicaID {
-	if s.assessment.Verdict != quorum.Held || s.topology.Spec.Survive.Model != regions.ModelQuorumGroup {
-		return nil
-	}
-	if voters := s.assessment.Groups[0].Voters(); !slices.Contains(voters, regions.ReplicaID{}) {
-		return voters
-	}
-	return nil
 }
 
 func (s quorumSection) collectFacts() condition.QuorumFacts {
 	return condition.QuorumFacts{
-		Assessment: s.assessment, CanRebuild: s.CanRebuild, RegionsWithoutVoters: s.regionsWithoutVoters(),
-		ReplaceableRegion: s.replaceableRegion(), UnrecordedID: s.assessment.UnrecordedDatabaseID(s.states), RecordedID: s.DatabaseID,
+		Assessment: s.tolerance.Quorum, CanRebuild: s.CanRebuild, RegionsWithoutVoters: s.regionsWithoutVoters(),
+		ReplaceableRegion: s.replaceableRegion(),
+		UnrecordedID:      s.tolerance.Quorum.UnrecordedDatabaseID(s.states), RecordedID: s.DatabaseID,
 	}
 }
 
 // regionsWithoutVoters returns the regions that a manual repair has removed from the database, if one of them is unreachable. It leaves
 // an unfinished scale-up or removal to `quorate apply`, provided that an apply can acquire the lock.
 func (s quorumSection) regionsWithoutVoters() []string {
-	if s.assessment.Verdict != quorum.Held || !s.hasUnreachableCluster() {
+	if s.tolerance.Quorum.Verdict != quorum.Held || !s.hasUnreachableCluster() {
 		return nil
 	}
-	group, reachable := s.assessment.Groups[0], lists.Map(s.states, func(state regions.ClusterState) string { return state.Cluster })
+	group := s.tolerance.Quorum.Groups[0]
+	reachable := lists.Map(s.states, func(state regions.ClusterState) string { return state.Cluster })
 	if !group.HasVotersOnlyIn(reachable) {
 		return nil
 	}
@@ -203,7 +159,7 @@ func (s quorumSection) replaceableRegion() string {
 
 // describeUncertainTolerance returns the text that replaces a fault tolerance which counts of ready pods cannot establish, or "".
 func (s quorumSection) describeUncertainTolerance() string {
-	switch verdict := s.assessment.Verdict; {
+	switch verdict := s.tolerance.Quorum.Verdict; {
 	case verdict == quorum.SplitBrain:
 		return splitBrainTolerance
 	case verdict == quorum.Unknown && s.State != condition.CertificateProblem:
@@ -217,10 +173,10 @@ func (s quorumSection) describeUncertainTolerance() string {
 }
 
 func (s quorumSection) detailLines(style Style) []string {
-	if s.assessment.Verdict != quorum.SplitBrain {
+	if s.tolerance.Quorum.Verdict != quorum.SplitBrain {
 		return nil
 	}
-	return lists.Map(s.assessment.Groups, func(g quorum.Group) string {
+	return lists.Map(s.tolerance.Quorum.Groups, func(g quorum.Group) string {
 		text := "separate database with a quorum: " + regions.SafeValue(g.Replicas[0].String()) + andMoreSuffix(len(g.Replicas)-1) +
 			" in " + strings.Join(g.Clusters(), ", ")
 		if g.DatabaseID != "" {

@@ -55,7 +55,7 @@ func (p statusPage) overviewRows() [][]string {
 		{"Survival goal:", describeSurvivalGoal(p.SurvivalGoal, p.WhileUpdating) + goalCondition(p.SurvivalGoal, p.Conditional)},
 		{"Non-voting pools:", strings.Join(p.topology.Spec.NonVotingPools, ", ")},
 		{"Fault tolerance:", p.describeFaultTolerance()},
-		{"Survival check:", p.Check.describe()},
+		{"Survival check:", describeSurvivalCheck(p.Check)},
 		{"Profile:", p.describeUnapprovedProfile()},
 		{"Last backup:", p.LastBackup.describe(p.Time)},
 		{"Last restore:", p.Restore.describeFinished(p.Time)},
@@ -208,7 +208,7 @@ func (p statusPage) replicaState(m ReplicaStatus) (code, word string) {
 	case m.MembershipChange == regions.MemberLeaving:
 		return ansiYellow, "Decommissioning"
 	case m.MemberState != "":
-		word, _ = m.MemberState.describe()
+		word, _ = describeMemberState(m.MemberState)
 		return ansiRed, word
 	case m.Ready:
 		return ansiGreen, "Ready"

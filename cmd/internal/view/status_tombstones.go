@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -72,39 +73,17 @@ func newTombstoneStatus(c planner.TombstonedCluster) TombstoneStatus {
 		t.State, t.CAKey = tombstoneReachable, c.HasCAKey
 		t.RunningReplicas = len(lists.Filter(c.Observed.State.Pods, regions.PodState.Running))
 		t.HasQuorum = slices.ContainsFunc(c.Reports, regions.ReplicaReport.HasQuorum)
-		t.UnqueriedReplicas = len(lists.Filter(planner.PossiblyRunningReplicas([]regions.ClusterState{c.Observed.State}),
-			func(id regions.ReplicaID) bool {
-				if at := slices.IndexFunc(c.Reports, func(r regions.ReplicaReport) bool { return r.Replica == id }); at >= 0 {
-					return !c.Reports[at].HasQuorum() && !c.Reports[at].NoLeader
-				}
-				return regions.FindPod(c.Observed.State, id).Running()
-			}))
+		t.UnqueriedReplicas = len(safety.UnqueriedReplicas(c))
 	}
 	return t
 }
 
-// detectSplitBrain looks for tombstoned replicas that have a quorum without any current replica. Clients may be writing to them, even if
-// the current database is down.
 func (s tombstoneSection) detectSplitBrain(in planner.Input) {
-	reports := slices.Concat(in.Reports, lists.FlatMap(in.Tombstoned, func(c planner.TombstonedCluster) []regions.ReplicaReport {
-		return c.Reports
-	}))
-	all := quorum.Assess(quorum.Input{Topology: s.topology, States: s.states, Reports: reports, Replication: s.Replication})
-	for _, g := range all.Groups {
-		if !slices.ContainsFunc(g.Clusters(), func(cluster string) bool { return s.findTombstone(cluster) == nil }) {
-			s.separateClusters = lists.SortedUnique(append(s.separateClusters, g.Clusters()...))
-		}
+	var both quorum.Assessment
+	s.separateClusters, both = safety.FindSeparateDatabases(quorumSection(s).quorumInput(in.Reports), in.Tombstoned)
+	if len(s.separateClusters) > 0 && both.Verdict == quorum.SplitBrain {
+		quorumSection(s).setQuorum(both)
 	}
-	if len(s.separateClusters) > 0 && all.Verdict == quorum.SplitBrain {
-		quorumSection(s).assess(reports)
-	}
-}
-
-func (s tombstoneSection) findTombstone(cluster string) *TombstoneStatus {
-	if at := slices.IndexFunc(s.Tombstones, func(t TombstoneStatus) bool { return t.Name == cluster }); at >= 0 {
-		return &s.Tombstones[at]
-	}
-	return nil
 }
 
 func (s tombstoneSection) collectFacts() condition.TombstoneFacts {

@@ -1,4 +1,4 @@
-package session
+package safety
 
 import (
 	"cmp"
@@ -7,44 +7,44 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/regions"
 )
 
-// backupSource is the member from which a snapshot is taken.
-type backupSource struct {
+// BackupSource is the member from which a snapshot is taken.
+type BackupSource struct {
 	regions.ReplicaReport
-	// isAuthoritative is false if the member may not have the deployment's data, so that its snapshot must not be recorded.
-	isAuthoritative bool
-	warnings        []string
+	// IsAuthoritative is false if the member may not have the deployment's data, so that its snapshot must not be recorded.
+	IsAuthoritative bool
+	Warnings        []string
 }
 
-// backupCandidates are the replicas that a snapshot can be taken from.
-type backupCandidates struct {
+// BackupCandidates are the replicas that a snapshot can be taken from.
+type BackupCandidates struct {
 	reports []regions.ReplicaReport // of all reachable clusters
-	// active are the reachable clusters that were neither removed nor fenced.
-	active []regions.ClusterState
-	// databaseID is the ID that the active clusters record, if any. idConflict is set if they disagree.
-	databaseID string
+	// Active are the reachable clusters that were neither removed nor fenced.
+	Active []regions.ClusterState
+	// DatabaseID is the ID that the active clusters record, if any. idConflict is set if they disagree.
+	DatabaseID string
 	idConflict error
 	// splitBrain has the groups in the active clusters, if more than one has a quorum.
 	splitBrain []quorum.Group
 }
 
-func newBackupCandidates(t *regions.Topology, states []regions.ClusterState, reports []regions.ReplicaReport) backupCandidates {
-	c := backupCandidates{reports: reports, active: activeClusters(states)}
-	c.databaseID, c.idConflict = regions.RecordedDatabaseID(c.active)
-	assessment := quorum.Assess(quorum.Input{Topology: t, States: c.active, Reports: lists.Filter(reports, c.isInActiveCluster)})
+// NewBackupCandidates assesses the replicas of all reachable clusters.
+func NewBackupCandidates(t *regions.Topology, states []regions.ClusterState, reports []regions.ReplicaReport) BackupCandidates {
+	c := BackupCandidates{reports: reports, Active: ActiveClusters(states)}
+	c.DatabaseID, c.idConflict = regions.RecordedDatabaseID(c.Active)
+	assessment := quorum.Assess(quorum.Input{Topology: t, States: c.Active, Reports: lists.Filter(reports, c.isInActiveCluster)})
 	if assessment.Verdict == quorum.SplitBrain {
 		c.splitBrain = assessment.Groups
 	}
 	return c
 }
 
-// activeClusters omits the tombstoned and fenced clusters, which the topology file still lists right after a recovery.
-func activeClusters(states []regions.ClusterState) []regions.ClusterState {
+// ActiveClusters omits the tombstoned and fenced clusters, which the topology file still lists right after a recovery.
+func ActiveClusters(states []regions.ClusterState) []regions.ClusterState {
 	tombstones := regions.RecordedTombstones(states)
 	return lists.Filter(states, func(s regions.ClusterState) bool {
 		_, removed := tombstones.Find(s)
@@ -52,31 +52,27 @@ func activeClusters(states []regions.ClusterState) []regions.ClusterState {
 	})
 }
 
-func (c backupCandidates) isInActiveCluster(r regions.ReplicaReport) bool {
-	return containsCluster(c.active, r.Replica.Cluster)
-}
-
-func containsCluster(states []regions.ClusterState, name string) bool {
-	return slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Cluster == name })
+func (c BackupCandidates) isInActiveCluster(r regions.ReplicaReport) bool {
+	return slices.ContainsFunc(c.Active, func(s regions.ClusterState) bool { return s.Cluster == r.Replica.Cluster })
 }
 
 // canSaveSnapshot reports whether the replica responds to clients. A learner rejects snapshot requests.
 func canSaveSnapshot(r regions.ReplicaReport) bool { return r.DatabaseID != "" && !r.Learner }
 
 // exclusionReason explains why a responding member is not part of the deployment's database. It returns "" if it is.
-func (c backupCandidates) exclusionReason(r regions.ReplicaReport) string {
+func (c BackupCandidates) exclusionReason(r regions.ReplicaReport) string {
 	switch {
 	case !c.isInActiveCluster(r):
 		return fmt.Sprintf("%s is in a cluster that was removed from the deployment", r.Replica)
-	case c.idConflict == nil && c.databaseID != "" && r.DatabaseID != c.databaseID:
+	case c.idConflict == nil && c.DatabaseID != "" && r.DatabaseID != c.DatabaseID:
 		return fmt.Sprintf("%s has database ID %s, but the recorded ID is %s", r.Replica, regions.SafeValue(r.DatabaseID),
-			regions.SafeValue(c.databaseID))
+			regions.SafeValue(c.DatabaseID))
 	}
 	return ""
 }
 
 // ambiguity returns an error if more than one set of members could be the deployment's database.
-func (c backupCandidates) ambiguity() error {
+func (c BackupCandidates) ambiguity() error {
 	members := lists.Filter(c.reports, func(r regions.ReplicaReport) bool { return canSaveSnapshot(r) && c.exclusionReason(r) == "" })
 	switch {
 	case len(c.splitBrain) > 0:
@@ -94,11 +90,10 @@ func (c backupCandidates) ambiguity() error {
 
 const hintChooseMember = "choose the member with --from CLUSTER/POD. `quorate status` shows the state of each member"
 
-// choose returns a voter with a quorum, or else the member with the highest revision.
-func (c backupCandidates) choose() (backupSource, error) {
+// Choose returns a voter with a quorum, or else the member with the highest revision.
+func (c BackupCandidates) Choose() (BackupSource, error) {
 	if err := c.ambiguity(); err != nil {
-		return backupSource{}, failure.WithHint(failure.UnsafePlan(fmt.Errorf("cannot choose a member to back up: %w", err)),
-			hintChooseMember)
+		return BackupSource{}, &Error{Err: fmt.Errorf("cannot choose a member to back up: %w", err), Hint: hintChooseMember, Unsafe: true}
 	}
 	var members []regions.ReplicaReport
 	var skipped []string
@@ -111,10 +106,12 @@ func (c backupCandidates) choose() (backupSource, error) {
 	}
 	switch {
 	case len(members) == 0 && len(skipped) > 0:
-		return backupSource{}, failure.WithHint(failure.UnsafePlan(errors.New("no member of this deployment's database responds: "+
-			strings.Join(skipped, "; "))), "to back up one of those replicas anyway, "+hintChooseMember)
+		return BackupSource{}, &Error{
+			Err: errors.New("no member of this deployment's database responds: " + strings.Join(skipped, "; ")), Unsafe: true,
+			Hint: "to back up one of those replicas anyway, " + hintChooseMember,
+		}
 	case len(members) == 0:
-		return backupSource{}, noRespondingMemberError("no voting member responds", c.reports)
+		return BackupSource{}, noRespondingMemberError("no voting member responds", c.reports)
 	}
 	best := slices.MaxFunc(members, func(a, b regions.ReplicaReport) int { return cmp.Compare(a.Revision, b.Revision) })
 	if at := slices.IndexFunc(members, func(r regions.ReplicaReport) bool { return r.Serves }); at >= 0 {
@@ -122,32 +119,32 @@ func (c backupCandidates) choose() (backupSource, error) {
 	}
 	source := newBackupSource(best)
 	for _, reason := range skipped {
-		source.warnings = append(source.warnings, reason+". Its data is not in this backup")
+		source.Warnings = append(source.Warnings, reason+". Its data is not in this backup")
 	}
 	return source, nil
 }
 
-// use returns the member that the user has chosen, if it responds.
-func (c backupCandidates) use(id regions.ReplicaID) (backupSource, error) {
+// Use returns the member that the user has chosen, if it responds.
+func (c BackupCandidates) Use(id regions.ReplicaID) (BackupSource, error) {
 	own := lists.Filter(c.reports, func(r regions.ReplicaReport) bool { return r.Replica == id })
 	if len(own) == 0 || !canSaveSnapshot(own[0]) {
-		return backupSource{}, noRespondingMemberError(id.String()+" is not a responding voting member", own)
+		return BackupSource{}, noRespondingMemberError(id.String()+" is not a responding voting member", own)
 	}
 	source, doubt := newBackupSource(own[0]), c.exclusionReason(own[0])
 	if err := c.ambiguity(); err != nil && doubt == "" {
 		doubt = err.Error()
 	}
 	if doubt != "" {
-		source.isAuthoritative = false
-		source.warnings = append(source.warnings, doubt+". This backup will not be recorded as a backup of the deployment")
+		source.IsAuthoritative = false
+		source.Warnings = append(source.Warnings, doubt+". This backup will not be recorded as a backup of the deployment")
 	}
 	return source, nil
 }
 
-func newBackupSource(r regions.ReplicaReport) backupSource {
-	source := backupSource{ReplicaReport: r, isAuthoritative: true}
+func newBackupSource(r regions.ReplicaReport) BackupSource {
+	source := BackupSource{ReplicaReport: r, IsAuthoritative: true}
 	if !r.Serves {
-		source.warnings = []string{fmt.Sprintf("%s could not confirm a quorum, so its snapshot may lack writes that other members have "+
+		source.Warnings = []string{fmt.Sprintf("%s could not confirm a quorum, so its snapshot may lack writes that other members have "+
 			"acknowledged. This backup does not satisfy rollout.requireBackup", r.Replica)}
 	}
 	return source
@@ -162,6 +159,9 @@ func noRespondingMemberError(summary string, reports []regions.ReplicaReport) er
 		}
 		lines = append(lines, r.Replica.String()+": "+problem)
 	}
-	return failure.WithHint(errors.New(strings.Join(lines, "\n  ")), "run `quorate status`, which shows the state of each member and the "+
-		"next step. A member that restarted without a quorum does not respond to clients; its data is still on its volume")
+	return &Error{
+		Err: errors.New(strings.Join(lines, "\n  ")),
+		Hint: "run `quorate status`, which shows the state of each member and the next step. A member that restarted without a quorum " +
+			"does not respond to clients; its data is still on its volume",
+	}
 }

@@ -1,0 +1,143 @@
+package safety
+
+import (
+	"maps"
+	"slices"
+
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// MemberState is why a running replica does not serve, according to the replica itself.
+type MemberState string
+
+// The values of MemberState.
+const (
+	MemberNoLeader     MemberState = "no-leader"
+	MemberLearner      MemberState = "learner"
+	MemberStray        MemberState = "not-a-member"
+	MemberUnresponsive MemberState = "unresponsive"
+)
+
+// ToleranceInput is the evidence for a deployment's current fault tolerance.
+type ToleranceInput struct {
+	quorum.Input
+	// Unobserved are the unreachable clusters whose replicas may be running, because they are not evacuated.
+	Unobserved []string
+	// Expected are the replicas that should serve, which omits those that are joining or leaving.
+	Expected []regions.ReplicaID
+	// CertificateUrgent is set if a certificate is about to expire or has expired, which can explain why queries fail.
+	CertificateUrgent bool
+}
+
+// Tolerance is a deployment's current quorum and fault tolerance.
+type Tolerance struct {
+	// Quorum has no verdict until the database exists, and if its quorum model is unknown.
+	Quorum quorum.Assessment
+	// Observed counts the replicas of unreachable clusters as down, and Optimistic counts them as up.
+	Observed, Optimistic regions.FaultTolerance
+	// Confirmed also counts the ready replicas that could not be queried as down. It is nil if there are none.
+	Confirmed *regions.FaultTolerance
+	// NotServing has the replicas whose pods are ready although they do not serve. All tolerances count them as down.
+	NotServing map[regions.ReplicaID]MemberState
+}
+
+// AssessTolerance computes the fault tolerance from pod readiness, corrected by what the replicas report about themselves.
+func AssessTolerance(in ToleranceInput) Tolerance {
+	t := Tolerance{Quorum: AssessQuorum(in.Input), NotServing: map[regions.ReplicaID]MemberState{}}
+	var down, unqueried []regions.ReplicaID
+	for _, report := range in.Reports {
+		if !slices.Contains(in.Expected, report.Replica) || !in.isUp(report.Replica) {
+			continue
+		}
+		if report.Unqueried {
+			unqueried = append(unqueried, report.Replica)
+		} else if state := in.memberStateOf(t.Quorum, report); state != "" {
+			t.NotServing[report.Replica], down = state, append(down, report.Replica)
+		}
+	}
+	members := in.membership(t.Quorum)
+	t.Observed = members.FaultTolerance(down...)
+	if len(unqueried) > 0 {
+		t.Confirmed = new(members.FaultTolerance(slices.Concat(down, unqueried)...))
+	}
+	maps.DeleteFunc(members.Down, func(id regions.ReplicaID, _ bool) bool { return slices.Contains(in.Unobserved, id.Cluster) })
+	t.Optimistic = members.FaultTolerance(down...)
+	if t.Quorum.Verdict == quorum.SplitBrain {
+		t.Observed = regions.Layout{Model: regions.ModelNone}.FaultTolerance(nil)
+	}
+	return t
+}
+
+// AssessQuorum returns no verdict for a database that does not exist yet, or that may not need a quorum.
+func AssessQuorum(in quorum.Input) quorum.Assessment {
+	a := quorum.Assess(in)
+	hasNoQuorumModel := in.Topology.Spec.Survive.Model == regions.ModelNone && len(a.Groups) == 0
+	if hasNoQuorumModel || !regions.DatabaseHasData(in.Topology, in.States) && a.Verdict != quorum.SplitBrain {
+		return quorum.Assessment{}
+	}
+	return a
+}
+
+func (in ToleranceInput) isUp(id regions.ReplicaID) bool {
+	return slices.ContainsFunc(in.States, func(s regions.ClusterState) bool {
+		pod := regions.FindPod(s, id)
+		return pod != nil && pod.IsUp()
+	})
+}
+
+func (in ToleranceInput) memberStateOf(a quorum.Assessment, r regions.ReplicaReport) MemberState {
+	switch {
+	case a.Verdict == quorum.Held && a.Groups[0].IsStray(r):
+		return MemberStray
+	case r.Learner:
+		return MemberLearner
+	case r.NoLeader:
+		return MemberNoLeader
+	case !r.HasQuorum() && !in.CertificateUrgent:
+		return MemberUnresponsive
+	}
+	return ""
+}
+
+// membership has only the voters in the member list, if a single quorum group has a quorum and each of its voters is a known replica.
+func (in ToleranceInput) membership(a quorum.Assessment) regions.Membership {
+	members := regions.ObservedMembership(in.Topology, in.States, regions.SurplusCountsAsMember).WithPendingChanges(in.States, nil)
+	members.Layout.Replication = regions.DistinctRules(in.Replication)
+	if a.Verdict != quorum.Held || in.Topology.Spec.Survive.Model != regions.ModelQuorumGroup {
+		return members
+	}
+	if voters := a.Groups[0].Voters(); len(voters) > 0 && !slices.Contains(voters, regions.ReplicaID{}) {
+		members.Layout.Replication = []regions.ReplicationRule{{Voters: len(voters)}}
+		members.Layout.Members = lists.Filter(members.Layout.Members, func(m regions.Member) bool { return slices.Contains(voters, m.ID) })
+	}
+	return members
+}
+
+// FindSeparateDatabases returns the tombstoned clusters whose replicas have a quorum without any current replica. Clients may be writing
+// to them, even if the current database is down. The assessment covers both sides.
+func FindSeparateDatabases(current quorum.Input, tombstoned []planner.TombstonedCluster) (clusters []string, both quorum.Assessment) {
+	current.Reports = slices.Concat(current.Reports, lists.FlatMap(tombstoned, func(c planner.TombstonedCluster) []regions.ReplicaReport {
+		return c.Reports
+	}))
+	names := lists.Map(tombstoned, func(c planner.TombstonedCluster) string { return c.Name })
+	both = quorum.Assess(current)
+	for _, g := range both.Groups {
+		if len(lists.Difference(g.Clusters(), names)) == 0 {
+			clusters = lists.SortedUnique(append(clusters, g.Clusters()...))
+		}
+	}
+	return clusters, both
+}
+
+// UnqueriedReplicas returns the replicas that may be running in a tombstoned cluster, and did not report whether they have a quorum.
+func UnqueriedReplicas(c planner.TombstonedCluster) []regions.ReplicaID {
+	return lists.Filter(planner.PossiblyRunningReplicas([]regions.ClusterState{c.Observed.State}), func(id regions.ReplicaID) bool {
+		if at := slices.IndexFunc(c.Reports, func(r regions.ReplicaReport) bool { return r.Replica == id }); at >= 0 {
+			return !c.Reports[at].HasQuorum() && !c.Reports[at].NoLeader
+		}
+		return regions.FindPod(c.Observed.State, id).Running()
+	})
+}
