@@ -23,6 +23,7 @@ func TestProfileDigestCoversBehaviourOnly(t *testing.T) {
 		"upgrade advice": {func(p *Profile) { p.Upgrade.Minor, p.Upgrade.Lower, p.Upgrade.Finalization.Blocked = "a", "b", "c" }, false},
 		"obstacle":       {func(p *Profile) { o := &p.Upgrade.Finalization.Obstacles[0]; o.Says, o.Asks = "a", "b" }, false},
 		"title, example": {func(p *Profile) { p.Running.Title, p.Topology.Image = "a", "b" }, false},
+		"rule syntax":    {func(p *Profile) { p.Hooks.Replication.Parents, p.Hooks.Replication.Constraints = nil, nil }, false},
 		"old digests":    {func(p *Profile) { p.Formerly = []string{"sha256:0"} }, false},
 	} {
 		p, err := LoadProfile("cockroachdb")

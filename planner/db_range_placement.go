@@ -18,7 +18,7 @@ import (
 func tracksRangePlacement(in Input) bool {
 	t := in.Topology
 	return regions.HasRegionExpansion(t) && in.Profile.Hooks.Placement != nil && t.Spec.Survive.Failure == regions.FailureRegion &&
-		regions.DeclaredLayout(regions.WithoutRemovedClusters(t)).FaultTolerance(nil).Survives[regions.FailureRegion]
+		regions.DeclaredLayout(regions.WithoutRemovedClusters(t)).Baseline().FaultTolerance(nil).Survives[regions.FailureRegion]
 }
 
 // PlacementQuery returns the command that counts the ranges that depend on one region, or nil if the result is irrelevant. While a region
@@ -73,6 +73,8 @@ func (ps *planState) describeUnplaceableData() []string {
 			out = append(out, name+" is constrained to one region")
 		case !ps.needsMoreVoters(rule) && !layout.CanSpreadVoters(rule.Voters):
 			out = append(out, fmt.Sprintf("%s has %s", name, formatCount(rule.Voters, "voter")))
+		case rule.Constraints != nil && !layout.CanTolerateRegionLoss(ps.withRaisedVoters(rule)):
+			out = append(out, name+" is constrained to "+regions.SafeValue(rule.Constraints.Text))
 		}
 	}
 	if own := ps.Profile.Hooks.Placement.Internal; !layout.CanSpreadVoters(own) {
@@ -81,9 +83,9 @@ func (ps *planState) describeUnplaceableData() []string {
 	return out
 }
 
-// needsMoreVoters reports whether this is the default rule and has fewer voters than survive.voters.
+// needsMoreVoters reports whether a rule has the default voter count, and that is below survive.voters.
 func (ps *planState) needsMoreVoters(rule regions.ReplicationRule) bool {
-	return rule.Of == ps.Profile.Hooks.Replication.Default && rule.Voters < ps.Topology.Spec.Survive.Voters
+	return ps.withRaisedVoters(rule).Voters != rule.Voters
 }
 
 // noteUnplaceableData names the user's replication rules that give some data a lower fault tolerance. quorate does not change them.

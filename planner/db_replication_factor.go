@@ -1,9 +1,11 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -83,14 +85,17 @@ func raiseReplicationFactor(ps *planState, b *planBuilder) {
 func assumeRaisedReplication(ps *planState, b *planBuilder) {
 	b.members.Layout.Replication = ps.raisedReplicationRules()
 	b.plan.Promise.Replication = b.members.Layout.Replication
+	b.lowerGoalToAchievable(ps)
 }
 
 func (ps *planState) raisedReplicationRules() []regions.ReplicationRule {
-	rules := slices.Clone(ps.Replication)
-	for i := range rules {
-		if rules[i].Of == ps.Profile.Hooks.Replication.Default {
-			rules[i].Voters = ps.Topology.Spec.Survive.Voters
-		}
+	return regions.DistinctRules(lists.Map(ps.Replication, ps.withRaisedVoters))
+}
+
+// withRaisedVoters returns a rule as it is once the default rule, from which it may inherit, has at least survive.voters.
+func (ps *planState) withRaisedVoters(rule regions.ReplicationRule) regions.ReplicationRule {
+	if cmp.Or(rule.VotersFrom, rule.Of) == ps.Profile.Hooks.Replication.Default {
+		rule.Voters = max(rule.Voters, ps.Topology.Spec.Survive.Voters)
 	}
-	return regions.DistinctRules(rules)
+	return rule
 }

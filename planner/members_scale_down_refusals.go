@@ -116,8 +116,9 @@ func refuseRemovalBelowSurvivalGoal(ps *planState, b *planBuilder, step Step, la
 	layout := b.members.Layout
 	layout.Replication = regions.RulesAfterRebalancing(layout.Replication) // unplaced ranges are no reason to keep a member
 	tolerance := layout.FaultTolerance(nil)
-	reason := SurvivalGoalViolation(tolerance, b.plan.Promise.WhileUpdating)
-	if goal := b.plan.Promise.Failure; last && goal != "" && goal != regions.FailureNone && !tolerance.Survives[goal] {
+	declared, enforced := b.plan.Promise, b.plan.Promise.enforced()
+	reason := SurvivalGoalViolation(tolerance, goalFor(tolerance, declared.WhileUpdating, enforced.WhileUpdating))
+	if goal := goalFor(tolerance, declared.Failure, enforced.Failure); last && tolerance.Cap(goal) != goal {
 		reason = fmt.Sprintf("survive.failure requires tolerating the loss of one %s, and this removal would break that requirement. "+
 			"After the removal, the database %s. The quorum margin is the number of additional voting replicas that can fail", goal,
 			tolerance)

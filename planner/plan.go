@@ -93,6 +93,15 @@ type SurvivalGoal struct {
 	Conditional bool `json:"conditional,omitempty"`
 	// Guaranteed is set if the scheduling rules of the manifests guarantee less than Failure and WhileUpdating.
 	Guaranteed *SchedulingGuarantee `json:"guaranteed,omitempty"`
+	// Achievable is set if the system ranges or the replication rules limit the layout to less than Failure or WhileUpdating (see
+	// regions.Layout.Baseline). The run then enforces it, so that the deployment can still be updated and repaired.
+	Achievable *AchievableGoal `json:"achievable,omitempty"`
+}
+
+// AchievableGoal is the survival goal, lowered to what the layout tolerates.
+type AchievableGoal struct {
+	Failure       regions.Failure `json:"failure"`
+	WhileUpdating regions.Failure `json:"while_updating"`
 }
 
 // SchedulingGuarantee has the failures that are tolerated wherever the scheduler places the replicas.

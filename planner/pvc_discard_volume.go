@@ -49,7 +49,7 @@ func restartWithEmptyVolume(ps *planState, b *planBuilder) {
 		Disrupts: []regions.ReplicaID{id},
 		Payload:  Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: ConditionReady, LoseDisk: true},
 	})
-	if reason := SurvivalGoalViolation(*step.Exposure, b.plan.GoalDuringDisruption()); reason != "" &&
+	if reason := b.plan.DisruptionViolation(*step.Exposure); reason != "" &&
 		b.members.Layout.Model != regions.ModelNone {
 		b.addRefusal(Refusal{
 			Code: "breaks-promise", Cluster: s.name, Step: step.ID, Message: step.Summary + ": " + reason + b.describeWeakestRule(),

@@ -49,7 +49,7 @@ func (ps *planState) hasExpansionStepsLeft() bool {
 
 // relaxGoalDuringExpansion lowers survive.whileUpdating to what the existing replicas can meet, because the new regions are added later.
 func relaxGoalDuringExpansion(ps *planState, b *planBuilder) {
-	p, layout := &b.plan.Promise, b.members.Layout
+	p, layout := &b.plan.Promise, b.members.Layout.Baseline() // SurvivalGoal.Achievable covers the other rules
 	if !ps.expandingRegions || layout.Model == regions.ModelNone {
 		return
 	}

@@ -88,7 +88,7 @@ func (p *Plan) GoalDuringDisruption() regions.Failure {
 	if len(p.UnavailableClusters()) > 0 {
 		return regions.FailureNone
 	}
-	return p.Promise.WhileUpdating
+	return p.Promise.enforced().WhileUpdating
 }
 
 func (b *planBuilder) deferStep(s Step, reason string) {

@@ -61,6 +61,7 @@ func (b *planBuilder) initSurvivalGoal(ps *planState) {
 	shown.Layout = ps.withRecordedGoal(shown.Layout)
 	p.AtRest, p.Now = shown.Layout.FaultTolerance(nil), shown.FaultTolerance()
 	b.plan.Promise = p
+	b.lowerGoalToAchievable(ps)
 }
 
 // SchedulingGuaranteeOf returns what the scheduling rules of the built manifests guarantee. It is nil if they guarantee the survival goal.
@@ -69,14 +70,16 @@ func SchedulingGuaranteeOf(t *regions.Topology, desired map[string][]map[string]
 }
 
 func guaranteeIfBelowDeclared(t *regions.Topology, worst regions.Layout) *SchedulingGuarantee {
-	var g, declared SchedulingGuarantee
-	if slices.Equal(worst.Members, regions.DeclaredLayout(t).Members) {
+	declared := regions.DeclaredLayout(t)
+	guarantee := func(l regions.Layout) (g SchedulingGuarantee) {
+		g.Failure, g.WhileUpdating = manifest.GuaranteedSurvival(t, l)
+		return g
+	}
+	if slices.Equal(worst.Members, declared.Members) ||
+		guarantee(worst) == guarantee(declared) && guarantee(worst.Baseline()) == guarantee(declared.Baseline()) {
 		return nil
 	}
-	g.Failure, g.WhileUpdating = manifest.GuaranteedSurvival(t, worst)
-	if declared.Failure, declared.WhileUpdating = manifest.GuaranteedSurvival(t, regions.DeclaredLayout(t)); g == declared {
-		return nil
-	}
+	g := guarantee(worst)
 	return &g
 }
 
@@ -109,7 +112,7 @@ func (b *planBuilder) checkSurvivalGoal(s Step) bool {
 	}
 	unavailable := strings.Join(b.plan.UnavailableClusters(), ", ")
 	unknown := b.members.Layout.Model == regions.ModelNone
-	reason := SurvivalGoalViolation(*s.Exposure, b.plan.GoalDuringDisruption())
+	reason := b.plan.DisruptionViolation(*s.Exposure)
 	switch {
 	case unknown && unavailable != "":
 		b.deferStep(s, "cannot determine whether the database stays available during this step. The state of the replicas in "+unavailable+
@@ -129,8 +132,11 @@ func (b *planBuilder) checkSurvivalGoal(s Step) bool {
 }
 
 func (b *planBuilder) survivalGoalHint(e regions.FaultTolerance) string {
-	weakest, found := b.members.Layout.WeakestRule()
+	limiting, isLimited := b.members.Layout.WeakestRule()
+	weakest, found := b.members.Layout.Baseline().WeakestRule()
 	switch {
+	case isLimited && e.LimitedBy != "" && (e.IsLimitedBelow(b.plan.Promise.WhileUpdating) || !e.HasQuorum()):
+		return "restore any replicas that are down, lower rollout.maxUnavailable, or " + limitingRuleHint(b.members.Layout, limiting)
 	case !e.HasQuorum():
 		return "add replicas or regions, and wait for them to become ready before restarting this replica"
 	case found && weakest.Placing != nil:
@@ -155,6 +161,8 @@ func (b *planBuilder) describeWeakestRule() string {
 		return ""
 	case weakest.Placing != nil:
 		return " (the database has " + weakest.Of + ")"
+	case weakest.System || weakest.Constraints != nil:
+		return ". The database has " + regions.SafeLine(weakest.Describe())
 	case weakest.OneRegion:
 		return fmt.Sprintf(". The database keeps all %d voters of %s in one region", weakest.Voters, weakest.Of)
 	}
@@ -164,6 +172,7 @@ func (b *planBuilder) describeWeakestRule() string {
 // noteUnmetSurvivalGoal adds a note if the goal is not met even with every replica ready.
 func noteUnmetSurvivalGoal(ps *planState, b *planBuilder) {
 	switch p := b.plan.Promise; {
+	case noteAchievableGoal(ps, b):
 	case p.Basis != goalBasisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.AtRest.Survives[p.Failure]:
 	case ps.expandingRegions && b.members.Layout.FaultTolerance(nil).Survives[p.Failure]:
 		b.addNote(fmt.Sprintf("the database does not tolerate the loss of one %s yet (required by survive.failure); it will at the end of "+

@@ -80,10 +80,15 @@ func (s testLayout) applyChange(c layoutChange) testLayout {
 	return out
 }
 
-// unmetGoalCodes returns the codes with which Parse rejects the layout.
+// unmetGoalCodes returns the codes with which Parse reports that the layout misses a goal.
 func (s testLayout) unmetGoalCodes(t rapid.TB) []string {
 	var out []string
 	_, problems := Parse([]byte(s.topologyYAML()), "")
+	for _, p := range problems {
+		if p.Code == codeSystemRangesLimitGoal && p.Path != "spec.rollout.maxUnavailable" {
+			out = append(out, p.Code)
+		}
+	}
 	for _, p := range problems.Errors() {
 		switch p.Code {
 		case codeSurvivalGoalNotMet, codeUpdateGoalNotMet, codeVotersOverReplicas:
@@ -100,6 +105,9 @@ func (s testLayout) unmetGoalCodes(t rapid.TB) []string {
 func (s testLayout) violatesGoals() bool {
 	t := &Topology{Metadata: Metadata{Name: "db"}}
 	t.Spec.Survive = Survive{Model: s.model, Failure: s.failure, Voters: s.voters}
+	if s.model == ModelRanges {
+		t.Spec.Profile = "cockroachdb"
+	}
 	for r, clusters := range s.clusters {
 		region := Region{Name: fmt.Sprint(r)}
 		for i, e := range clusters {

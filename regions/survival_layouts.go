@@ -23,7 +23,10 @@ func DeclaredLayout(t *Topology) Layout {
 
 func (t *Topology) emptyLayout() Layout {
 	s := t.Spec.Survive
-	return Layout{Model: s.Model, Voters: s.Voters, Promise: s.Failure, Unverified: t.IsSurvivalConditional()}
+	return Layout{
+		Model: s.Model, Voters: s.Voters, SystemVoters: t.ProfileFacts().SystemVoters, Promise: s.Failure,
+		Unverified: t.IsSurvivalConditional(),
+	}
 }
 
 func (t *Topology) declaredMember(r Replica) Member {

@@ -126,12 +126,17 @@ func TestObservedFaultToleranceMatchesBruteForce(t *testing.T) {
 		for _, surplus := range []SurplusReplicaPolicy{SurplusCountsAsMember, SurplusCountsAsGone} {
 			l, down := s.expectedLayout(surplus, alsoDown)
 			b, got := newBruteForceOracle(l), ObservedMembership(s.topology, s.states, surplus).FaultTolerance(alsoDown...)
-			if want := b.quorumMargin(down); got.Slack != want {
+			system := b
+			if n := len(l.Members); l.Model == ModelRanges && n > 0 {
+				l.Voters, l.Promise = []int{1, 1, 3, 3, 5}[min(n, 5)-1], FailureRegion
+				system = newBruteForceOracle(l)
+			}
+			if want := min(b.quorumMargin(down), system.quorumMargin(down)); got.Slack != want {
 				t.Fatalf("case %d, unasked %d: quorum margin %d, but a placement has %d\n%+v\nwithout %v", n, surplus, got.Slack, want,
 					s, alsoDown)
 			}
 			for _, f := range FailureKinds() {
-				if want := b.toleratesFailure(f, down); got.Survives[f] != want {
+				if want := b.toleratesFailure(f, down) && system.toleratesFailure(f, down); got.Survives[f] != want {
 					t.Fatalf("case %d, unasked %d: survives %s: %v, but enumeration says %v\n%+v\nwithout %v", n, surplus, f,
 						got.Survives[f], want, s, alsoDown)
 				}

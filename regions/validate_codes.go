@@ -123,6 +123,7 @@ const (
 	codeEvenVoters            = "even-voters"
 	codeSurvivalGoalNotMet    = "promise-not-kept"
 	codeUpdateGoalNotMet      = "update-promise-not-kept"
+	codeSystemRangesLimitGoal = "system-ranges-limit-goal"
 	codeMaxUnavailableQuorum  = "max-unavailable-breaks-quorum"
 	codeUpdatesStopService    = "updates-stop-service"
 	codeSurvivalGoalDefaulted = "promise-computed"

@@ -135,6 +135,8 @@ func survivalCodeDocs() []CodeDoc {
 			"specifies"},
 		{codeUpdateGoalNotMet, SeverityError, "during an update (with maxUnavailable replicas down), the database would not " +
 			"tolerate the failure that survive.whileUpdating specifies"},
+		{codeSystemRangesLimitGoal, SeverityWarning, "user data meets the survival goal, but the database's system ranges do not, " +
+			"because survive.voters does not apply to them. Runs enforce the strongest goal that the layout meets"},
 		{codeMaxUnavailableQuorum, SeverityError, "rollout.maxUnavailable is too high: the database loses quorum with that many " +
 			"replicas down"},
 		{codeUpdatesStopService, SeverityWarning, "the database loses quorum when one replica restarts, so every update would be refused"},

@@ -68,13 +68,14 @@ func TestEveryCodeIsDocumentedAndTested(t *testing.T) {
 	provoked := map[string]bool{
 		codeFileTooLarge: true, codeEmptyFile: true, codeTooManyAliases: true, codeVotersMismatch: true,
 		codeEvenVoters: true, codeUpdatesStopService: true, codeNoSurvivalGoal: true, codeTooManyReplicas: true,
-		codeTooManyClusters:   true, // by TestTopologySizeLimits
-		CodeFractionalSize:    true, // by TestFractionalSizesInTopology
-		codeOnlyTwoRegions:    true, // by TestValidTopologies
-		codeSeveralDNSServers: true, // by TestDNSServerProblemMessages
-		CodeOverlay:           true, // by the script validate.txtar of the command line
-		CodeNoDataVolume:      true, // this and the next by [kustomize.TestCheckPitfallsWarnsAboutUserBase]
-		CodeSharedNodes:       true,
+		codeTooManyClusters:       true, // by TestTopologySizeLimits
+		CodeFractionalSize:        true, // by TestFractionalSizesInTopology
+		codeOnlyTwoRegions:        true, // by TestValidTopologies
+		codeSeveralDNSServers:     true, // by TestDNSServerProblemMessages
+		codeSystemRangesLimitGoal: true, // by TestSystemRangesWarnWithoutChangingTheGoal
+		CodeOverlay:               true, // by the script validate.txtar of the command line
+		CodeNoDataVolume:          true, // this and the next by [kustomize.TestCheckPitfallsWarnsAboutUserBase]
+		CodeSharedNodes:           true,
 	}
 	for _, doc := range identityCodeDocs() {
 		provoked[doc.Code] = true // by TestIdentityValidation

@@ -118,11 +118,16 @@ func (c survivalValidator) validateVoterCount(total int) bool {
 	return true
 }
 
-// validateSteadyStateGoal rejects a layout that does not meet survive.failure.
+// validateSteadyStateGoal rejects a layout that does not meet survive.failure, or warns if only the system ranges miss it.
 func (c survivalValidator) validateSteadyStateGoal() {
 	s := c.t.Spec.Survive
 	layout := DeclaredLayout(c.t)
-	if s.Failure != FailureNone && !layout.FaultTolerance(nil).Survives[s.Failure] {
+	switch tolerance := layout.FaultTolerance(nil); {
+	case tolerance.IsLimitedBelow(s.Failure):
+		c.warnf("spec.survive.failure", codeSystemRangesLimitGoal, survivalHinter(c).systemRangesHint(layout, s.Failure, 0),
+			"this layout does not tolerate the loss of one %s, because %s. The database %s", s.Failure, explainSystemRanges(layout),
+			tolerance)
+	case s.Failure != FailureNone && !tolerance.Survives[s.Failure]:
 		c.errorf("spec.survive.failure", codeSurvivalGoalNotMet, survivalHinter(c).unmetGoalHint(layout, s.Failure, 0),
 			"this layout does not tolerate the loss of one %s: %s", s.Failure, survivalHinter(c).explainUnmetGoal(layout, s.Failure))
 	}
@@ -157,13 +162,17 @@ func (c survivalValidator) validateUpdateGoal() {
 		c.reportQuorumLossOnUpdate(layout, down)
 	}
 	if s.WhileUpdating == "" {
-		s.WhileUpdating = tolerance.LargestTolerated()
+		s.WhileUpdating = layout.Baseline().LargestTolerated(down) // saved plans depend on the default
 		c.notef("spec.survive.whileUpdating", codeSurvivalGoalDefaulted, "",
 			"survive.whileUpdating is not set, so it defaults to \"%s\". While an update has %s down, the database %s", s.WhileUpdating,
 			formatReplicas(down), tolerance)
-		return
 	}
-	if s.WhileUpdating != FailureNone && !tolerance.Survives[s.WhileUpdating] {
+	switch {
+	case tolerance.IsLimitedBelow(s.WhileUpdating):
+		c.warnf("spec.survive.whileUpdating", codeSystemRangesLimitGoal, survivalHinter(c).systemRangesHint(layout, s.WhileUpdating, down),
+			"this layout does not tolerate the loss of one %s during an update, because %s. With %s down, the database %s",
+			s.WhileUpdating, explainSystemRanges(layout), formatReplicas(down), tolerance)
+	case s.WhileUpdating != FailureNone && !tolerance.Survives[s.WhileUpdating]:
 		c.errorf("spec.survive.whileUpdating", codeUpdateGoalNotMet, survivalHinter(c).unmetGoalHint(layout, s.WhileUpdating, down),
 			"this layout does not tolerate the loss of one %s during an update. With %s down, the database %s", s.WhileUpdating,
 			formatReplicas(down), tolerance)
@@ -174,17 +183,24 @@ func (c survivalValidator) validateUpdateGoal() {
 // deployment can still be installed.
 func (c survivalValidator) reportQuorumLossOnUpdate(l Layout, down int) {
 	for fewer := down - 1; fewer >= 1; fewer-- {
-		if l.WorstFaultTolerance(fewer).HasQuorum() {
-			c.errorf("spec.rollout.maxUnavailable", codeMaxUnavailableQuorum, fmt.Sprintf("set maxUnavailable to at most %d", fewer),
-				"the database loses quorum with %s down", formatReplicas(down))
-			return
+		if !l.WorstFaultTolerance(fewer).HasQuorum() {
+			continue
 		}
+		path, hint := "spec.rollout.maxUnavailable", fmt.Sprintf("set maxUnavailable to at most %d", fewer)
+		if l.WorstFaultTolerance(down).LimitedBy != "" {
+			c.warnf(path, codeSystemRangesLimitGoal, hint, "the database can lose quorum with %s down, because %s", formatReplicas(down),
+				explainSystemRanges(l))
+		} else {
+			c.errorf(path, codeMaxUnavailableQuorum, hint, "the database loses quorum with %s down", formatReplicas(down))
+		}
+		return
 	}
 	c.warnf("spec.rollout.maxUnavailable", codeUpdatesStopService, "add replicas",
 		"the database loses quorum when one replica is down, so every update will be refused")
 }
 
-// setDefaultGoalAndVoters defaults survive.failure to the largest failure that the declared layout tolerates, and survive.voters to match.
+// setDefaultGoalAndVoters defaults survive.failure to the largest failure that the declared layout's baseline tolerates, and
+// survive.voters to match.
 func (c survivalValidator) setDefaultGoalAndVoters(total int) {
 	s := &c.t.Spec.Survive
 	voters := func(f Failure) int {
@@ -199,7 +215,7 @@ func (c survivalValidator) setDefaultGoalAndVoters(total int) {
 	}
 	s.Failure = FailureNone
 	for _, f := range []Failure{FailureRegion, FailureZone, FailureNode} {
-		layout := DeclaredLayout(c.t)
+		layout := DeclaredLayout(c.t).Baseline()
 		layout.Promise, layout.Voters = f, voters(f)
 		if total >= layout.Voters && layout.FaultTolerance(nil).Survives[f] {
 			s.Failure = f

@@ -42,7 +42,7 @@ func (c survivalHinter) unmetGoalHint(l Layout, want Failure, anyDown int) strin
 		}
 	}
 	if want == FailureRegion && anyDown > 0 {
-		if sizes := regionTolerantReplicaCounts(c.t.Spec.Survive.Model, len(c.t.Spec.Regions)); sizes != nil {
+		if sizes := regionTolerantReplicaCounts(l.Model, l.SystemVoters, len(c.t.Spec.Regions)); sizes != nil {
 			return achievable + "; to tolerate the loss of one region during an update, " + c.describeLayout(sizes)
 		}
 	}
@@ -68,16 +68,25 @@ func (c survivalHinter) describeSmallestChange(r layoutSearch) (string, bool) {
 	return localityEdit + text, true
 }
 
-// strongestAchievableGoal evaluates each goal separately if nothing is down, because the goal determines voter placement.
 func (c survivalHinter) strongestAchievableGoal(l Layout, anyDown int) Failure {
 	if anyDown > 0 {
 		return l.LargestTolerated(anyDown)
 	}
-	for _, f := range []Failure{FailureRegion, FailureZone, FailureNode} {
-		l.Promise = f
-		if l.FaultTolerance(nil).Survives[f] {
-			return f
+	return l.StrongestGoal(FailureRegion)
+}
+
+func explainSystemRanges(l Layout) string {
+	return fmt.Sprintf("the system ranges have %d voters by default, regardless of survive.voters", l.SystemVoters)
+}
+
+// systemRangesHint is unmetGoalHint, and also suggests more voters for the system ranges if that meets the goal.
+func (c survivalHinter) systemRangesHint(l Layout, want Failure, anyDown int) string {
+	hint := c.unmetGoalHint(l, want, anyDown)
+	if raised := l; l.Voters > l.SystemVoters {
+		if raised.SystemVoters = l.Voters; raised.WorstFaultTolerance(anyDown).Survives[want] {
+			hint += fmt.Sprintf(". Alternatively, set the replication factor of the system ranges to %d in the database, and check the "+
+				"result with `quorate plan`", l.Voters)
 		}
 	}
-	return FailureNone
+	return hint
 }

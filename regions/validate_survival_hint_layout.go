@@ -17,14 +17,14 @@ const (
 
 // regionTolerantReplicaCounts returns the replicas per region of a layout that tolerates the loss of a region while one more replica is
 // down. It adds as few regions as possible, and then uses as few replicas as possible. It is nil if the model has no such layout.
-func regionTolerantReplicaCounts(model Model, present int) []int {
+func regionTolerantReplicaCounts(model Model, systemVoters, present int) []int {
 	goal := layoutSearch{failure: FailureRegion, whileUpdating: FailureRegion}
 	for regions := min(present, maxSuggestedLayoutSize); regions <= maxSuggestedLayoutSize; regions++ {
 		for total := regions; total <= maxSuggestedLayoutSize; total++ {
 			if model == ModelQuorumGroup && total%2 == 0 {
 				continue // validation warns about an even number of voters
 			}
-			layout := Layout{Model: model, Voters: suggestedRangeVoters, Promise: FailureRegion}
+			layout := Layout{Model: model, Voters: suggestedRangeVoters, SystemVoters: systemVoters, Promise: FailureRegion}
 			sizes := make([]int, regions)
 			for i := range total {
 				region := strconv.Itoa(i % regions)

@@ -22,7 +22,7 @@ func TestRegionTolerantReplicaCounts(t *testing.T) {
 		{ModelRanges, 6, []int{1, 1, 1, 1, 1, 1}},
 		{ModelRanges, 40, []int{1, 1, 1, 1, 1, 1, 1, 1, 1}},
 	} {
-		sizes := regionTolerantReplicaCounts(tt.model, tt.present)
+		sizes := regionTolerantReplicaCounts(tt.model, suggestedRangeVoters, tt.present)
 		if !slices.Equal(sizes, tt.want) {
 			t.Errorf("%s with %d regions: got %v, want %v", tt.model, tt.present, sizes, tt.want)
 		}

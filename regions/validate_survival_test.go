@@ -35,7 +35,48 @@ spec:
 	return b.String()
 }
 
-// The layout meets the default goal and no stronger one, and setting that goal explicitly changes nothing.
+func hasSystemRangesWarning(problems Problems) bool {
+	return slices.ContainsFunc(problems, func(p Problem) bool { return p.Code == codeSystemRangesLimitGoal })
+}
+
+// The defaults are rendered into the DNS server's ConfigMap, so the system ranges must not change them.
+func TestSystemRangesWarnWithoutChangingTheGoal(t *testing.T) {
+	uneven := layoutShape{{1, 1, 1}, {1}, {1}}
+	for _, tt := range []struct {
+		survive, extra string
+		layout         layoutShape
+		want           Survive
+		paths          []string
+	}{
+		{"{voters: 3}", "", uneven, Survive{FailureRegion, 3, FailureNone, ModelRanges}, []string{"spec.survive.failure"}},
+		{"{}", "", layoutShape{{3, 1, 1}}, Survive{FailureZone, 3, FailureNone, ModelRanges}, []string{"spec.survive.failure"}},
+		{
+			"{voters: 9}", "", threeByThreeShape(),
+			Survive{FailureRegion, 9, FailureRegion, ModelRanges},
+			[]string{"spec.survive.whileUpdating"},
+		},
+		{
+			"{voters: 9, whileUpdating: none}", "\n  rollout: {maxUnavailable: 3}", threeByThreeShape(),
+			Survive{FailureRegion, 9, FailureNone, ModelRanges},
+			[]string{"spec.rollout.maxUnavailable"},
+		},
+		{"{voters: 3}", "", layoutShape{{1}, {1}, {1}}, Survive{FailureRegion, 3, FailureNone, ModelRanges}, nil},
+		{"{}", "", threeByThreeShape(), Survive{FailureRegion, 5, FailureZone, ModelRanges}, nil},
+	} {
+		topology, problems := Parse([]byte(cockroachTopologyYAML(tt.survive+tt.extra, tt.layout)), "")
+		var paths []string
+		for _, p := range problems {
+			if p.Code == codeSystemRangesLimitGoal && p.Severity == SeverityWarning {
+				paths = append(paths, p.Path)
+			}
+		}
+		if len(problems.Errors()) > 0 || topology.Spec.Survive != tt.want || !slices.Equal(paths, tt.paths) {
+			t.Errorf("%s on %v: computed %+v:\n%v", tt.survive, tt.layout, topology.Spec.Survive, problems)
+		}
+	}
+}
+
+// The layout meets the default goal, or else gets a warning. It meets no stronger goal, and setting the goal explicitly changes nothing.
 func TestDefaultSurvivalGoalIsStrongestPossible(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zones := rapid.SliceOfN(rapid.IntRange(0, 3), 1, 3)
@@ -49,8 +90,9 @@ func TestDefaultSurvivalGoalIsStrongestPossible(t *testing.T) {
 		}
 		s := topology.Spec.Survive
 		declared := DeclaredLayout(topology)
-		if s.Failure != FailureNone && !declared.FaultTolerance(nil).Survives[s.Failure] {
-			t.Fatalf("computed %s, which %v does not meet", s.Failure, layout)
+		isMet := s.Failure == FailureNone || declared.FaultTolerance(nil).Survives[s.Failure]
+		if isMet == hasSystemRangesWarning(problems) {
+			t.Fatalf("computed %s for %v; met: %v, problems:\n%v", s.Failure, layout, isMet, problems)
 		}
 		if got := declared.LargestTolerated(1); s.WhileUpdating != got {
 			t.Fatalf("computed %s while updating, the layout meets %s", s.WhileUpdating, got)
@@ -103,8 +145,26 @@ func TestFollowingSurvivalHintsMeetsGoal(t *testing.T) {
 			"uneven regions", "{failure: region}",
 			layoutShape{{1}, {1}, {1, 1, 1}},
 			codeSurvivalGoalNotMet,
-			"{failure: region, voters: 3}",
+			"{failure: region}",
+			layoutShape{{2}, {1}, {1, 1, 1}},
+		},
+		{
+			"uneven regions with three voters", "{failure: region, voters: 3}",
 			layoutShape{{1}, {1}, {1, 1, 1}},
+			codeSystemRangesLimitGoal,
+			"{failure: region, voters: 3}",
+			layoutShape{{2}, {1}, {1, 1, 1}},
+		},
+		{
+			"nine voters", "{failure: region, whileUpdating: region, voters: 9}", threeByThreeShape(), codeSystemRangesLimitGoal,
+			"{failure: region, whileUpdating: zone, voters: 9}", threeByThreeShape(),
+		},
+		{
+			"seven replicas in four regions", "{failure: region, whileUpdating: region}",
+			layoutShape{{1, 1}, {1, 1}, {1, 1}, {1}},
+			codeUpdateGoalNotMet,
+			"{failure: region, whileUpdating: region}",
+			layoutShape{{1}, {1}, {1}, {1}, {1}},
 		},
 		{
 			"a region while updating", "{failure: region, whileUpdating: region}", threeByThreeShape(), codeUpdateGoalNotMet,
@@ -128,8 +188,8 @@ func TestFollowingSurvivalHintsMeetsGoal(t *testing.T) {
 		}
 		fmt.Fprintf(&output, "%s: %s\n", tt.name, problems[i].Hint)
 		_, problems = Parse([]byte(cockroachTopologyYAML(tt.followSurvive, tt.followLayout)), "")
-		if errs := problems.Errors(); len(errs) > 0 {
-			t.Errorf("%s: after following the hint:\n%v", tt.name, errs)
+		if len(problems.Errors()) > 0 || hasSystemRangesWarning(problems) {
+			t.Errorf("%s: after following the hint:\n%v", tt.name, problems)
 		}
 	}
 	golden.Assert(t, output.String(), "hints-promises.golden")

@@ -171,17 +171,6 @@ func WorstCaseLayout(t *regions.Topology, built map[string][]map[string]any) reg
 
 // GuaranteedSurvival returns the survival goal, lowered to what a layout tolerates in steady state and during an update.
 func GuaranteedSurvival(t *regions.Topology, layout regions.Layout) (steadyState, whileUpdating regions.Failure) {
-	lower := func(goal regions.Failure, down int) regions.Failure {
-		if goal == regions.FailureNone || goal == "" {
-			return goal
-		}
-		failures, tolerance := regions.FailureKinds(), layout.WorstFaultTolerance(down)
-		for _, f := range slices.Backward(failures[:slices.Index(failures, goal)+1]) {
-			if tolerance.Survives[f] {
-				return f
-			}
-		}
-		return regions.FailureNone
-	}
-	return lower(t.Spec.Survive.Failure, 0), lower(t.Spec.Survive.WhileUpdating, t.Spec.Rollout.MaxUnavailable)
+	s := t.Spec.Survive
+	return layout.FaultTolerance(nil).Cap(s.Failure), layout.WorstFaultTolerance(t.Spec.Rollout.MaxUnavailable).Cap(s.WhileUpdating)
 }

@@ -62,6 +62,8 @@ type Facts struct {
 	BringsManifests bool `yaml:"-"`
 	// VerifiesMembership is true if a command of the profile shows that the replicas form one database.
 	VerifiesMembership bool `yaml:"-" json:"-"`
+	// SystemVoters is hooks.placement.internal: the default number of voters of the system ranges, or 0.
+	SystemVoters int `yaml:"-" json:"-"`
 }
 
 // SupportsTLS reports whether the profile says where the database's certificates are, or which ones to issue.
@@ -275,6 +277,9 @@ func factsOf(d hooks.Definition[Certificates, Topology, CommandLine], hasManifes
 	f.VerifiesMembership = d.VerifiesMembership()
 	if d.Upgrade.Finalization != nil {
 		f.Upgrade.Finalization = &struct{}{}
+	}
+	if d.Hooks.Placement != nil {
+		f.SystemVoters = d.Hooks.Placement.Internal
 	}
 	if d.Hooks.Backup != nil {
 		f.Hooks.Backup = &struct{}{}

@@ -54,6 +54,7 @@ func TestFactsMatchProfileYAML(t *testing.T) {
 		assert.NilError(t, err)
 		want := Facts{BringsManifests: got.BringsManifests, Snapshots: bytes.Contains(data, []byte("\nsnapshots:\n"))}
 		want.DNSZoneOptional, want.VerifiesMembership = got.Name == Generic, got.Name != Generic
+		want.SystemVoters = map[string]int{"cockroachdb": 5}[got.Name]
 		assert.NilError(t, yaml.Unmarshal(bytes.ReplaceAll(data, []byte("initialListFlag:"), []byte("listedIn:")), &want))
 		assert.DeepEqual(t, got, want)
 	}

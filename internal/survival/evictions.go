@@ -10,24 +10,34 @@ type DisruptionBudget struct {
 
 // EvictionsLosingQuorum returns a smallest set of replicas that the budgets allow to be evicted at the same time, and without which the
 // layout has no quorum. It returns nil if there is none, or if the layout has no quorum model or no quorum to lose. No replica may be in
-// several budgets, and a replica in none is never evicted. The layout must have no Replication rules.
+// several budgets, and a replica in none is never evicted.
 //
 // The budgets form a partition matroid and the placement rules a laminar one (see Layout), so the most voters that evictions can take from
 // one group is a maximum flow: source → budget → zone → region → sink.
 func (l Layout) EvictionsLosingQuorum(budgets []DisruptionBudget) []ReplicaID {
-	margin := l.FaultTolerance(nil).Slack
-	if l.Model != ModelRanges && l.Model != ModelQuorumGroup || margin < 0 {
+	if l.Model != ModelRanges && l.Model != ModelQuorumGroup || !l.FaultTolerance(nil).HasQuorum() {
 		return nil
 	}
+	var smallest []ReplicaID
+	for _, group := range append(l.baselineGroups(), l.withEachRule(l.limitingRules())...) {
+		if evicted := group.groupEvictionsLosingQuorum(budgets); evicted != nil && (smallest == nil || len(evicted) < len(smallest)) {
+			smallest = evicted
+		}
+	}
+	return smallest
+}
+
+func (l Layout) groupEvictionsLosingQuorum(budgets []DisruptionBudget) []ReplicaID {
+	margin := l.groupFaultTolerance(nil, 0).Slack
 	p := newVoterPlacement(l)
 	const source, sink, firstRegion = 0, 1, 2
 	firstZone := firstRegion + len(p.zones)
 	firstBudget := firstZone + len(p.regionOf)
 	network := flowNetwork{edgesFrom: make([][]int, firstBudget+len(budgets))}
 	for r, zones := range p.zones {
-		network.addEdge(firstRegion+r, sink, p.regionCap)
+		network.addEdge(firstRegion+r, sink, p.regionCap[r])
 		for _, z := range zones {
-			network.addEdge(firstZone+z, firstRegion+r, p.zoneCap[r])
+			network.addEdge(firstZone+z, firstRegion+r, p.zoneCap[z])
 		}
 	}
 	budgetOf := map[ReplicaID]int{}
@@ -38,7 +48,7 @@ func (l Layout) EvictionsLosingQuorum(budgets []DisruptionBudget) []ReplicaID {
 		}
 	}
 	edgeOf := map[ReplicaID]int{}
-	for i, m := range l.Members {
+	for i, m := range p.members {
 		if node, evictable := budgetOf[m.ID]; evictable {
 			edgeOf[m.ID] = network.addEdge(node, firstZone+p.zone[i], 1)
 		}

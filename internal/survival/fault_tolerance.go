@@ -1,5 +1,7 @@
 package survival
 
+import "slices"
+
 // Failure is the loss of one whole failure domain: any one node, zone or region.
 type Failure string
 
@@ -13,6 +15,11 @@ const (
 
 // FailureKinds returns all failures except FailureNone, smallest first.
 func FailureKinds() []Failure { return []Failure{FailureNode, FailureZone, FailureRegion} }
+
+// Covers reports whether tolerating f implies tolerating other.
+func (f Failure) Covers(other Failure) bool {
+	return slices.Index(FailureKinds(), f) >= slices.Index(FailureKinds(), other)
+}
 
 // Model is a database's quorum model.
 type Model string
@@ -32,6 +39,29 @@ type FaultTolerance struct {
 	Slack int `json:"slack"`
 	// Conditional is true if the result holds only if the replicas form one database, which the profile cannot verify.
 	Conditional bool `json:"conditional,omitempty"`
+	// LimitedBy is LimitSystemRanges or LimitReplicationRules if the layout's baseline (see Layout.Baseline) would tolerate a larger
+	// failure, or keep its quorum. BaselineTolerates is then the largest failure that the baseline tolerates.
+	LimitedBy         string  `json:"limited_by,omitempty"`
+	BaselineTolerates Failure `json:"-"`
+}
+
+// The values of FaultTolerance.LimitedBy.
+const (
+	LimitSystemRanges     = "system ranges"
+	LimitReplicationRules = "replication rules"
+)
+
+// Cap returns the largest tolerated failure that does not exceed a goal.
+func (e FaultTolerance) Cap(goal Failure) Failure {
+	if largest := e.LargestTolerated(); !largest.Covers(goal) {
+		return largest
+	}
+	return goal
+}
+
+// IsLimitedBelow reports whether a goal is missed only because of LimitedBy.
+func (e FaultTolerance) IsLimitedBelow(goal Failure) bool {
+	return e.LimitedBy != "" && e.Cap(goal) != goal && e.BaselineTolerates.Covers(goal)
 }
 
 // MembershipCondition is the clause that qualifies a conditional fault tolerance or survival goal.

@@ -32,6 +32,8 @@ type Member struct {
 //     then an outage.
 //   - Within a region the allocator spreads voters across zones, so a zone has at most c_z = ⌈c_r / zones of the region⌉.
 //   - Diversity is only a preference: if N voters do not fit within these bounds, c_r is raised until they do.
+//   - A rule's constraints exclude members, and raise the bounds of the regions and zones that they force voters into.
+//   - The system ranges have their own N, and are spread across regions whatever the survival goal. The whole database depends on them.
 //
 // The bounds are nested (node in zone in region), so the member sets that one range may use are the independent sets of a laminar
 // matroid, and v is its rank: v(S) = min(N, Σ_r min(c_r, Σ_z min(c_z, |S∩z|))). The worst case over any m further members is therefore
@@ -47,7 +49,10 @@ type Layout struct {
 	// which must tolerate a failure, and for model quorum-group its one group.
 	Replication    []ReplicationRule
 	votersReported bool // Voters comes from the database
-	Members        []Member
+	constraints    *PlacementConstraints
+	// SystemVoters is N of the system ranges in model ranges, or 0 if there are none. It applies unless Replication has system rules.
+	SystemVoters int
+	Members      []Member
 	// Unverified is true if no command of the profile confirms that the members form one database. Every result is then conditional.
 	Unverified bool
 }
@@ -66,17 +71,46 @@ func (l Layout) LargestTolerated(maxDown int) Failure {
 	return l.WorstFaultTolerance(maxDown).LargestTolerated()
 }
 
-func (l Layout) computeFaultTolerance(down map[ReplicaID]bool, anyDown int) FaultTolerance {
-	if len(l.Replication) > 0 && (l.Model == ModelRanges || l.Model == ModelQuorumGroup) {
-		worst := l.withRule(l.Replication[0]).computeFaultTolerance(down, anyDown)
-		for _, rule := range l.Replication[1:] {
-			worst = worst.intersect(l.withRule(rule).computeFaultTolerance(down, anyDown))
+// StrongestGoal returns the strongest value of survive.failure, up to limit, that the layout meets. It evaluates each goal separately,
+// because the goal determines voter placement.
+func (l Layout) StrongestGoal(limit Failure) Failure {
+	for _, f := range slices.Backward(FailureKinds()) {
+		if l.Promise = f; limit.Covers(f) && l.FaultTolerance(nil).Survives[f] {
+			return f
 		}
-		if len(RulesAfterRebalancing(l.Replication)) < len(l.Replication) {
-			worst.Survives[FailureRegion] = false // unbalanced ranges may also have fewer voters than their rule specifies
-		}
-		return worst
 	}
+	return FailureNone
+}
+
+func (l Layout) computeFaultTolerance(down map[ReplicaID]bool, anyDown int) FaultTolerance {
+	groups := l.baselineGroups()
+	worst := groups[0].groupFaultTolerance(down, anyDown)
+	for _, group := range groups[1:] {
+		worst = worst.intersect(group.groupFaultTolerance(down, anyDown))
+	}
+	if slices.ContainsFunc(l.Replication, func(r ReplicationRule) bool { return r.Placing != nil }) {
+		worst.Survives[FailureRegion] = false // unbalanced ranges may also have fewer voters than their rule specifies
+	}
+	baseline := worst.LargestTolerated()
+	for _, rule := range l.limitingRules() {
+		before, group := worst, l.withRule(rule)
+		hasSameVoters := func(g Layout) bool { return g.Voters == group.Voters }
+		if rule.Constraints == nil && !rule.OneRegion && slices.ContainsFunc(groups, hasSameVoters) {
+			continue // placed no worse than that group
+		}
+		worst = worst.intersect(group.groupFaultTolerance(down, anyDown))
+		if worst.LargestTolerated() != before.LargestTolerated() || worst.HasQuorum() != before.HasQuorum() {
+			worst.LimitedBy, worst.BaselineTolerates = LimitReplicationRules, baseline
+			if rule.System {
+				worst.LimitedBy = LimitSystemRanges
+			}
+		}
+	}
+	return worst
+}
+
+// groupFaultTolerance ignores Replication and SystemVoters.
+func (l Layout) groupFaultTolerance(down map[ReplicaID]bool, anyDown int) FaultTolerance {
 	e := FaultTolerance{Survives: map[Failure]bool{}}
 	for _, f := range FailureKinds() {
 		e.Survives[f] = false
@@ -86,8 +120,8 @@ func (l Layout) computeFaultTolerance(down map[ReplicaID]bool, anyDown int) Faul
 	}
 	e.Conditional = l.Unverified
 	p := newVoterPlacement(l)
-	lost := make([]bool, len(l.Members))
-	for i, m := range l.Members {
+	lost := make([]bool, len(p.members))
+	for i, m := range p.members {
 		lost[i] = down[m.ID]
 	}
 	gone := p.newTally(p.countByZone(func(i int) bool { return lost[i] }))
@@ -116,5 +150,9 @@ func (e FaultTolerance) String() string {
 		next := FailureKinds()[slices.Index(FailureKinds(), strongest)+1]
 		what = fmt.Sprintf("tolerates the loss of one %s, but not a %s", strongest, next)
 	}
-	return fmt.Sprintf("%s (quorum margin %d)%s", what, e.Slack, e.Condition())
+	limit := ""
+	if e.LimitedBy != "" {
+		limit = ", limited by its " + e.LimitedBy
+	}
+	return fmt.Sprintf("%s (quorum margin %d%s)%s", what, e.Slack, limit, e.Condition())
 }

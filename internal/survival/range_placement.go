@@ -36,12 +36,18 @@ func RulesAfterRebalancing(rules []ReplicationRule) []ReplicationRule {
 	return slices.DeleteFunc(slices.Clone(rules), func(r ReplicationRule) bool { return r.Placing != nil })
 }
 
-// CanSpreadVoters reports whether a range's voters can be placed so that its quorum depends on no single region. With too few members, a
-// range has a smaller, odd number of voters (cockroach, pkg/kv/kvserver/allocator/allocatorimpl, GetNeededVoters).
-func (l Layout) CanSpreadVoters(voters int) bool {
+// votersThatFit returns the voters that a range has. With too few members, that is a smaller, odd number (cockroach,
+// pkg/kv/kvserver/allocator/allocatorimpl, GetNeededVoters).
+func (l Layout) votersThatFit(voters int) int {
 	if n := len(l.Members); n < voters {
-		voters = n - (n+1)%2
+		return n - (n+1)%2
 	}
+	return voters
+}
+
+// CanSpreadVoters reports whether a range's voters can be placed so that its quorum depends on no single region.
+func (l Layout) CanSpreadVoters(voters int) bool {
+	voters = l.votersThatFit(voters)
 	perRegion, usable := map[string]int{}, 0
 	for _, m := range l.Members {
 		if perRegion[m.Region]++; perRegion[m.Region] <= (voters-1)/2 {

@@ -94,3 +94,44 @@ func TestQuorumMarginUsesReportedVoters(t *testing.T) {
 		assert.Equal(t, l.FaultTolerance(nil).Slack, slack, "%d voters", voters)
 	}
 }
+
+func TestSystemRangesLimitFaultTolerance(t *testing.T) {
+	t.Parallel()
+	uneven, raised := layoutShape{{1, 1, 1}, {1}, {1}}, []ReplicationRule{{Voters: 9}, {Voters: 9, System: true}}
+	for name, test := range map[string]struct {
+		shape        layoutShape
+		voters, down int
+		rules        []ReplicationRule
+		want         Failure
+		margin       int
+		limitedBy    string
+	}{
+		"three of five nodes in a region": {uneven, 3, 0, nil, FailureZone, 1, LimitSystemRanges},
+		"only user rules are reported":    {uneven, 3, 0, []ReplicationRule{{Voters: 3}}, FailureZone, 1, LimitSystemRanges},
+		"lowered in the database":         {uneven, 3, 0, []ReplicationRule{{Voters: 3}, {Voters: 3, System: true}}, FailureRegion, 1, ""},
+		"four nodes have three voters":    {layoutShape{{1, 1}, {1}, {1}}, 3, 0, nil, FailureRegion, 1, ""},
+		"seven voters":                    {layoutShape{{1, 1}, {1, 1}, {1, 1}, {1}}, 7, 1, nil, FailureZone, 1, LimitSystemRanges},
+		"nine voters":                     {threeByThreeShape(), 9, 1, nil, FailureZone, 1, LimitSystemRanges},
+		"raised in the database":          {threeByThreeShape(), 9, 1, raised, FailureRegion, 3, ""},
+	} {
+		l := test.shape.toLayout(ModelRanges, test.voters, FailureRegion)
+		l.SystemVoters, l.Replication = 5, DistinctRules(test.rules)
+		got := l.WorstFaultTolerance(test.down)
+		assert.Check(t, got.LargestTolerated() == test.want && got.Slack == test.margin && got.LimitedBy == test.limitedBy,
+			"%s: %s", name, got)
+		assert.Check(t, l.Baseline().WorstFaultTolerance(test.down).Survives[FailureRegion], name)
+	}
+}
+
+// Three evictions leave four of seven voters of user data, but only two of the five voters of a system range.
+func TestEvictionsCountSystemRanges(t *testing.T) {
+	t.Parallel()
+	l := threeRegionLayout()
+	l.Voters, l.SystemVoters = 7, 5
+	budgets := []DisruptionBudget{{Allowed: 1}, {Allowed: 1}, {Allowed: 1}}
+	for i, m := range l.Members {
+		budgets[i/3].Replicas = append(budgets[i/3].Replicas, m.ID)
+	}
+	assert.Equal(t, len(l.Baseline().EvictionsLosingQuorum(budgets)), 0)
+	assert.Equal(t, len(l.EvictionsLosingQuorum(budgets)), 3)
+}

@@ -13,11 +13,13 @@ type voterPlacement struct {
 	zone      []int   // member → zone
 	zones     [][]int // region → its zones
 	regionOf  []int   // zone → region
-	regionCap int     // c_r
-	zoneCap   []int   // region → c_z
+	regionCap []int   // region → c_r
+	zoneCap   []int   // zone → c_z
 }
 
 func newVoterPlacement(l Layout) *voterPlacement {
+	selectors := l.constraints.resolve(l.Members)
+	l.Members = eligibleMembers(l.Members, selectors, l.Voters)
 	p := &voterPlacement{members: l.Members, zone: make([]int, len(l.Members))}
 	p.indexZones()
 	if l.Model == ModelQuorumGroup {
@@ -29,6 +31,9 @@ func newVoterPlacement(l Layout) *voterPlacement {
 	} else {
 		p.voters = max(1, l.Voters)
 		p.computeVoterLimits(maxVotersPerRegion(p.voters, l.Promise), true)
+	}
+	if len(selectors) > 0 {
+		p.raiseVoterLimits(selectors)
 	}
 	return p
 }
@@ -77,12 +82,12 @@ func (p *voterPlacement) indexZones() {
 // computeVoterLimits sets c_r and c_z. It raises c_r until N voters fit, or every member has one.
 func (p *voterPlacement) computeVoterLimits(regionCap int, spread bool) {
 	everything := p.countByZone(func(int) bool { return true })
-	p.zoneCap = make([]int, len(p.zones))
-	for p.regionCap = regionCap; ; p.regionCap++ {
-		for r, zones := range p.zones {
-			p.zoneCap[r] = p.regionCap
-			if spread {
-				p.zoneCap[r] = (p.regionCap + len(zones) - 1) / len(zones)
+	p.regionCap, p.zoneCap = make([]int, len(p.zones)), make([]int, len(p.regionOf))
+	for ; ; regionCap++ {
+		for z, r := range p.regionOf {
+			p.regionCap[r], p.zoneCap[z] = regionCap, regionCap
+			if zones := len(p.zones[r]); spread {
+				p.zoneCap[z] = (regionCap + zones - 1) / zones
 			}
 		}
 		p.placeable = p.maxVotersIn(everything)
@@ -116,9 +121,9 @@ func (p *voterPlacement) newTally(counts []int) *voterTally {
 	t := &voterTally{byZone: counts, byRegion: make([]int, len(p.zones))}
 	for r, zones := range p.zones {
 		for _, z := range zones {
-			t.byRegion[r] += min(p.zoneCap[r], counts[z])
+			t.byRegion[r] += min(p.zoneCap[z], counts[z])
 		}
-		t.sum += min(p.regionCap, t.byRegion[r])
+		t.sum += min(p.regionCap[r], t.byRegion[r])
 	}
 	return t
 }
@@ -126,11 +131,11 @@ func (p *voterPlacement) newTally(counts []int) *voterTally {
 // adjustTally adds a member of a zone to the set (by is 1), or removes one (by is -1).
 func (p *voterPlacement) adjustTally(t *voterTally, zone, by int) {
 	r := p.regionOf[zone]
-	t.sum -= min(p.regionCap, t.byRegion[r])
-	t.byRegion[r] -= min(p.zoneCap[r], t.byZone[zone])
+	t.sum -= min(p.regionCap[r], t.byRegion[r])
+	t.byRegion[r] -= min(p.zoneCap[zone], t.byZone[zone])
 	t.byZone[zone] += by
-	t.byRegion[r] += min(p.zoneCap[r], t.byZone[zone])
-	t.sum += min(p.regionCap, t.byRegion[r])
+	t.byRegion[r] += min(p.zoneCap[zone], t.byZone[zone])
+	t.sum += min(p.regionCap[r], t.byRegion[r])
 }
 
 // quorumMargin returns the worst group's margin without the lost members (down is their tally), the domain's members, and any anyDown more.

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// generateTopology returns a commented topology with the strongest survival goal that the layout meets, as regions.Parse computes it. The
-// error lists the validation errors.
+// generateTopology returns a commented topology with the strongest survival goal that the layout meets. The error lists the validation
+// errors.
 func generateTopology(clusters []clusterInventory, statefulSets []string, db detectedDatabase, o Options) ([]byte, regions.Failure, error) {
 	name := cmp.Or(o.Name, statefulSets[0])
 	draft := formatTopology(clusters, statefulSets, db, o, name, "")
@@ -24,6 +24,7 @@ func generateTopology(clusters []clusterInventory, statefulSets []string, db det
 	if errs := problems.Errors(); len(errs) > 0 {
 		return nil, "", fmt.Errorf("cannot generate a valid topology from the running database: %w", errs)
 	}
+	t.Spec.Survive.Failure = regions.DeclaredLayout(t).StrongestGoal(t.Spec.Survive.Failure) // the default ignores the system ranges
 	return []byte(formatTopology(clusters, statefulSets, db, o, name, formatSurvivalGoal(t, db))), t.Spec.Survive.Failure, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -27,28 +26,6 @@ func ReadVoterCounts(hooks kustomize.Hooks, stdout string) ([]regions.Replicatio
 		return ReadReplication(*hooks.Replication, stdout)
 	}
 	return CountVotingMembers(*hooks.Voters, stdout)
-}
-
-// ReadReplication parses the replication rules and returns those for user data, in the database's order.
-func ReadReplication(query kustomize.Replication, stdout string) ([]regions.ReplicationRule, error) {
-	parsed, err := parseCSVTable(kustomize.HealthTable{Name: "replication rules", Key: query.Name, Same: []string{query.Rule}}, stdout)
-	if err != nil {
-		return nil, err
-	}
-	internal, oneRegion := hooks.MustPattern(query.Internal), hooks.MustPattern(query.OneRegion)
-	var out []regions.ReplicationRule
-	for _, r := range parsed.rows {
-		name, rule := r.columnText(query.Name), r.columnText(query.Rule)
-		voters := parseVoterCount(query.Voters, rule)
-		if voters > 0 && (query.Internal == "" || !internal.MatchString(name)) {
-			out = append(out, regions.ReplicationRule{Of: name, Voters: voters, OneRegion: query.OneRegion != "" &&
-				oneRegion.MatchString(rule)})
-		}
-	}
-	if regions.VotersOfRule(out, query.Default) == 0 {
-		return nil, fmt.Errorf("the database's replication rules do not specify the number of voters for %s", query.Default)
-	}
-	return out, nil
 }
 
 // ReadPlacement parses the number of ranges that would lose quorum if one region failed.
@@ -82,15 +59,4 @@ func CountVotingMembers(query kustomize.Voters, stdout string) ([]regions.Replic
 			"runs a supported database version")
 	}
 	return []regions.ReplicationRule{{Of: query.Of, Voters: voters}}, nil
-}
-
-// parseVoterCount returns the number that the first matching expression captures in a rule, or 0.
-func parseVoterCount(expressions []string, rule string) int {
-	for _, expression := range expressions {
-		if m := hooks.MustPattern(expression).FindStringSubmatch(rule); m != nil {
-			n, _ := strconv.Atoi(m[1])
-			return n
-		}
-	}
-	return 0
 }

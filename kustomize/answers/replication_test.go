@@ -54,8 +54,17 @@ func TestReadReplication(t *testing.T) {
 	t.Parallel()
 	got, err := answers.ReadReplication(cockroachReplicationHooks(t), zoneConfigurationsCSV)
 	assert.NilError(t, err)
+	for i := range got {
+		got[i].Constraints = nil // see TestFaultToleranceOfZoneConfigurations
+	}
 	assert.DeepEqual(t, got, []regions.ReplicationRule{
-		{Of: "RANGE default", Voters: 3}, {Of: "DATABASE bank", Voters: 3, OneRegion: true}, {Of: "DATABASE ledger", Voters: 5},
+		{Of: "RANGE default", Voters: 3},
+		{Of: "DATABASE system", Voters: 1, System: true},
+		{Of: "RANGE meta", Voters: 5, System: true},
+		{Of: "TABLE system.public.lease", Voters: 1, System: true},
+		{Of: `PARTITION "us-east1" OF INDEX system.public.sqlliveness@primary`, Voters: 1, System: true},
+		{Of: "DATABASE bank", Voters: 3, OneRegion: true},
+		{Of: "DATABASE ledger", Voters: 5},
 	})
 	for name, text := range map[string]string{
 		"nothing": "", "another table": "a,b\n1,2\n", "without the rule for all data": "target,raw_config_sql\nDATABASE " +

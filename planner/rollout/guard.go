@@ -294,7 +294,7 @@ func (b stepBase) survivalGoalBlockers(v clusterSnapshot, others map[regions.Rep
 		return nil // adding a replica disrupts nothing
 	}
 	tolerance := members.FaultTolerance(slices.AppendSeq(slices.Clone(targets), maps.Keys(others))...)
-	if reason := planner.SurvivalGoalViolation(tolerance, b.run.plan.GoalDuringDisruption()); reason != "" {
+	if reason := b.run.plan.DisruptionViolation(tolerance); reason != "" {
 		return []string{fmt.Sprintf("enough ready replicas to meet the survival goal (with %s down, %s)", joinReplicaIDs(targets), reason)}
 	}
 	return nil

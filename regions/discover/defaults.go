@@ -23,6 +23,8 @@ func (b *proposalBuilder) strongestSurvivalGoal(draft *regions.Topology) surviva
 		return survivalGoal{}
 	}
 	s := draft.Spec.Survive
+	layout := regions.DeclaredLayout(draft) // the defaults ignore the system ranges
+	s.Failure, s.WhileUpdating = layout.StrongestGoal(s.Failure), layout.LargestTolerated(draft.Spec.Rollout.MaxUnavailable)
 	p := survivalGoal{failure: s.Failure, whileUpdating: s.WhileUpdating, voters: s.Voters}
 	replicas := 0
 	zones := map[[2]string]bool{} // zone names are unique only within a region
@@ -59,9 +61,9 @@ func (b *proposalBuilder) regionSurvivalHint(p survivalGoal) string {
 		return ""
 	}
 	_, problems := regions.ParseWithProfile(b.renderTopology(survivalGoal{failure: regions.FailureRegion}), "", b.choices.OpenProfile)
-	for _, problem := range problems.Errors() {
+	for _, problem := range problems {
 		if _, change, known := strings.Cut(problem.Hint, regions.SurvivalHintPrefix(regions.FailureRegion)); known &&
-			problem.Code == "promise-not-kept" {
+			problem.Path == "spec.survive.failure" {
 			return "To tolerate the loss of one region, " + change + "."
 		}
 	}

@@ -253,3 +253,16 @@ func TestGeneratedNamesAreValidAndUnique(t *testing.T) {
 		}
 	})
 }
+
+// Three of the five nodes are in one zone, and therefore so is a majority of each system range's voters.
+func TestProposedGoalCountsSystemRanges(t *testing.T) {
+	var facts []Facts
+	for i, node := range []int{0, 0, 0, 1, 2} {
+		facts = append(facts, newClusterFacts(fmt.Sprint("c", i), "east", func(f *Facts) { f.Nodes = f.Nodes[node : node+1] }))
+	}
+	proposal := Propose(newTestChoices(func(c *Choices) { c.Replicas = 1 }), facts, nil)
+	topology, problems := regions.Parse(proposal.Text, "")
+	if len(problems.Errors()) > 0 || topology.Spec.Survive.Failure != regions.FailureNode {
+		t.Errorf("proposed:\n%s\n%v", proposal.Text, problems)
+	}
+}

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"fmt"
 	"io"
 	"slices"
 
@@ -94,18 +93,13 @@ func describeWeakestReplicationRule(rules []regions.ReplicationRule) string {
 	case placementIndex == 0:
 		return rules[0].Of
 	case placementIndex > 0:
-		return describeReplicationRule(rules[0]) + ", and " + rules[placementIndex].Of
-	case len(rules) == 0 || len(rules) == 1 && !rules[0].OneRegion:
+		return rules[0].Describe() + ", and " + rules[placementIndex].Of
+	case !slices.ContainsFunc(rules, func(r regions.ReplicationRule) bool {
+		return r.OneRegion || r.Constraints != nil || r.Voters != rules[0].Voters
+	}):
 		return ""
 	}
-	return describeReplicationRule(rules[0])
-}
-
-func describeReplicationRule(rule regions.ReplicationRule) string {
-	if rule.OneRegion {
-		return fmt.Sprintf("%d voting replicas for %s, all in one region", rule.Voters, rule.Of)
-	}
-	return fmt.Sprintf("%d voting replicas for %s", rule.Voters, rule.Of)
+	return rules[0].Describe()
 }
 
 // steadyStateLabel indicates whether the zones and nodes are those of running pods, or those of the topology.

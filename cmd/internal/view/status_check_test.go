@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/safety"
+	"quorate.dev/quorate/internal/survival"
 	"quorate.dev/quorate/regions"
 )
 
@@ -59,6 +60,20 @@ func TestSurvivalCheckOfEveryState(t *testing.T) {
 			assert.Check(t, s.buildStatus().CheckSurvival().Result != safety.GoalMet, name)
 		}
 	}
+}
+
+func TestSurvivalCheckCountsSystemRanges(t *testing.T) {
+	t.Parallel()
+	s := newStatusFixture(t)
+	s.topology.Spec.Survive.Voters = 3
+	assert.Equal(t, summariseCheck(s), "met region ")
+	for i := range 2 {
+		cluster := &s.topology.Spec.Regions[i].Clusters[0]
+		state := &s.observationOf(cluster.Name).State
+		cluster.Replicas, state.StatefulSets[0].Replicas, state.Pods = 1, 1, state.Pods[:1]
+	}
+	assert.Equal(t, summariseCheck(s), "not-met region low-fault-tolerance")
+	assert.Equal(t, s.buildStatus().FaultTolerance.LimitedBy, survival.LimitSystemRanges)
 }
 
 // recordRunAtStep records an active run that has started a step.

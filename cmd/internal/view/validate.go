@@ -60,6 +60,10 @@ func formatSeverity(s Style, severity regions.Severity) string {
 func describeValidTopology(t *regions.Topology, guaranteed *planner.SchedulingGuarantee) string {
 	replicas, clusters := len(t.Replicas()), len(t.OrderedClusters())
 	steady, updating := describeGuaranteedTolerance(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
+	if layout, goal := regions.DeclaredLayout(t), t.Spec.Survive; guaranteed == nil {
+		steady = describeLimitedTolerance(layout.FaultTolerance(nil), goal.Failure)
+		updating = describeLimitedTolerance(layout.WorstFaultTolerance(t.Spec.Rollout.MaxUnavailable), goal.WhileUpdating)
+	}
 	size := pluralise(replicas, "replica", "replicas")
 	if voters := len(t.VotingReplicas()); voters < replicas {
 		size += fmt.Sprintf(" (%d voting)", voters)
@@ -71,6 +75,14 @@ func describeValidTopology(t *regions.Topology, guaranteed *planner.SchedulingGu
 	}
 	return fmt.Sprintf("%s in %s. In steady state %s %s; during a rollout it %s", size, pluralise(clusters, "cluster", "clusters"),
 		t.Metadata.Name, steady, updating)
+}
+
+// describeLimitedTolerance describes a survival goal, but claims no more than the system ranges tolerate.
+func describeLimitedTolerance(e regions.FaultTolerance, goal regions.Failure) string {
+	if e.IsLimitedBelow(goal) {
+		return e.String()
+	}
+	return describeToleratedLoss(goal)
 }
 
 // WriteValidationJSON prints the problems as one document.

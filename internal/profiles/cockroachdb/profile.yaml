@@ -323,6 +323,20 @@ hooks:
     # Matches constraints in list form, as SURVIVE ZONE FAILURE sets them, but not per-region voter counts (pkg/sql/region_util.go).
     oneRegion: '(?m)^\s*(voter_)?constraints = ''\[[^\]]*\+region='
     internal: '^(RANGE (meta|liveness|system|timeseries|tenants)|DATABASE system)$|^TABLE system\.| (INDEX|TABLE) system\.|^INDEX system\.'
+    # cockroachlabs.com, "Replication Controls", "Replication zone levels". A name that needs it is in double quotes.
+    parents:
+      - {match: '^PARTITION (?:(?:"[^"]*")+|\S+) OF (.+)$', parent: '${1}'}
+      - {match: '^INDEX ((?:"[^"]*"|[^"@])+)@', parent: 'TABLE ${1}'}
+      - {match: '^TABLE ((?:"[^"]*"|[^".])+)\.', parent: 'DATABASE ${1}'}
+    # A value is a list for all replicas, [+region=a, -zone=b], or has replica counts, {+region=a: 2, "+region=b,+ssd": 1} (ibid.,
+    # "Replication constraints"). The locality tiers are those of overlay/statefulset.yaml.
+    constraints:
+      fields:
+        - '\bconstraints\s*=\s*(?:e?''((?:[^''\\]|\\.|'''')*)'')?'
+        - '\bvoter_constraints\s*=\s*(?:e?''((?:[^''\\]|\\.|'''')*)'')?'
+      all: '^\[(.*)\]$|^\{\}$'
+      counted: '[{,]\s*[\\"'']*([^{}\\"'':]+)[\\"'']*:\s*(\d+)\}?'
+      term: '^"?(?:\+|(-))(?:region=([^"]+)|zone=([^"]+))"?$'
     default: RANGE default
     initialVoters: 3
     set:
