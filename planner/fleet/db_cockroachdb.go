@@ -1,11 +1,13 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/judge"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -19,7 +21,6 @@ type fakeCockroachDB struct {
 	cachedStatus   nodeStatusReport
 	clusterSettings
 	decommissionState
-	rebalanceProgress
 }
 
 func newFakeCockroachDB(base genericDatabase) fakeDatabase {
@@ -34,6 +35,17 @@ type nodeStatusReport struct {
 }
 
 const cockroachClusterID = "11111111-2222-3333-4444-555555555555"
+
+// systemRangeVoters is the replication factor of the system ranges (cockroachlabs.com, "Replication Controls").
+const systemRangeVoters = 5
+
+func (d *fakeCockroachDB) replication() judge.Config {
+	config := d.rangeRules(cmp.Or(d.voters, defaultVoters), systemRangeVoters)
+	if d.hasData {
+		config.MoveTime, config.Stalled = cmp.Or(d.moveDuration, config.MoveTime), d.stalled
+	}
+	return config
+}
 
 func (d *fakeCockroachDB) onReplicaDown(id regions.ReplicaID) {
 	d.cachedStatus = nodeStatusReport{}
@@ -50,7 +62,7 @@ func (d *fakeCockroachDB) execCommand(id regions.ReplicaID, argv []string) rollo
 	switch {
 	case slices.Contains(argv, "bash"):
 		return d.genericDatabase.execCommand(id, argv)
-	case d.sim.isInOutage():
+	case d.hasData && !d.sim.currentVoters().HasSystemQuorum():
 		return d.noQuorumResult(id)
 	case d.partitioned[id], d.networkFaultOf(id) == planner.FaultDNS:
 		return rollout.ExecResult{Stderr: "ERROR: the database does not answer: context deadline exceeded", ExitCode: 1}
@@ -142,14 +154,17 @@ func (d *fakeCockroachDB) nodeStatusOutput() string {
 func (d *fakeCockroachDB) formatNodeStatus(at time.Time) string {
 	var out strings.Builder
 	out.WriteString("id,address,is_available,is_live,ranges_unavailable,ranges_underreplicated\n")
-	underReplicated := len(d.underReplicatingAt(at))
+	unavailable, underReplicated := countRanges(d.sim.currentVoters().Unavailable()), d.countUnderReplicatedRanges(at)
 	host := d.lastAdvertisedHosts()
 	for _, e := range d.members.currentMembers() {
-		live, reported := d.isMemberLive(e), 0
-		if live { // dead members report nothing
-			reported, underReplicated = underReplicated, 0
+		live := d.isMemberLive(e)
+		fmt.Fprintf(&out, "%d,%s:26257,%t,%t,", e.id, host(e.replica), live, live)
+		if !live { // dead members report nothing
+			out.WriteString("0,0\n")
+			continue
 		}
-		fmt.Fprintf(&out, "%d,%s:26257,%t,%t,0,%d\n", e.id, host(e.replica), live, live, reported)
+		fmt.Fprintf(&out, "%d,%d\n", unavailable, underReplicated)
+		unavailable, underReplicated = 0, 0
 	}
 	return out.String()
 }

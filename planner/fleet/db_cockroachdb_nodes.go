@@ -14,7 +14,7 @@ import (
 // decommissionState controls how decommissioning nodes move their range replicas to other nodes.
 type decommissionState struct {
 	moveDuration time.Duration // defaults to options.catchUpTime
-	stalled      bool          // no range replica can move
+	stalled      bool          // no range replica can move, for a decommission or to rebalance
 	movedUntil   time.Time     // progress is counted up to this time
 	diskUsage    float64       // the used fraction of every disk; 0 means 10%
 
@@ -83,7 +83,7 @@ func (d *fakeCockroachDB) checkVolumeDiscard(e *databaseMember) {
 func (d *fakeCockroachDB) advanceDecommissions() {
 	elapsed := d.sim.since(d.movedUntil)
 	d.movedUntil = d.sim.now()
-	if d.stalled || !d.sim.isMajorityRunning() {
+	if d.stalled || !d.sim.hasQuorum() {
 		return
 	}
 	for _, e := range d.members {

@@ -44,14 +44,6 @@ func (d *fakeCockroachDB) isMutatingCommand(argv []string) bool {
 	return !slices.Contains(argv, "--dry-run") && slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 }
 
-// votersOutput returns false until the database is initialised.
-func (d *fakeCockroachDB) votersOutput(argv []string) (stdout string, known bool) {
-	if !d.initialised {
-		return "", false
-	}
-	return d.runStatement(regions.ReplicaID{}, argv).Stdout, true
-}
-
 func (d *fakeCockroachDB) runStatement(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	_, statement, _ := strings.Cut(argv[len(argv)-1], "--execute=")
 	if m := setVotersPattern.FindStringSubmatch(statement); m != nil {
@@ -71,7 +63,7 @@ func (d *fakeCockroachDB) runStatement(id regions.ReplicaID, argv []string) roll
 		return rollout.ExecResult{Stdout: d.formatMembership()}
 	}
 	if strings.Contains(statement, "ranges_no_leases") {
-		return resultWithLines("ranges", strconv.Itoa(d.rangesToRebalance()))
+		return resultWithLines("ranges", strconv.Itoa(countRanges(d.sim.currentVoters().DependentOnOneRegion())))
 	}
 	if strings.Contains(statement, "kv_store_status") {
 		return rollout.ExecResult{Stdout: d.formatStoreUsage()}

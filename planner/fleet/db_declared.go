@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/judge"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
@@ -18,6 +19,7 @@ type fakeDeclared struct {
 	profile       kustomize.Profile // with simulated commands
 	leader        regions.ReplicaID // zero if there is no leader
 	electing      bool
+	systemVoters  int // of the system ranges; 0 if the profile declares none
 	leaderReports map[regions.ReplicaID]leaderReport
 }
 
@@ -39,6 +41,7 @@ func (f *Simulator) simulateProfile(p kustomize.Profile) kustomize.Profile {
 	if d == nil {
 		return p
 	}
+	d.systemVoters = f.topology.ProfileFacts().SystemVoters
 	if d.profile, d.id = withSimulatedCommands(p), ""; p.Hooks.ClusterID != nil {
 		d.id = declaredClusterID
 	}
@@ -51,8 +54,16 @@ func (f *Simulator) declaredDatabase() *fakeDeclared {
 	return d
 }
 
-func (d *fakeDeclared) votes(e *databaseMember) bool {
-	return e.isVoter() && d.sim.topology.IsVotingPool(e.replica.Pool)
+// isVoting assumes that a scale-down ends a membership if the profile has no command for that.
+func (d *fakeDeclared) isVoting(e *databaseMember) bool {
+	return d.genericDatabase.isVoting(e) && (e.volume == nil || !e.volume.replicaRemoved || d.profile.Members.CanRemove())
+}
+
+func (d *fakeDeclared) replication() judge.Config {
+	if goal := d.sim.topology.Spec.Survive; goal.Model == regions.ModelRanges {
+		return d.rangeRules(max(1, goal.Voters), d.systemVoters)
+	}
+	return judge.Config{}
 }
 
 func (d *fakeDeclared) voterCount() int {
@@ -62,12 +73,12 @@ func (d *fakeDeclared) voterCount() int {
 	case !d.initialised:
 		return len(d.sim.topology.VotingReplicas())
 	}
-	return d.members.countCurrent(d.votes)
+	return d.members.countCurrent(d.isVoting)
 }
 
 func (d *fakeDeclared) liveVoters() databaseMembers {
 	return lists.Filter(d.members.currentMembers(), func(e *databaseMember) bool {
-		return d.votes(e) && d.isMemberLive(e) && !d.partitioned[e.replica]
+		return d.isVoting(e) && d.isMemberLive(e) && !d.partitioned[e.replica]
 	})
 }
 

@@ -42,14 +42,6 @@ func (d *fakeEtcd) isMutatingCommand(argv []string) bool {
 	return slices.Contains(argv, "move-leader") || slices.Contains(argv, "disarm") || memberSubcommand(argv) != nil
 }
 
-// votersOutput returns false while there is no leader.
-func (d *fakeEtcd) votersOutput([]string) (stdout string, known bool) {
-	if d.leader == (regions.ReplicaID{}) {
-		return "", false
-	}
-	return d.runMemberList().Stdout, true
-}
-
 // runEtcdctl simulates etcdctl in a member's container.
 func (d *fakeEtcd) runEtcdctl(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	command := strings.Join(slices.DeleteFunc(slices.Clone(argv[1:]), func(arg string) bool {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/judge"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -39,6 +40,10 @@ func (g genericDatabase) onReplicaUp(id regions.ReplicaID) {
 		return // it joined before it was ready
 	}
 	m.up = true
+	if p := g.sim.clusters[id.Cluster].pods[id.Pod()]; p != nil && p.dataVolume != nil && p.dataVolume.member != nil {
+		m.member = p.dataVolume.member
+		m.member.zone, m.member.stoppedByRunAt = p.nodeZone(p.originalNode()), time.Time{}
+	}
 	g.recordStateChange(id)
 	catchUp := 2*time.Second + g.sim.randomDelay(g.sim.opts.catchUpTime)
 	if m.dataLost {
@@ -61,6 +66,7 @@ func (g genericDatabase) isolateReplica(id regions.ReplicaID) {
 		g.partitioned = map[regions.ReplicaID]bool{}
 	}
 	g.partitioned[id] = true
+	g.sim.updateAvailability()
 }
 
 // execCommand supports only bash, which is used to test connections.
@@ -94,7 +100,11 @@ func (g genericDatabase) voterCount() int {
 	return voters
 }
 
-func (g genericDatabase) votersOutput([]string) (stdout string, known bool) { return "", false }
+func (g genericDatabase) isVoting(e *databaseMember) bool {
+	return e.isVoter() && g.sim.topology.IsVotingPool(e.replica.Pool)
+}
+
+func (g genericDatabase) replication() judge.Config { return judge.Config{} }
 
 func (g genericDatabase) checkDisruption(*fakePod) {}
 

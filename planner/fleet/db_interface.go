@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"quorate.dev/quorate/internal/judge"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -37,8 +38,10 @@ type commandHandler interface {
 type databaseInvariants interface {
 	// voterCount returns the number of replicas of which the database needs a majority.
 	voterCount() int
-	// votersOutput returns the output of the profile's voters command, or false if the voters are not known yet.
-	votersOutput(argv []string) (stdout string, known bool)
+	// isVoting reports whether a current member may hold voters.
+	isVoting(e *databaseMember) bool
+	// replication returns how the database places its voters on those members.
+	replication() judge.Config
 	// checkDisruption is called when a run takes a replica down.
 	checkDisruption(p *fakePod)
 	// checkVolumeDiscard is called when a run discards a member's volume.

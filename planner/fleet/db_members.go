@@ -33,6 +33,11 @@ type databaseMember struct {
 	draining      bool
 	drainedAt     time.Time // when a unit last moved
 
+	zone           string    // where it last ran
+	wasLive        bool      // when the judge was last updated
+	wentDownAt     time.Time // when wasLive last became false
+	stoppedByRunAt time.Time // when a run's write last stopped it, or made the controller do so
+
 	movedFor time.Duration // how long its range replicas have been moving
 }
 

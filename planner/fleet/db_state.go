@@ -23,12 +23,14 @@ type databaseState struct {
 	staleDNS        staleDNSServer
 	execDenied      map[regions.ReplicaID]bool // replicas in which exec fails
 	partitioned     map[regions.ReplicaID]bool // ready replicas that no other member can reach
+	judgedVoters
 }
 
 // replicaStatus is the database's view of one replica.
 type replicaStatus struct {
 	up               bool
-	dataLost         bool // it lost its volume and has not been re-replicated yet
+	member           *databaseMember // as which it last came up
+	dataLost         bool            // it lost its volume and has not been re-replicated yet
 	underReplication []timeInterval
 }
 

@@ -121,6 +121,7 @@ func (c *fakeCluster) revertFault() {
 		}
 	}
 	c.drillFault = nil
+	c.sim.updateAvailability()
 }
 
 func (p faultsPort) Renew(ctx context.Context, cluster string) error {

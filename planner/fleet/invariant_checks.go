@@ -41,7 +41,7 @@ func (i *invariantChecker) reportViolation(format string, args ...any) {
 func (i *invariantChecker) trackHealth() {
 	i.sim.recountDownReplicas()
 	i.maxDown = max(i.maxDown, i.sim.downCount)
-	i.sim.availability.updateAvailability()
+	i.sim.updateAvailability()
 	for id := range i.downBy {
 		if !slices.Contains(i.sim.clusters[id.Cluster].cachedDown, id) {
 			delete(i.downBy, id)
@@ -76,7 +76,7 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	// An external disruption after the decision may delay the controller, but does not stop it.
 	quiet := i.lastExternalChange.Before(p.lastWritten.Add(-2 * time.Second))
 	if under := slices.DeleteFunc(i.sim.database.underReplicatingAt(i.sim.now()), i.isLostOrEvacuated); quiet && i.hasHealthCheck &&
-		len(under) > 0 {
+		slices.ContainsFunc(under, i.sim.holdsVoters) {
 		i.reportViolation("%s was taken down while ranges were under-replicated", p.id)
 	}
 	if quiet {
@@ -162,6 +162,8 @@ func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []reg
 		r.sim.reportViolation("%s was not written to the journal first", op)
 		return
 	}
+	r.checkGoalWhileUpdating(r.steps[intent.Step], targets[0])
+	r.expectStop(targets[0])
 	others, repairing := 0, true // the target and all other down replicas fail to start
 	named := false               // the user named the target, which is down
 	for _, name := range r.activeClusters() {

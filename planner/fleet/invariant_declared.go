@@ -33,7 +33,7 @@ func (d *fakeDeclared) checkEmptyVoter(e *databaseMember, generation string) {
 // haveOthersAllData reports whether the other voters with intact, caught-up volumes are a majority.
 func (d *fakeDeclared) haveOthersAllData(except *databaseMember) bool {
 	return d.members.countCurrent(func(e *databaseMember) bool {
-		return e != except && d.votes(e) && e.volume.isIntact() && e.volume == d.sim.dataVolumeOf(e.replica) && d.isInSync(e)
+		return e != except && d.isVoting(e) && e.volume.isIntact() && e.volume == d.sim.dataVolumeOf(e.replica) && d.isInSync(e)
 	}) > d.voterCount()/2
 }
 

@@ -32,6 +32,9 @@ func (r *simulatedRun) checkReplicaCountChange(s *fakeStatefulSet, replicas int)
 	for i := s.spec.replicas; i < replicas; i++ {
 		r.checkScaleUpVolume(s.replicaID(i))
 	}
+	for i := replicas; i < s.spec.replicas; i++ {
+		r.expectStop(s.replicaID(i))
+	}
 	if replicas >= s.spec.replicas || step.Traits().Calm { // an evacuated replica is still a member
 		return
 	}

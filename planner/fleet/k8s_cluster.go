@@ -88,24 +88,8 @@ func (l fakeLease) isHeldBy(holder string, now time.Time) bool {
 	return l.holder == holder && now.Before(l.renewed.Add(l.ttl))
 }
 
-// recordChange counts a change that may affect the quorum, and notifies the watchers.
+// recordChange advances the resourceVersion, and notifies the watchers.
 func (c *fakeCluster) recordChange() int {
-	c.sim.quorumChanges++
-	return c.notifyWatchers()
-}
-
-// recordReplicaUp is recordChange for a replica that starts serving, which cannot cost the quorum.
-func (c *fakeCluster) recordReplicaUp() int {
-	hadQuorum := c.sim.cachedQuorum && c.sim.quorumAt == cacheVersion{c.sim.globalChanges, c.sim.quorumChanges}
-	c.sim.quorumChanges++
-	if hadQuorum {
-		c.sim.quorumAt.local = c.sim.quorumChanges
-	}
-	return c.notifyWatchers()
-}
-
-// notifyWatchers is recordChange for changes that do not affect which replicas serve, or where.
-func (c *fakeCluster) notifyWatchers() int {
 	c.version++
 	c.invalidateCache()
 	c.sim.trackHealth()
@@ -145,15 +129,6 @@ func (c *fakeCluster) failingReplicas() map[regions.ReplicaID]bool {
 	return out
 }
 
-// hasQuorum reports whether enough replicas serve, judging by the state of their pods.
-func (f *Simulator) hasQuorum() bool {
-	if now := (cacheVersion{f.globalChanges, f.quorumChanges}); f.quorumAt != now {
-		f.cachedQuorum, f.quorumAt = regions.ObservedMembership(f.topology, f.clusterStates(),
-			regions.SurplusCountsAsMember).FaultTolerance().HasQuorum(), now
-	}
-	return f.cachedQuorum
-}
-
 // clusterStates includes clusters that the topology no longer lists.
 func (f *Simulator) clusterStates() []regions.ClusterState {
 	names := f.clusterNamesWithRemoved()
@@ -185,9 +160,9 @@ func (f *Simulator) countRunning() int {
 	return running
 }
 
-// lockAndCheckMajorityRunning is isMajorityRunning for callers that do not hold the mutex.
+// lockAndCheckMajorityRunning reports whether the database serves, for callers that do not hold the mutex.
 func (f *Simulator) lockAndCheckMajorityRunning() (serves bool) {
-	f.readLocked(func() { serves = f.isMajorityRunning() })
+	f.readLocked(func() { serves = f.isMajorityRunning() && f.hasQuorum() })
 	return serves
 }
 

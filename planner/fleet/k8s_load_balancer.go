@@ -85,7 +85,7 @@ func (l *fakeLoadBalancer) publishState() {
 		state.IPs = []string{l.ip}
 	}
 	l.loadBalancerHistory[l.id] = append(l.loadBalancerHistory[l.id], loadBalancerEvent{l.sim.now(), &state})
-	l.notifyWatchers()
+	l.recordChange()
 }
 
 // assignAddress gives the Service an address that no other load balancer has had.
@@ -121,7 +121,7 @@ func (l *fakeLoadBalancer) remove() {
 	if l.loadBalancers[l.id] == l {
 		delete(l.loadBalancers, l.id)
 		l.loadBalancerHistory[l.id] = append(l.loadBalancerHistory[l.id], loadBalancerEvent{at: l.sim.now()})
-		l.notifyWatchers()
+		l.recordChange()
 	}
 }
 

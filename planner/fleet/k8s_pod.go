@@ -143,7 +143,7 @@ func (p *fakePod) startContainer() {
 		p.mountedFiles = p.secretContents()
 		p.reloadCertificates("the start of " + p.id.String())
 	}
-	p.notifyWatchers()
+	p.recordChange()
 	p.enqueueSync()
 	p.publishDNSRecord()
 	p.scheduleReadinessProbe()
@@ -222,7 +222,7 @@ func (p *fakePod) scheduleReadinessProbe() {
 		p.ready, p.readySince = true, p.sim.now()
 		p.sim.logf("%s ready at %s", p.id, p.revision)
 		p.sim.databaseOf(p.id).onReplicaUp(p.id)
-		p.recordReplicaUp()
+		p.recordChange()
 		p.enqueueSync()
 	})
 }

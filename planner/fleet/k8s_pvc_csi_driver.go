@@ -43,7 +43,7 @@ type fakeCSIDriver struct {
 func (d *fakeCSIDriver) requestResize(pvc *fakePVC, size string) {
 	pvc.size, pvc.resize = size, regions.Resize{}
 	pvc.resizeRequests++
-	d.notifyWatchers()
+	d.recordChange()
 	d.scheduleExpansion(pvc, d.sim.randomDelay(resizerMinBackoff))
 }
 
@@ -95,7 +95,7 @@ func (d *fakeCSIDriver) setResizeStage(pvc *fakePVC, stage regions.ResizeStage, 
 	if pvc.resize.Stage != stage {
 		d.sim.logf("%s/%s: %s", d.name, pvc.volume.claimName, stage)
 		pvc.resize = regions.Resize{Stage: stage, Since: d.sim.now(), Answer: message}
-		d.notifyWatchers()
+		d.recordChange()
 	}
 }
 
@@ -106,7 +106,7 @@ func (d *fakeCSIDriver) nodeExpandVolume(pvc *fakePVC) {
 	}
 	d.sim.logf("%s/%s has grown to %s", d.name, pvc.volume.claimName, pvc.size)
 	pvc.capacity, pvc.resize, pvc.volume.full = pvc.size, regions.Resize{}, false
-	d.notifyWatchers()
+	d.recordChange()
 }
 
 // mountVolumes does what a kubelet does before a pod's first container starts.

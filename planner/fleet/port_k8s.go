@@ -201,6 +201,7 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 			expired := !since.IsZero() && current == first && p.sim.since(since) >= current.ttl
 			if free = current.holder == "" || current.holder == holder || expired; free {
 				c.lease = fakeLease{holder, p.sim.now(), p.sim.opts.leaseTTL}
+				p.sim.database.hasData = p.sim.database.initialised
 				c.sim.lockChanges++
 			}
 			return nil
@@ -239,6 +240,7 @@ func (p leasesPort) Release(ctx context.Context, cluster, holder string) error {
 			return leaseHeldError{c.lease.holder}
 		}
 		c.lease = fakeLease{}
+		p.sim.database.hasData = p.sim.database.initialised
 		c.sim.lockChanges++
 		return nil
 	})

@@ -73,7 +73,8 @@ func (f *Simulator) RunWithFailure(ctx context.Context, in planner.Input, plan *
 	emit func(rollout.Event),
 ) (ScenarioOutcome, error) {
 	p := &rehearsal{Simulator: f, FailureScenario: t, in: in, emit: emit, began: f.now()}
-	f.mutateLocked(func() { f.opts.leaseTTL = defaultLeaseTTL }) // later runs must be able to acquire the lock
+	f.mutateLocked(func() { f.opts.leaseTTL = defaultLeaseTTL })             // later runs must be able to acquire the lock
+	f.changeRulesRetroactively(func() { f.database.hasRegionalData = true }) // the worst that the survival goal allows
 	var err error
 	if t.Step == "" {
 		f.mutateLocked(p.triggerFailure)

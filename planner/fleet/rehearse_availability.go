@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"slices"
 	"time"
 
 	"quorate.dev/quorate/regions"
@@ -9,55 +8,36 @@ import (
 
 // availabilityTracker measures how long the database has no quorum.
 type availabilityTracker struct {
-	*Simulator
-	seenDownChanges int // downChanges at the last update
-	worstTolerance  regions.FaultTolerance
-	outageStart     time.Time     // zero while there is a quorum
-	pastDowntime    time.Duration // the total of earlier outages
+	worstTolerance regions.FaultTolerance
+	outageStart    time.Time     // zero while there is a quorum
+	pastDowntime   time.Duration // the total of earlier outages
 }
 
-// startTrackingAvailability does nothing if the database has no data or no quorum yet.
+// startTrackingAvailability does nothing if the database has no quorum, or is still being installed and lacks members.
 func (f *Simulator) startTrackingAvailability() {
-	if !f.database.initialised || !f.actualFaultTolerance().HasQuorum() {
-		return
+	d := f.database
+	if d.initialised && f.hasQuorum() && (d.hasData || len(d.members) >= len(f.topology.Replicas())) {
+		f.availability = &availabilityTracker{worstTolerance: f.actualFaultTolerance()}
 	}
-	f.availability = &availabilityTracker{Simulator: f, seenDownChanges: -1, worstTolerance: f.actualFaultTolerance()}
 }
 
-// actualFaultTolerance includes unreachable clusters, and excludes non-voting members.
-func (f *Simulator) actualFaultTolerance() regions.FaultTolerance {
-	members := regions.ObservedMembership(f.topology, f.clusterStates(), regions.SurplusCountsAsMember)
-	members.Layout.Replication = regions.DistinctRules(f.replicationRules)
-	members.Layout.Members = slices.DeleteFunc(members.Layout.Members, func(m regions.Member) bool {
-		own := f.database.members.byReplica(m.ID)
-		return own != nil && own.learner ||
-			own == nil && slices.ContainsFunc(f.database.members, func(e *databaseMember) bool { return e.replica == m.ID })
-	})
-	for _, e := range f.database.members {
-		if e.decommissioning && f.database.isMemberLive(e) { // it votes until its range replicas have moved
-			delete(members.Down, e.replica)
-		}
-	}
-	return members.FaultTolerance()
-}
-
-// updateAvailability re-evaluates the quorum if the set of down replicas has changed.
-func (s *availabilityTracker) updateAvailability() {
-	if s == nil || s.seenDownChanges == s.downChanges {
+// updateAvailability must be called whenever a member starts, stops, joins or leaves, so that the judge knows when that happened.
+func (f *Simulator) updateAvailability() {
+	voters, s := f.currentVoters(), f.availability
+	if s == nil || !f.hasQuorumModel() {
 		return
 	}
-	s.seenDownChanges = s.downChanges
-	now := s.actualFaultTolerance()
-	if now.Slack < s.worstTolerance.Slack {
-		s.worstTolerance = now
+	margin := voters.Margin()
+	if margin < s.worstTolerance.Slack {
+		s.worstTolerance = f.actualFaultTolerance()
 	}
 	switch {
-	case !now.HasQuorum() && s.outageStart.IsZero():
-		s.logf("there is no quorum")
-		s.outageStart = s.now()
-	case now.HasQuorum() && !s.outageStart.IsZero():
-		s.logf("there is a quorum")
-		s.pastDowntime += s.since(s.outageStart)
+	case margin < 0 && s.outageStart.IsZero():
+		f.logf("there is no quorum")
+		s.outageStart = f.now()
+	case margin >= 0 && !s.outageStart.IsZero():
+		f.logf("there is a quorum")
+		s.pastDowntime += f.since(s.outageStart)
 		s.outageStart = time.Time{}
 	}
 }

@@ -154,11 +154,9 @@ func TestRecoverFromDeletedNamespace(t *testing.T) {
 
 // finishReplicationOfDownReplicas simulates the database re-replicating their data to the remaining replicas.
 func (f *testSimulator) finishReplicationOfDownReplicas() {
-	for _, m := range f.database.replicaStatuses {
-		if last := len(m.underReplication) - 1; !m.up && m.underReplication[last].to.IsZero() {
-			m.underReplication[last].to = f.now()
-		}
-	}
+	voters, atOnce := f.currentVoters(), f.fakeDB.replication()
+	atOnce.DeadAfter, atOnce.MoveTime = 0, 0
+	voters.Update(f.now(), f.database.judged, atOnce)
 }
 
 // A CA rotation restarts every replica. One that lost its volume in that restart would not trust the others.

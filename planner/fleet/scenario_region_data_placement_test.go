@@ -35,7 +35,7 @@ func TestRegionExpansionWaitsForRangeRebalancing(t *testing.T) {
 			f.mutateLocked(func() { f.asCockroachDB().moveDuration = time.Hour })
 			c := f.prepareApply(w.to, "spread")
 			c.fault = func(string, int) writeFault {
-				if f.asCockroachDB().rebalancedFor < time.Hour && f.anyMemberMatches(isBeingRemoved)() {
+				if f.currentVoters().DependentOnOneRegion() > 0 && f.anyMemberMatches(isBeingRemoved)() {
 					f.reportViolation("a node is decommissioned before the ranges are rebalanced")
 				}
 				return noFault

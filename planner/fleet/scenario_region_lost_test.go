@@ -22,6 +22,13 @@ func (f *testSimulator) destroyCluster(cluster string, replicas int) {
 	f.setRegionLost(cluster, true)
 }
 
+// waitForReReplication waits until CockroachDB has moved the voters of the nodes that are down to the others.
+func (f *testSimulator) waitForReReplication() {
+	if f.asCockroachDB() != nil {
+		f.clock.Run(func() { f.clock.Wait(f.t.Context(), nil, timeUntilStoreDead+f.opts.catchUpTime) })
+	}
+}
+
 // withHistory makes a run record its planned changes, as the CLI does.
 func (f *testSimulator) withHistory(in planner.Input, plan *planner.Plan, id string) *preparedRun {
 	c := f.preparePlan(in, plan, id)
@@ -51,6 +58,7 @@ func regionAndVolumeLostCase(name string, w testTopology, replicas int) commandC
 	k.setup = func(f *testSimulator) {
 		f.mustApply(withFourthRegion(w, replicas), "install")
 		f.destroyCluster("south", replicas)
+		f.waitForReReplication()
 		f.loseVolume(lost)
 	}
 	k.verify = func(f *testSimulator) { f.assertMembersConverged(w, 0); f.assertNoRestartsExcept(lost) }
@@ -92,6 +100,7 @@ func TestLostRegionAndLostVolume(t *testing.T) {
 			w := fiveNodeCockroach()
 			f.mustApply(withFourthRegion(w, 2), "install")
 			f.setRegionLost("south", true)
+			f.waitForReReplication()
 			f.loseVolume(lost)
 			f.assertRefused(f.prepareReplace(withFourthRegion(w, 2), replicaIn("west", 0), "healthy"), "silent-cluster")
 			f.assertHint(f.prepareApplyExcludingRegion(w, "r-south", "early"), "replicas-down", "quorate replace "+lost.String())

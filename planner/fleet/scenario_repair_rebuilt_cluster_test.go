@@ -38,6 +38,7 @@ func (f *testSimulator) rebuildCluster(name, uid string) {
 		f.lastExternalChange = f.now()
 		c.recordChange()
 	})
+	f.waitForReReplication() // creating a cluster takes longer
 }
 
 // prepareApplyConfirmingRebuilt prepares an apply with --rebuilt.

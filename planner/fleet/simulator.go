@@ -36,13 +36,12 @@ type Simulator struct {
 	memberOperations
 	changeCounters
 
-	containerName    string                    // the database's container
-	preinstalling    bool                      // a run is setting up the initial state
-	noInitCommand    bool                      // the profile has no init hook
-	ca               certificates.Authorities  // the CAs that issued the clusters' certificates
-	lostCA           string                    // the CA that the replicas trust, if no cluster has its key any more
-	replicationRules []regions.ReplicationRule // as last observed
-	availability     *availabilityTracker      // nil until a measurement starts
+	containerName string                   // the database's container
+	preinstalling bool                     // a run is setting up the initial state
+	noInitCommand bool                     // the profile has no init hook
+	ca            certificates.Authorities // the CAs that issued the clusters' certificates
+	lostCA        string                   // the CA that the replicas trust, if no cluster has its key any more
+	availability  *availabilityTracker     // nil until a measurement starts
 
 	loadBalancerCount int // how many addresses the controllers have assigned
 
@@ -146,6 +145,7 @@ func (f *Simulator) runAfter(d time.Duration, do func()) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		do()
+		f.updateAvailability()
 		f.globalChanges++
 	})
 }
@@ -162,6 +162,7 @@ func (f *Simulator) mutateLocked(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
+	f.updateAvailability()
 	f.globalChanges++
 }
 

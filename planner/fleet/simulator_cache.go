@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"slices"
 	"time"
 
 	"quorate.dev/quorate/regions"
@@ -12,14 +11,10 @@ type changeCounters struct {
 	globalChanges  int // manual changes and database commands, which may affect any cluster
 	clusterChanges int // the sum of all clusters' localChanges
 	lockChanges    int // of Leases, or of the clusters in the state ConfigMaps
-	downChanges    int // of the set of down replicas
-	quorumChanges  int // of pods, volumes, nodes and readiness
 	downCount      int
 
 	runningCount  int // valid at runningAt
 	runningAt     cacheVersion
-	cachedQuorum  bool // valid at quorumAt
-	quorumAt      cacheVersion
 	sortedNames   []string // the clusters of sortedNamesOf
 	sortedNamesOf *regions.Topology
 }
@@ -60,10 +55,7 @@ func (f *Simulator) recountDownReplicas() {
 			continue
 		}
 		down := c.downReplicas()
-		if !slices.Equal(down, c.cachedDown) {
-			f.downChanges++
-			f.downCount += len(down) - len(c.cachedDown)
-		}
+		f.downCount += len(down) - len(c.cachedDown)
 		c.cachedDown, c.cachedDownAt = down, now
 	}
 }

@@ -53,6 +53,7 @@ type simulatedRun struct {
 	lockValidity         lockCheckCache
 	misroutedWatch       string // a cluster whose watch reaches a different, empty cluster
 	startedWithoutQuorum bool
+	planAcceptsOutage    bool
 	revertsDrill         bool
 	removedReplicas      []regions.ReplicaID // these may be down
 	expandedPVCs         []*fakePVC
@@ -145,7 +146,7 @@ func (r *simulatedRun) applyWriteWithFaults(c *fakeCluster, op string, apply fun
 	case f == faultRequestLost:
 		return errConnectionReset
 	}
-	err := apply()
+	err := r.applyKeepingQuorum(op, apply)
 	switch op {
 	case "record", "refuse-evictions", "allow-evictions": // not part of the cached cluster state
 	case "exec": // the database spans all clusters

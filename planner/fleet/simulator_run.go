@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/planner/journal"
@@ -77,7 +76,7 @@ func (f *Simulator) observeClusters(in planner.Input) planner.Input {
 	in.Profile = f.simulateProfile(in.Profile)
 	f.hasHealthCheck = in.Profile.Hooks.Gate != nil
 	f.containerName, f.noInitCommand = in.Profile.Container, in.Profile.Hooks.Init == nil
-	in.Observed, in.Now, f.replicationRules = nil, f.now(), f.observeReplication(in)
+	in.Observed, in.Now = nil, f.now()
 	for _, name := range f.clusterNames() {
 		in.Observed = append(in.Observed, f.clusters[name].observeForPlan(in.Desired[name]))
 	}
@@ -96,23 +95,6 @@ func liveConfigMaps(f *Simulator) map[string][]map[string]any {
 		}
 	}
 	return out
-}
-
-// observeReplication returns the simulated database's actual replication rules, even while no query would succeed; nil before it exists.
-func (f *Simulator) observeReplication(in planner.Input) []regions.ReplicationRule {
-	hook := answers.VoterCountHook(in.Profile.Hooks)
-	if hook == nil {
-		return nil
-	}
-	stdout, known := f.fakeDB.votersOutput(hook.Argv)
-	if !known {
-		return nil
-	}
-	rules, err := answers.ReadVoterCounts(in.Profile.Hooks, stdout)
-	if err != nil {
-		f.reportViolation("cannot query the simulated database: %v", err)
-	}
-	return rules
 }
 
 // Run runs a plan on the simulator with the given run ID. emit receives every event.
@@ -153,7 +135,7 @@ func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *sim
 		steps:              map[string]planner.Step{},
 		skippedClusters:    map[string]bool{}, excludedRegions: plan.Without, removedReplicas: plan.RemovedReplicas(),
 		isInstallation:       !plan.Promise.InForce && (in.Topology.UsesMemberList() || f.declaredDatabase() != nil && f.noInitCommand),
-		startedWithoutQuorum: !f.lockAndCheckMajorityRunning(),
+		startedWithoutQuorum: !f.lockAndCheckMajorityRunning(), planAcceptsOutage: plan.AcceptsOutage,
 	}
 	f.mutateLocked(func() {
 		r.recoveryRun = f.recovery.requests[plan]

@@ -43,6 +43,7 @@ func layerRules() []layerRule {
 		{"internal/lists", layerPure, nil},
 		{"regions/addresses", layerPure, nil},
 		{"internal/survival", layerPure, nil},
+		{"internal/judge", layerPure, nil},
 		{"regions", layerPure, []string{"internal/profiles", "internal/hooks", "regions/addresses", "internal/survival"}},
 		{"regions/edit", layerPure, []string{"regions"}},
 		{"regions/discover", layerPure, []string{"regions", "internal/profiles", "regions/addresses"}},

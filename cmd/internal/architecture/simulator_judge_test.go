@@ -1,0 +1,47 @@
+package architecture
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"gotest.tools/v3/assert"
+)
+
+// findSurvivalArithmetic reports files that use the planner's fault tolerance calculation. They may use its result type.
+func findSurvivalArithmetic(sources []sourceFile) []string {
+	calculation := []string{
+		"Layout", "DeclaredLayout", "LiveLayout", "Membership", "ObservedMembership", "DisplayedFaultTolerance", "WorstFaultTolerance",
+		"CanSpreadVoters", "HasPlacesFor",
+	}
+	var found []string
+	for _, s := range sources {
+		for _, name := range calculation {
+			if slices.Contains(s.tokens, name) {
+				found = append(found, fmt.Sprintf("%s uses %s: use internal/judge instead", s.file, name))
+			}
+		}
+		for _, imported := range []string{"internal/survival", "internal/quorum"} {
+			if slices.Contains(s.imports, modulePath+"/"+imported) {
+				found = append(found, fmt.Sprintf("%s imports %s: use internal/judge instead", s.file, imported))
+			}
+		}
+	}
+	return found
+}
+
+// A simulator that shared the planner's arithmetic would share its mistakes. The layer table keeps internal/judge free of imports.
+func TestSimulatorDoesNotUseSurvivalArithmetic(t *testing.T) {
+	t.Parallel()
+	sources := mustScanRepo(t, func(file string) bool {
+		return (path.Dir(file) == "planner/fleet" || path.Dir(file) == "internal/judge") && !strings.HasSuffix(file, "_test.go")
+	})
+	assert.Assert(t, len(sources) > 0)
+	for _, v := range findSurvivalArithmetic(sources) {
+		t.Error(v)
+	}
+	own := mustScanSnippet(t, "planner/fleet/db_judge.go", "func f() { regions.ObservedMembership() }")
+	assert.Equal(t, len(findSurvivalArithmetic(own)), 1)
+}
