@@ -43,12 +43,15 @@ func (w *Simulation) ResolveAdvertisedHost(host, fromPodUID string) string {
 	return host
 }
 
-// CountRangesAtRiskOfRegionLoss returns how many ranges would lose quorum if one region failed. Rebalancing starts at the first call that
-// finds enough nodes in enough regions, and takes as long as a decommission.
+// CountRangesAtRiskOfRegionLoss returns how many ranges would lose quorum if one region failed. If an earlier call found too few nodes or
+// regions, rebalancing starts at the first one that finds enough, and takes as long as a decommission.
 func (w *Simulation) CountRangesAtRiskOfRegionLoss(d *Database, now time.Time) int {
 	if !d.canSpreadVotersAcrossRegions(systemRangeVoterCount) || !d.canSpreadVotersAcrossRegions(max(d.Voters, DefaultVoterCount)) {
-		d.RebalanceStartedAt = time.Time{}
+		d.RebalanceStartedAt, d.NeedsRebalancing = time.Time{}, true
 		return RangeReplicasPerNode
+	}
+	if !d.NeedsRebalancing {
+		return 0 // the ranges were created in all regions
 	}
 	if d.RebalanceStartedAt.IsZero() {
 		d.RebalanceStartedAt = now

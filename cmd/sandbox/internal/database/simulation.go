@@ -47,6 +47,8 @@ type Database struct {
 	Voters int `json:"voters,omitempty"`
 	// RebalanceStartedAt is when ranges started to spread across regions; zero if they cannot.
 	RebalanceStartedAt time.Time `json:"spreads_since,omitzero"`
+	// NeedsRebalancing is set once a query has found that the ranges cannot spread across regions.
+	NeedsRebalancing bool `json:"needs_rebalancing,omitempty"`
 	// Version is the cluster version, such as 25.4. It follows the nodes' version unless finalization is blocked.
 	Version                 string `json:"version,omitempty"`
 	PreserveDowngradeOption string `json:"held,omitempty"`
