@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/evidence"
 )
 
 // Backup describes the database's latest backup.
@@ -91,4 +93,8 @@ func noteBackupNotChecked(backup Backup, b *planBuilder) {
 		b.addNote("the latest backup was not checked: no permission to exec into the database pods. The run checks it before making " +
 			"changes (rollout.requireBackup)")
 	}
+}
+
+func backupEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
+	return onlyIf(ps.Topology.Spec.Rollout.MaxBackupAge() > 0 && !ps.Backup.Waived && ps.initialised, evidence.Backup)
 }

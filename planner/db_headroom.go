@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -18,32 +19,50 @@ type Headroom struct {
 	Problem string // why it is unknown
 }
 
-// refuseOverloadingOtherRegions refuses if the other regions could not take over a stopped region's load and, eventually, its data.
-func refuseOverloadingOtherRegions(ps *planState, b *planBuilder, removed []regions.ReplicaID, acceptsOutage bool) {
-	if !acceptsOutage {
-		refuseInsufficientHeadroom(ps, b, removed, headroomLabels{
+func capacityEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
+	return onlyIf(ps.Profile.Hooks.Stores != nil, evidence.DiskUsage)
+}
+
+// refuseOverload refuses if the remaining replicas could not take over the load and, eventually, the data of those that are stopped or
+// removed. It skips a removal that an earlier run started, and one that follows a scale-up, whose capacity cannot be measured yet.
+func refuseOverload(ps *planState, b *planBuilder, steps []Step) {
+	if at := slices.IndexFunc(steps, func(s Step) bool { return s.Traits().Calm }); at >= 0 {
+		refuseInsufficientHeadroom(ps, b, b.membersAt(steps[at]).Layout, steps[at].Disrupts, headroomLabels{
 			"the other regions", "the replicas in the other regions", "accept an outage by re-running the command with " +
 				"--expect-unavailable",
 		})
 	}
+	removed := lists.FlatMap(lists.Filter(steps, removesMember), func(s Step) []regions.ReplicaID { return s.Payload.Targets })
+	if len(removed) == 0 || ps.hasUnavailableCluster() || ps.haveRemovalsStarted(removed) ||
+		ps.chooseScaleDownPhase() == scaleDownLast && ps.addsReplicas() {
+		return
+	}
+	before := regions.ObservedMembership(ps.fullTopology, ps.clusterStates, regions.SurplusCountsAsMember).Layout
+	refuseInsufficientHeadroom(ps, b, before, removed, headroomLabels{
+		"the remaining replicas", "the remaining replicas", "remove fewer replicas",
+	})
 }
 
 // headroomLabels has the wording for the remaining replicas, as a location and as replicas, and the user's alternative if they lack
 // capacity.
 type headroomLabels struct{ place, replicas, alternative string }
 
-func refuseInsufficientHeadroom(ps *planState, b *planBuilder, removed []regions.ReplicaID, labels headroomLabels) {
+func refuseInsufficientHeadroom(ps *planState, b *planBuilder, layout regions.Layout, removed []regions.ReplicaID, labels headroomLabels) {
 	if ps.Room.Problem != "" {
-		b.addNote("cannot determine whether " + labels.place + " have enough capacity for the data and the load: " + ps.Room.Problem)
+		if ps.Evidence == nil { // otherwise the check is reported as unknown
+			b.addNote("cannot determine whether " + labels.place + " have enough capacity for the data and the load: " + ps.Room.Problem)
+		}
 		return
 	}
 	hosts := lists.Map(removed, ps.currentHostname)
 	voters := lists.Filter(removed, func(id regions.ReplicaID) bool { return ps.Topology.IsVotingPool(id.Pool) })
-	ps.Room.refuseInsufficientStorage(b, hosts, len(voters), labels)
+	ps.Room.refuseInsufficientStorage(b, layout, hosts, len(voters), labels)
 	ps.Room.refuseInsufficientCPU(b, hosts, ps.Profile.Hooks.Stores, labels)
 }
 
-func (r Headroom) refuseInsufficientStorage(b *planBuilder, removed []string, removedVoters int, labels headroomLabels) {
+func (r Headroom) refuseInsufficientStorage(b *planBuilder, layout regions.Layout, removed []string, removedVoters int,
+	labels headroomLabels,
+) {
 	all, stay, free := int64(0), int64(0), int64(0)
 	for _, disk := range r.Disks {
 		all += disk.Used
@@ -52,7 +71,6 @@ func (r Headroom) refuseInsufficientStorage(b *planBuilder, removed []string, re
 			free += disk.Free
 		}
 	}
-	layout := b.members.Layout
 	copies := min(layout.Voters, len(layout.Members)-removedVoters) // fewer if too few replicas are left for all copies
 	if missing := all/int64(max(1, layout.Voters))*int64(copies) - stay; missing > free {
 		b.addRefusal(Refusal{

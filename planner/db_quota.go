@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -130,7 +131,7 @@ func checkDataQuota(ps *planState, b *planBuilder) {
 				OverQuotaMessage(overQuota[at].QuotaUsage),
 			Hint: hint,
 		})
-	case lowers && len(ps.Space) == 0:
+	case lowers && len(ps.Space) == 0 && ps.Evidence == nil: // otherwise the check is reported as unknown
 		b.addNote("this plan lowers the data quota, and quorate could not read the members' data sizes. If any member exceeds the new " +
 			"quota, the database rejects all writes")
 	case ps.hasQuotaAlarm() && len(overQuota) > 0 && len(changes) == 0:
@@ -192,4 +193,8 @@ func tolerateQuotaAlarm(b *planBuilder) {
 	for i := range b.plan.Steps {
 		b.plan.Steps[i].Payload.MayBeFull = true
 	}
+}
+
+func dataQuotaEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
+	return onlyIf(ps.Profile.Hooks.Space != nil && slices.ContainsFunc(ps.quotaChanges(), quotaChange.isDecrease), evidence.DataSizes)
 }

@@ -10,15 +10,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Replication rules only say where a database will eventually put its voters, and moving them out of a single region takes hours. With
-// spec.spread, quorate therefore queries the actual placement, and assumes no tolerance of a region loss until no range depends on one
-// region.
+// Replication rules only say where a database will eventually put its voters, and moving them out of a single region takes hours. quorate
+// therefore queries the actual placement, and assumes no tolerance of a region loss until no range depends on one region.
 
 // tracksRangePlacement reports whether the database must place its data to tolerate the loss of a region, and can report its progress.
 func tracksRangePlacement(in Input) bool {
 	t := in.Topology
-	return regions.HasRegionExpansion(t) && in.Profile.Hooks.Placement != nil && t.Spec.Survive.Failure == regions.FailureRegion &&
-		regions.DeclaredLayout(regions.WithoutRemovedClusters(t)).Baseline().FaultTolerance(nil).Survives[regions.FailureRegion]
+	if in.Profile.Hooks.Placement == nil || t.Spec.Survive.Failure != regions.FailureRegion {
+		return false
+	}
+	layout := regions.DeclaredLayout(regions.WithoutRemovedClusters(t))
+	if regions.HasRegionExpansion(t) {
+		layout = layout.Baseline() // the plan explains why the system ranges cannot spread
+	}
+	return layout.FaultTolerance(nil).Survives[regions.FailureRegion]
 }
 
 // PlacementQuery returns the command that counts the ranges that depend on one region, or nil if the result is irrelevant. While a region
@@ -40,23 +45,40 @@ func PlacementQuery(in Input) *kustomize.Hook {
 }
 
 // EffectiveReplicationRules returns the rules that determine fault tolerance: the database's own, plus one for ranges that are not placed
-// yet.
+// yet. During a multi-region expansion, all their voters may be in one region. Otherwise only the loss of a region is in doubt.
 func EffectiveReplicationRules(in Input) []regions.ReplicationRule {
 	if !hasUnplacedRanges(in) {
 		return in.Replication
 	}
-	voters := in.Topology.Spec.Survive.Voters
-	if cfg := in.Profile.Hooks.Replication; cfg != nil && len(in.Replication) > 0 {
-		voters = regions.VotersOfRule(in.Replication, cfg.Default)
-	}
-	return append(slices.Clone(in.Replication), in.Placing.AsReplicationRule(voters))
+	rule := in.Placing.AsReplicationRule(defaultVoters(in))
+	rule.OneRegion = regions.HasRegionExpansion(in.Topology)
+	return append(slices.Clone(in.Replication), rule)
 }
 
-func hasUnplacedRanges(in Input) bool { return in.Placing != nil && !in.Placing.Done() }
+// defaultVoters returns the number of voters of data that has no rule of its own.
+func defaultVoters(in Input) int {
+	if cfg := in.Profile.Hooks.Replication; cfg != nil && len(in.Replication) > 0 {
+		return regions.VotersOfRule(in.Replication, cfg.Default)
+	}
+	return in.Topology.Spec.Survive.Voters
+}
+
+// hasUnplacedRanges reports whether ranges depend on one region. During an expansion that is assumed if the query failed. Otherwise the
+// failure makes the checks that need the placement unknown.
+func hasUnplacedRanges(in Input) bool {
+	return in.Placing != nil && !in.Placing.Done() && (!in.Placing.Unknown || regions.HasRegionExpansion(in.Topology))
+}
+
+// mustAwaitPlacement reports whether an apply waits for rebalancing. Without an expansion, only restarts that must tolerate the loss of a
+// region need that.
+func (ps *planState) mustAwaitPlacement() bool {
+	return hasUnplacedRanges(ps.Input) &&
+		(regions.HasRegionExpansion(ps.Topology) || ps.Topology.Spec.Survive.WhileUpdating == regions.FailureRegion)
+}
 
 // isAwaitingPlacement reports whether the expansion is waiting for data placement. A replica that is down takes priority.
 func (ps *planState) isAwaitingPlacement() bool {
-	if !hasUnplacedRanges(ps.Input) || len(ps.describeUnplaceableData()) > 0 {
+	if !ps.mustAwaitPlacement() || len(ps.describeUnplaceableData()) > 0 {
 		return false
 	}
 	down := regions.ObservedMembership(ps.Topology, ps.clusterStates, regions.SurplusCountsAsMember).Down
@@ -90,7 +112,7 @@ func (ps *planState) needsMoreVoters(rule regions.ReplicationRule) bool {
 
 // noteUnplaceableData names the user's replication rules that give some data a lower fault tolerance. quorate does not change them.
 func noteUnplaceableData(ps *planState, b *planBuilder) {
-	if !tracksRangePlacement(ps.Input) {
+	if !tracksRangePlacement(ps.Input) || !regions.HasRegionExpansion(ps.Topology) {
 		return
 	}
 	if stuck := ps.describeUnplaceableData(); len(stuck) > 0 {
@@ -112,7 +134,7 @@ func noteUnplaceableData(ps *planState, b *planBuilder) {
 // awaitPlacementBeforeUpdate waits for data placement before any restart if the expansion is otherwise complete. The restarts then
 // tolerate the loss of a region.
 func awaitPlacementBeforeUpdate(ps *planState, b *planBuilder) {
-	if hasUnplacedRanges(ps.Input) && !ps.hasExpansionStepsLeft() && addPlacementStep(ps, b) {
+	if ps.mustAwaitPlacement() && !ps.hasExpansionStepsLeft() && addPlacementStep(ps, b) {
 		b.plan.Promise.Replication = b.members.Layout.Replication
 	}
 }
@@ -120,7 +142,7 @@ func awaitPlacementBeforeUpdate(ps *planState, b *planBuilder) {
 // awaitPlacementAfterScaling waits once all replicas and voters exist. That is before the scale-down, unless the surplus replicas would
 // force their region to hold a majority of some range's voters.
 func awaitPlacementAfterScaling(ps *planState, b *planBuilder) {
-	if ps.expandingRegions || hasUnplacedRanges(ps.Input) {
+	if ps.expandingRegions || ps.mustAwaitPlacement() {
 		addPlacementStep(ps, b)
 	}
 }
@@ -147,4 +169,12 @@ func addPlacementStep(ps *planState, b *planBuilder) bool {
 		Payload: Payload{Hook: HookPlacement, Rules: layout.Replication},
 	})
 	return true
+}
+
+// awaitPlacementAfterRestore waits for the voters that moved out of an evacuated region to return. The region is restored either way, so
+// the step only warns if rebalancing stalls.
+func awaitPlacementAfterRestore(ps *planState, b *planBuilder) {
+	if b.plan.runsHook(HookRestored) && addPlacementStep(ps, b) {
+		b.plan.Steps[len(b.plan.Steps)-1].Payload.Optional = true
+	}
 }

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/regions"
@@ -17,8 +18,7 @@ func AddQuorumFindings(p *Plan, in Input) {
 	states := ReachableStates(in.Observed)
 	assessment := quorum.Assess(quorum.Input{Topology: in.Topology, States: states, Reports: in.Reports, Replication: in.Replication})
 	if assessment.Verdict == quorum.SplitBrain {
-		refusal := Refusal{Code: codeSplitBrain, Message: assessment.DescribeSplitBrain(), Hint: assessment.SplitBrainHint()}
-		p.Refusals, p.Outlook = slices.Insert(p.Refusals, 0, refusal), nil
+		p.refuseSplitBrain(assessment)
 		return
 	}
 	if id := assessment.UnrecordedDatabaseID(states); id != "" {
@@ -30,4 +30,40 @@ func AddQuorumFindings(p *Plan, in Input) {
 		p.Notes = append(p.Notes, "the replicas in the unreachable regions may be serving. If those regions will not return, run "+
 			"`quorate status` and see "+quorum.Guide)
 	}
+}
+
+// identifiesDatabase reports whether the replicas can be asked which database they belong to. Otherwise the survival goal is stated as
+// conditional.
+func (ps *planState) identifiesDatabase() bool {
+	return ps.Profile.Hooks.OwnStatus != nil || ps.Profile.Hooks.ClusterID != nil
+}
+
+// splitBrainEvidence queries the IDs for every plan (the zero step), but only the steps that change the database must wait for them.
+func splitBrainEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
+	dependsOnIt := s.ID == "" || s.effects()&(effectTakesDown|effectRemovesMember|effectFinalizes) != 0 && !s.Payload.isCleanUp()
+	return onlyIf(dependsOnIt && ps.identifiesDatabase(), evidence.Identities)
+}
+
+// refuseSplitBrain needs the collector's evidence. Other callers use AddQuorumFindings.
+func refuseSplitBrain(ps *planState, b *planBuilder) {
+	if len(ps.Reports) == 0 || ps.Evidence[evidence.Identities].Status == evidence.NotQueried {
+		return
+	}
+	in := quorum.Input{Topology: ps.fullTopology, States: ReachableStates(ps.Observed), Reports: ps.Reports, Replication: ps.Replication}
+	if assessment := quorum.Assess(in); assessment.Verdict == quorum.SplitBrain {
+		b.plan.refuseSplitBrain(assessment)
+	}
+}
+
+// refuseSplitBrain puts the refusal first, because the others may be its symptoms.
+func (p *Plan) refuseSplitBrain(a quorum.Assessment) {
+	if !slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeSplitBrain }) {
+		refusal := Refusal{Code: codeSplitBrain, Check: checkSplitBrain, Message: a.DescribeSplitBrain(), Hint: a.SplitBrainHint()}
+		p.Refusals, p.Outlook = slices.Insert(p.Refusals, 0, refusal), nil
+	}
+}
+
+// IsRefusedDuringSplitBrain reports whether the plan would be refused, because it neither resolves a split brain nor reverts a drill.
+func (p *Plan) IsRefusedDuringSplitBrain() bool {
+	return !findCheck(checkSplitBrain).isExempt(p, Step{})
 }

@@ -22,7 +22,7 @@ func BuildDestroy(in Input, deleteData bool) *Plan {
 	for _, s := range ps.clusters {
 		s.destroyed = true
 	}
-	return runPlanningPasses(ps, []planningPass{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(ps, destroyRequest{deleteData}, []planningPass{func(ps *planState, b *planBuilder) {
 		b.plan.Destroys = true
 		noteDroppedClusters(ps, b)
 		refuseUnsafeDestroy(ps, b, deleteData)
@@ -71,7 +71,7 @@ func (b *planBuilder) ensureLockNamespaces(ps *planState) {
 	}
 }
 
-// refuseUnsafeDestroy refuses if a cluster is unavailable, or if deleting a StatefulSet would delete PVCs that should be kept.
+// refuseUnsafeDestroy refuses if a cluster is unavailable, or if terminating the pods would delete volumes that should be kept.
 func refuseUnsafeDestroy(ps *planState, b *planBuilder, deleteData bool) {
 	if unavailable := ps.unavailableClusters(); len(unavailable) > 0 {
 		b.addRefusal(Refusal{
@@ -82,17 +82,6 @@ func refuseUnsafeDestroy(ps *planState, b *planBuilder, deleteData bool) {
 	}
 	if !deleteData {
 		refuseVolumeLossOnDestroy(ps, b)
-	}
-	for _, p := range ps.allPools() {
-		if p.live != nil && p.live.TakesClaims && !deleteData {
-			b.addRefusal(Refusal{
-				Code: "volumes-go", Cluster: p.cluster.name,
-				Message: fmt.Sprintf("%s: cannot uninstall the database and keep its data: deleting StatefulSet %s would also delete "+
-					"its PVCs (persistentVolumeClaimRetentionPolicy.whenDeleted)", p.cluster.name, p.name),
-				Hint: "to keep the data, set whenDeleted to Retain and run `quorate apply` first. To delete the data too, run `quorate " +
-					"destroy --delete-data " + b.plan.Deployment + "`",
-			})
-		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -62,8 +61,8 @@ func (r Drill) KeepsReplicasDown() bool {
 
 // BuildDrill builds the plan that injects a failure and then recovers from it. It is refused unless the deployment is fully healthy.
 func BuildDrill(in Input, drill Drill) *Plan {
-	return runPlanningPasses(newPlanState(in), []planningPass{
-		listClusters, refuseWrongClusters, ensureMemberListsFirst, drill.refuseIfUnsafe,
+	return runPlanningPasses(newPlanState(in), drill, []planningPass{
+		ensureMemberListsFirst, checkPlannedOutage, drill.refuseIfIneffective,
 		func(ps *planState, b *planBuilder) {
 			if len(b.plan.Refusals) == 0 {
 				drill.addSteps(ps, b)
@@ -86,7 +85,7 @@ func (r Drill) addSteps(ps *planState, b *planBuilder) {
 	fault := Step{
 		ID: "fault", Kind: KindFault, Summary: "Take down " + r.What, Disrupts: r.Replicas,
 		Why:     "injected failure; it ends automatically if quorate exits",
-		Payload: Payload{Fault: r.Fault, Targets: r.Replicas},
+		Payload: Payload{Fault: r.Fault, Targets: r.Replicas, AcceptsOutage: r.Unavailable},
 	}
 	if r.Fault.IsNetworkPartition() {
 		fault.Summary = r.networkPartitionSummary()
@@ -116,7 +115,7 @@ const evacuationExpiryMargin = time.Hour
 // addFailoverSteps evacuates a region and restores it. If quorate crashes in between, the evacuation expires, and the region's replicas
 // then count as missing.
 func (r Drill) addFailoverSteps(ps *planState, b *planBuilder) {
-	Evacuation{Region: r.Evacuates}.addSteps(ps, b, r.Hold+evacuationExpiryMargin)
+	Evacuation{Region: r.Evacuates, Unavailable: r.Unavailable}.addSteps(ps, b, r.Hold+evacuationExpiryMargin)
 	if last := &b.plan.Steps[len(b.plan.Steps)-1]; last.Traits().Gate {
 		last.Payload.Within = failoverHealthTimeout.String()
 	}
@@ -128,6 +127,7 @@ func (r Drill) addFailoverSteps(ps *planState, b *planBuilder) {
 	})
 	addFailbackSteps(ps, b, r.Evacuates, r.Replicas, func(*pool) int { return 0 }, (*pool).liveReplicas)
 	addSoak(b, "after", r.After)
+	awaitPlacementAfterRestore(ps, b)
 }
 
 // addFailbackSteps scales each pool of a region from one replica count to another. The pools start in parallel, because the database may
@@ -158,9 +158,8 @@ func addFailbackSteps(ps *planState, b *planBuilder, region string, replicas []r
 // if the region is not evacuated.
 func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan {
 	in.Returns = append(slices.Clone(in.Returns), region)
-	return runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, ensureMemberListsFirst, func(ps *planState,
-		b *planBuilder,
-	) {
+	request := failbackRequest{region, replicas}
+	return runPlanningPasses(newPlanState(in), request, []planningPass{ensureMemberListsFirst, func(ps *planState, b *planBuilder) {
 		if !ps.isMarkedEvacuated(region) || len(b.plan.Refusals) > 0 {
 			return
 		}
@@ -172,43 +171,12 @@ func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan 
 	}})
 }
 
-// refuseIfUnsafe refuses a drill if the database is already unhealthy, or is not expected to tolerate the failure.
-func (r Drill) refuseIfUnsafe(ps *planState, b *planBuilder) {
-	if r.Fault == FaultFullRestart {
-		r.refuseUnsafeFullRestart(ps, b)
-		return
-	}
-	healthPrecondition{action: "a drill"}.refuseUnlessMet(ps, b)
-	if r.Fault.IsNetworkPartition() {
-		r.refuseIneffectivePartition(ps, b)
-	}
-	if r.Evacuates != "" {
-		refusePVCDeletionOnScale(ps, b, r.Evacuates)
-	}
-	if len(b.plan.Refusals) == 0 {
-		refuseQuorumLoss(b, r.What, r.Replicas, r.Unavailable)
-	}
-	if len(b.plan.Refusals) == 0 && r.KeepsReplicasDown() {
-		refuseOverloadingOtherRegions(ps, b, r.Replicas, r.Unavailable)
-	}
-}
-
-// refuseQuorumLoss refuses to stop replicas that the quorum needs, unless the user accepts an outage.
-func refuseQuorumLoss(b *planBuilder, what string, replicas []regions.ReplicaID, acceptsOutage bool) {
-	const hint = "if you accept an outage, re-run the command with --expect-unavailable"
-	tolerance := b.members.FaultTolerance(replicas...)
+// refuseIfIneffective has the refusals that depend on the kind of drill.
+func (r Drill) refuseIfIneffective(ps *planState, b *planBuilder) {
 	switch {
-	case acceptsOutage:
-	case b.members.Layout.Model == regions.ModelNone:
-		b.addRefusal(Refusal{
-			Code: "drill-unknown", Message: "cannot determine whether the database tolerates the loss of " + what,
-			Hint: hint,
-		})
-	case !tolerance.HasQuorum():
-		b.addRefusal(Refusal{
-			Code: "drill-outage", Message: fmt.Sprintf("this drill would cause an outage: the database would lose quorum without %s "+
-				"(quorum margin %d)%s", what, tolerance.Slack, b.describeWeakestRule()),
-			Hint: hint,
-		})
+	case r.Fault == FaultFullRestart:
+		r.refuseUnsafeFullRestart(ps, b)
+	case r.Fault.IsNetworkPartition():
+		r.refuseIneffectivePartition(ps, b)
 	}
 }

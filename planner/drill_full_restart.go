@@ -25,7 +25,7 @@ func (r Drill) addFullRestartSteps(ps *planState, b *planBuilder) {
 	b.chainDisruption(b.withFaultTolerance(Step{
 		ID: "fault", Kind: KindFault, Summary: fmt.Sprintf("Delete the pods of all %s at once", formatReplicaCount(len(r.Replicas))),
 		Disrupts: r.Replicas, Why: "the database is down until it restarts; no new pod starts before every old pod has terminated",
-		Payload: Payload{Fault: FaultFullRestart, Targets: r.Replicas, Revisions: revisions},
+		Payload: Payload{Fault: FaultFullRestart, Targets: r.Replicas, Revisions: revisions, AcceptsOutage: r.Unavailable},
 	}))
 	b.chainStep(Step{
 		ID: "heal", Kind: KindHeal, Summary: "Wait for all replicas to restart with the same volumes and database ID",
@@ -53,11 +53,10 @@ func noteOrderedReadyDeadlock(ps *planState, b *planBuilder) {
 
 // refuseUnsafeFullRestart reports all unmet preconditions together.
 func (r Drill) refuseUnsafeFullRestart(ps *planState, b *planBuilder) {
-	healthPrecondition{action: "a full restart"}.refuseUnlessMet(ps, b)
 	if !r.Unavailable {
 		b.addRefusal(Refusal{
-			Code: "drill-outage", Message: "this drill causes an outage: it deletes every database pod in all clusters at once",
-			Hint: "if you accept an outage, re-run the command with --expect-unavailable",
+			Code: codeOutage, Message: "this drill causes an outage: it deletes every database pod in all clusters at once",
+			Hint: hintOutage,
 		})
 	}
 	if !ps.initialised || ps.hasUnavailableCluster() {

@@ -12,6 +12,13 @@ import (
 
 // IntendedChanges summarises a plan for the run history: what the user asked for, not the steps that do it.
 func IntendedChanges(in Input, p *Plan) []regions.Change {
+	overrides := lists.Map(p.AssumedSafe, func(check string) regions.Change {
+		return regions.Change{Kind: regions.ChangeAssumedSafe, To: check}
+	})
+	return slices.Concat(overrides, plannedChanges(in, p))
+}
+
+func plannedChanges(in Input, p *Plan) []regions.Change {
 	if p.Destroys {
 		return []regions.Change{{Kind: regions.ChangeRemoved}}
 	}

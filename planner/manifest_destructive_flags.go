@@ -4,19 +4,23 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/regions"
 )
 
 // refuseDestructiveFlags refuses any plan that starts a replica with a destructive flag, even if the running replicas have it.
-func refuseDestructiveFlags(ps *planState, b *planBuilder) {
+func refuseDestructiveFlags(ps *planState, b *planBuilder, steps []Step) {
 	if !ps.CheckManifests {
 		return
 	}
-	applies := slices.ContainsFunc(b.plan.Steps, func(s Step) bool { return s.Traits().Overlay })
+	applies := b.running == nil && b.plan.HasStep(func(t Traits) bool { return t.Overlay })
+	if b.running == nil {
+		steps = b.plan.Steps // including those that only lower a partition
+	}
 	partitions := map[*pool]int{} // the lowest partition set so far
 	checked := map[string]bool{}
-	for _, step := range b.plan.Steps {
+	for _, step := range steps {
 		traits := step.Traits()
 		ps.trackLowestPartition(step, partitions)
 		if traits.Replicas != EffectRestarts && traits.Replicas != EffectAdds {
@@ -38,6 +42,10 @@ func refuseDestructiveFlags(ps *planState, b *planBuilder) {
 			}
 		}
 	}
+}
+
+func configMapEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
+	return onlyIf(ps.CheckManifests, evidence.ConfigMaps)
 }
 
 func (ps *planState) trackLowestPartition(step Step, lowest map[*pool]int) {

@@ -132,7 +132,7 @@ func (ps *planState) liveObjects(s *targetCluster) []map[string]any {
 			out = append(out, o.Live)
 		}
 	}
-	return slices.Concat(out, ps.desiredObjects(s))
+	return slices.Concat(out, ps.ConfigMaps[s.name], s.desired)
 }
 
 // desiredObjects returns the objects of a cluster as they are after an apply.
@@ -141,7 +141,8 @@ func (ps *planState) desiredObjects(s *targetCluster) []map[string]any {
 }
 
 // ConfigMapsToRead returns, by cluster, the ConfigMaps that configure the database and are not in its overlay: those that users manage
-// themselves, and earlier versions of generated ones. The caller reads them into Input.ConfigMaps.
+// themselves, and earlier versions of generated ones. If the overlay was not compared, it also returns the overlay's own, which may have
+// been edited. The caller reads them into Input.ConfigMaps.
 func ConfigMapsToRead(in Input) map[string][]string {
 	in.ConfigMaps = nil
 	ps, out := newPlanState(in), map[string][]string{}
@@ -151,7 +152,15 @@ func ConfigMapsToRead(in Input) map[string][]string {
 			continue
 		}
 		desired := manifest.NewWorkload(ps.Topology, s.spec, s.desiredStatefulSet(p.name), s.desired)
-		for _, w := range append(ps.deployedWorkloads(s, p.name), desired) {
+		workloads := append(ps.deployedWorkloads(s, p.name), desired)
+		if len(s.objects) == 0 && p.live != nil {
+			for _, revision := range p.live.Revisions {
+				if revision.Name == p.live.UpdateRevision || revision.Name == p.live.CurrentRevision {
+					workloads = append(workloads, ps.deployedWorkload(p, revision.Template, nil))
+				}
+			}
+		}
+		for _, w := range workloads {
 			for _, name := range w.MissingConfigMaps() {
 				if !slices.Contains(out[s.name], name) {
 					out[s.name] = append(out[s.name], name)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -150,4 +151,8 @@ func (ps *planState) remainingReplicasReady(p *Plan) bool {
 			return !pool.isReady(id.Ordinal) && !slices.Contains(excluded, id)
 		})
 	})
+}
+
+func removalDryRunEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
+	return onlyIf(ps.Profile.Members.Checks != nil && removesMember(s), evidence.RemovalDryRun)
 }

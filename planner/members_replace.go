@@ -11,12 +11,12 @@ import (
 // BuildReplace builds the plan that gives one replica an empty volume and adds it as a new member, and does nothing else. The old member
 // and volume are recorded, so that re-running the command resumes an interrupted replacement.
 func BuildReplace(in Input, id regions.ReplicaID) *Plan {
-	ps, checks := newPlanState(in), []planningPass{listClusters, refuseWrongClusters, refuseDroppedClusters}
+	ps, checks := newPlanState(in), []planningPass{checkPreconditions(effectRemovesMember)}
 	if ps.canReplaceDuringOutage(id) { // an unreachable cluster is skipped, whether or not the topology file lists it
 		ps.removedClusters = slices.DeleteFunc(ps.removedClusters, func(l removedCluster) bool { return l.Untouched == "" })
 		checks = append(checks, refuseUnreachableMajority)
 	}
-	p := runPlanningPasses(ps, append(checks, func(ps *planState, b *planBuilder) {
+	p := runPlanningPasses(ps, replaceRequest{id}, append(checks, func(ps *planState, b *planBuilder) {
 		if refuseDuringCorruption(ps, b, id) { // first, since the advice of other refusals does not work during the alarm
 			return
 		}

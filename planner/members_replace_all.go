@@ -11,9 +11,8 @@ import (
 // one at a time, and waits for full replication after each. Progress is derived from the volumes, so the command can be re-run after a
 // crash.
 func BuildReplaceAll(in Input) *Plan {
-	p := runPlanningPasses(newPlanState(in), []planningPass{
-		listClusters, refuseWrongClusters, refuseDroppedClusters,
-		replaceMismatchedVolumes,
+	p := runPlanningPasses(newPlanState(in), replaceRequest{}, []planningPass{
+		checkPreconditions(effectRemovesMember), replaceMismatchedVolumes,
 	})
 	p.Summary.Added = 0 // only an apply adds replicas
 	return p

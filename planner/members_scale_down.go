@@ -109,7 +109,7 @@ func scaleDown(ps *planState, b *planBuilder) {
 		}
 	}
 	// If the scale-up comes last only because a removal is in progress, it follows immediately, and the layout in between is temporary.
-	temporary := slices.ContainsFunc(remaining, replica.removalStarted) && ps.addsReplicas() && !ps.mustScaleDownBeforeApply()
+	b.temporaryLayout = slices.ContainsFunc(remaining, replica.removalStarted) && ps.addsReplicas() && !ps.mustScaleDownBeforeApply()
 	for len(remaining) > 0 {
 		group := remaining
 		if !ps.Profile.Members.Together {
@@ -120,7 +120,6 @@ func scaleDown(ps *planState, b *planBuilder) {
 		step := ps.decommissionStep(group)
 		step.Payload.Last = ps.expandingRegions
 		step.Exposure = b.applyMembershipChange(ps, nil, step.Payload.Targets)
-		refuseRemovalBelowSurvivalGoal(ps, b, step, len(remaining) == 0 && !temporary)
 		b.chainStep(step)
 		for _, r := range group {
 			b.chainStep(ps.scaleDownStep(r))

@@ -34,9 +34,6 @@ func refuseUnsafeScaleDown(ps *planState, b *planBuilder, removed []replica) {
 	if !ps.isRemovalInProgress() && !ps.expandingRegions {
 		refuseScaleDownWhileUnstable(ps, b)
 	}
-	if ps.chooseScaleDownPhase() != scaleDownLast || !ps.addsReplicas() {
-		refuseOverloadingRemainingReplicas(ps, b, replicaIDs(removed))
-	}
 }
 
 // refuseScaleDownWhileUnstable refuses a removal during an update, or while replicas are down that the plan could recover only later.
@@ -62,8 +59,12 @@ func refuseScaleDownWhileUnstable(ps *planState, b *planBuilder) {
 	}
 }
 
-func refuseOverloadingRemainingReplicas(ps *planState, b *planBuilder, removed []regions.ReplicaID) {
-	refuseInsufficientHeadroom(ps, b, removed, headroomLabels{"the remaining replicas", "the remaining replicas", "remove fewer replicas"})
+// haveRemovalsStarted reports whether the database confirms that earlier runs began to remove all of these replicas.
+func (ps *planState) haveRemovalsStarted(ids []regions.ReplicaID) bool {
+	return !slices.ContainsFunc(ids, func(id regions.ReplicaID) bool {
+		p := ps.findPool(id)
+		return p == nil || !replica{p, id.Ordinal}.removalStarted()
+	})
 }
 
 func refuseUnretainableVolumes(ps *planState, b *planBuilder, removed []replica) {
@@ -107,10 +108,7 @@ func pvPermissionRefusal(cluster string, ids []regions.ReplicaID) Refusal {
 // refuseRemovalBelowSurvivalGoal checks survive.whileUpdating after each removal, and survive.failure after the last. The remaining
 // replicas count as ready, because the run waits for them.
 func refuseRemovalBelowSurvivalGoal(ps *planState, b *planBuilder, step Step, last bool) {
-	started := !slices.ContainsFunc(ps.replicasToRemove(), func(r replica) bool {
-		return slices.Contains(step.Payload.Targets, r.id()) && !r.removalStarted()
-	})
-	if started || b.members.Layout.Model == regions.ModelNone {
+	if ps.haveRemovalsStarted(step.Payload.Targets) || b.members.Layout.Model == regions.ModelNone {
 		return
 	}
 	layout := b.members.Layout
@@ -131,7 +129,7 @@ func refuseRemovalBelowSurvivalGoal(ps *planState, b *planBuilder, step Step, la
 		hint = "add the new replicas in a separate run first, then scale down"
 	}
 	b.addRefusal(Refusal{
-		Code: "breaks-promise", Cluster: step.Cluster, Step: step.ID, Message: step.Summary + ": " + reason + b.describeWeakestRule(),
+		Code: codeBreaksGoal, Cluster: step.Cluster, Step: step.ID, Message: step.Summary + ": " + reason + b.describeWeakestRule(),
 		Hint: hint,
 	})
 }

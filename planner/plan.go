@@ -47,6 +47,11 @@ type Plan struct {
 	// Held has the steps that are deferred until all clusters are available, no volume is at risk, or members are replaced. The rest of
 	// the plan runs.
 	Held []DeferredStep `json:"held,omitempty"`
+	// Unknown has the safety checks that could not be evaluated. AssumedSafe names the checks whose unknown results the user overrides.
+	Unknown     []UnknownResult `json:"unknown,omitempty"`
+	AssumedSafe []string        `json:"assumed_safe,omitempty"`
+	// Down are the members that were down when the plan was built.
+	Down []regions.ReplicaID `json:"-"`
 	// DisksAtRisk are the replicas that lose their volumes when their pods terminate, because their PVCs are terminating or lost.
 	DisksAtRisk []regions.ReplicaID `json:"disks_at_risk,omitempty"`
 	// ToReplace are the members that only `quorate replace` can recover.
@@ -73,6 +78,8 @@ type Plan struct {
 	Summary  Summary `json:"summary"`
 	// Outlook estimates the run. It is nil if the plan is empty or refused.
 	Outlook *RunEstimate `json:"outlook,omitempty"`
+	// Request is what the plan was built for. It is nil in a plan that was decoded, which the engine then cannot build again.
+	Request Request `json:"-"`
 }
 
 // Empty reports whether there is nothing to do. A plan with refusals is not empty.
@@ -91,6 +98,8 @@ type SurvivalGoal struct {
 	Replication []regions.ReplicationRule `json:"replication,omitempty"`
 	// Conditional is set if the goal is met only if the replicas form one database, which the profile cannot verify.
 	Conditional bool `json:"conditional,omitempty"`
+	// Unverified is set if a query on which the fault tolerance depends has failed, so that it may be lower.
+	Unverified bool `json:"unverified,omitempty"`
 	// Guaranteed is set if the scheduling rules of the manifests guarantee less than Failure and WhileUpdating.
 	Guaranteed *SchedulingGuarantee `json:"guaranteed,omitempty"`
 	// Achievable is set if the system ranges or the replication rules limit the layout to less than Failure or WhileUpdating (see
@@ -178,6 +187,8 @@ type Refusal struct {
 	Step    string `json:"step,omitempty"`
 	Message string `json:"message"`
 	Hint    string `json:"hint,omitempty"`
+	// Check names the safety check that refused, if the request itself is valid.
+	Check string `json:"check,omitempty"`
 	// Stranger describes the cluster that the context points to, if that is not the recorded cluster.
 	Stranger *ClusterUIDMismatch `json:"stranger,omitempty"`
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -32,6 +33,15 @@ type planBuilder struct {
 	// barrier has the steps that all later steps depend on. afterBarrier has the steps that are known to depend on them.
 	barrier      []string
 	afterBarrier map[string]bool
+	// membersBefore has the predicted members just before each step that takes replicas down or removes them.
+	membersBefore map[string]regions.Membership
+	// temporaryLayout is set if a scale-up follows a removal that an earlier run started.
+	temporaryLayout bool
+	// evaluatedChecks names the safety checks that have run. heldBack has, by step ID, why they defer a step.
+	evaluatedChecks []string
+	heldBack        map[string]DeferredStep
+	// running is set if the engine checks a step. The builder then has only the plan and the observed members.
+	running *StepCheck
 }
 
 func (ps *planState) newPlanBuilder() *planBuilder {
@@ -39,11 +49,12 @@ func (ps *planState) newPlanBuilder() *planBuilder {
 	b := &planBuilder{
 		applied: map[string]string{}, lowered: map[*pool]bool{}, pinned: map[*pool]bool{}, blocked: map[regions.ReplicaID]bool{},
 		memberListSteps: map[*targetCluster]string{}, afterBarrier: map[string]bool{}, scalesUp: ps.addsReplicas(),
+		membersBefore: map[string]regions.Membership{}, heldBack: map[string]DeferredStep{},
 		plan: &Plan{
 			FormatVersion: FormatVersion, Deployment: t.Metadata.Name,
 			Steps: []Step{}, Objects: []ObjectChange{},
 			DNS: DNSChanges{Zone: t.Spec.DNS.Zone, Changes: []dns.Change{}}, Without: ps.Without, ExpectsNodes: ps.ExpectNodes,
-			DisksAtRisk: ps.replicasWithVolumeAtRisk(),
+			DisksAtRisk: ps.replicasWithVolumeAtRisk(), AssumedSafe: ps.AssumeSafe,
 		},
 	}
 	b.initSurvivalGoal(ps)
@@ -69,6 +80,9 @@ func (b *planBuilder) addStep(s Step, needs ...string) string {
 		}
 	}
 	slices.Sort(s.Needs)
+	if s.Disruptive() || removesMember(s) {
+		b.membersBefore[s.ID] = regions.Membership{Layout: b.members.Layout, Down: maps.Clone(b.members.Down)}
+	}
 	b.plan.Steps = append(b.plan.Steps, s)
 	return s.ID
 }
@@ -97,8 +111,7 @@ func (b *planBuilder) chainStep(s Step) {
 	b.chainTail = []string{b.addStep(s, b.chainDependencies()...)}
 }
 
-// chainDisruptionIfSafe appends a step that takes replicas down. If the step violates the survival goal, the plan is refused; while a
-// cluster is unavailable, the step is deferred instead.
+// chainDisruptionIfSafe appends a step that takes replicas down, or defers it if it is unsafe while a cluster is unavailable.
 func (b *planBuilder) chainDisruptionIfSafe(s Step) {
 	s = b.withFaultTolerance(s)
 	if b.checkSurvivalGoal(s) {
@@ -132,4 +145,10 @@ func (b *planBuilder) toleranceBetweenDisruptions() *regions.FaultTolerance {
 	}
 	tolerance := b.members.FaultTolerance()
 	return &tolerance
+}
+
+// downReplicas returns the members that are down at this point of the plan, sorted.
+func (b *planBuilder) downReplicas() []regions.ReplicaID {
+	return lists.Filter(slices.SortedFunc(maps.Keys(b.members.Down), regions.ReplicaID.Compare),
+		func(id regions.ReplicaID) bool { return b.members.Down[id] })
 }

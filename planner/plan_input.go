@@ -118,6 +118,11 @@ type Input struct {
 	Reports []regions.ReplicaReport
 	// QueriesSkippedIn are the clusters in which a query did not run, because they have not approved the directory profile.
 	QueriesSkippedIn []string
+	// Evidence says which of the query results above are known. If it is nil, each counts as complete, and only the engine notices
+	// that one is missing.
+	Evidence EvidenceLog
+	// AssumeSafe names the safety checks whose unknown results the user overrides (see AssumableChecks).
+	AssumeSafe []string
 	// Now is the time at which the clusters were observed.
 	Now time.Time
 	// ReplicasAt has, by cluster, the file:line at which the topology sets the replica count, for messages.

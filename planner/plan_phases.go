@@ -18,11 +18,12 @@ func Build(in Input) *Plan {
 		steps = existingDatabasePasses()
 	}
 	if in.LoseDisk != (regions.ReplicaID{}) {
-		return runPlanningPasses(ps, []planningPass{listClusters, refuseWrongClusters, restartWithEmptyVolume})
+		return runPlanningPasses(ps, applyRequest{}, []planningPass{restartWithEmptyVolume})
 	}
 	ps.approvesProfile = true
 	first, last := []planningPass{repairLoadBalancers, ensureMemberListsFirst, removeClusters}, []planningPass{listDNSChanges}
-	return runPlanningPasses(ps.withMembershipChanges(), slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
+	return runPlanningPasses(ps.withMembershipChanges(), applyRequest{},
+		slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
 		summariseRemoval, requireRemovalApproval, recordScaleInState, noteLostRegions, noteStaleConfig)
 }
 
@@ -31,10 +32,8 @@ type planningPass func(*planState, *planBuilder)
 
 // validationPasses returns the operations that diff the objects and refuse unsafe changes before any step is added.
 func validationPasses() []planningPass {
-	remaining := forRemainingClusters(compareObjects, checkVolumeChanges, noteVolumesNotRolledBack, markReadOnlyPlan,
-		noteUnusedForceManagers)
-	all := []planningPass{listClusters, refuseUnsafeChanges, refuseUnsyncableChanges, checkManifests, checkHostNetwork}
-	return append(all, remaining...)
+	return append([]planningPass{checkPreconditions(effectAppliesTopology)}, forRemainingClusters(compareObjects,
+		checkNow(checkVolumeExpansion), noteVolumesNotRolledBack, markReadOnlyPlan, noteUnusedForceManagers)...)
 }
 
 // installPasses returns the operations that install a new database, in step order.
@@ -65,7 +64,7 @@ func preparePhase() []planningPass {
 	return []planningPass{
 		scaleDownAt(scaleDownFirst), // before any template changes, while the other replicas still accept the departing ones
 		postponePeerListUpdates, applyObjects, noteStatefulSetStates, startDNSServers, prepareLoadBalancers, ensureCertificates,
-		checkUpgradePath, refuseDowngradeAfterFinalize, checkDataQuota, recordDatabaseIDEarly,
+		checkNow(checkUpgradeVersions, checkDataVersion, checkQuota), recordDatabaseIDEarly,
 	}
 }
 
@@ -83,7 +82,7 @@ func repairPhase() []planningPass {
 func updatePhase() []planningPass {
 	return []planningPass{
 		verifyRepairedLoadBalancers, changeLoadBalancers,
-		checkUserCertificates, refuseMissingSecrets, reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
+		checkNow(checkUserSecrets), reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
 		raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization, suggestDynamicMembership,
 		updateReplicas,
 		refusePartialHostnameChange, pinPartitions, disarmQuotaAlarmAfterUpdate, distributeCertificatesAfterRestart,
@@ -108,32 +107,30 @@ func scalePhase() []planningPass {
 func finishPhase() []planningPass {
 	return []planningPass{
 		noteUnplaceableData, noteRegionExpansionCosts, finalizeUpgrade, recordDatabaseIDLate, deleteUnusedLoadBalancers, pruneObjects,
+		awaitPlacementAfterRestore,
 	}
 }
 
-// runPlanningPasses builds a plan from the operations. The final operations see all steps, and run even if the others stopped early.
-func runPlanningPasses(ps *planState, ops []planningPass, final ...planningPass) *Plan {
+// runPlanningPasses builds the plan for a request from the operations, and evaluates the safety checks of its steps (check_table.go). The
+// final operations see all steps, and run even if the others stopped early.
+func runPlanningPasses(ps *planState, request Request, ops []planningPass, final ...planningPass) *Plan {
+	ops = append([]planningPass{checkPreconditions(0)}, ops...)
 	if in := SeparateTombstonedClusters(ps.Input); len(in.ListedTombstones()) > 0 && !ps.allowsTombstoned {
-		ps, ops, final = newPlanState(in), []planningPass{listClusters, refuseTombstonedClusters}, nil // other advice would mislead
+		ps, ops, final = newPlanState(in), []planningPass{refuseTombstonedClusters}, nil // other advice would mislead
 	}
 	b := ps.newPlanBuilder()
+	b.plan.Request, b.plan.Down = request, b.downReplicas()
+	listClusters(ps, b)
 	for _, plan := range ops {
 		if plan(ps, b); len(b.blocked) > 0 {
 			break // no healthy replica is restarted while another replica is down
 		}
 	}
 	dropUnneededAuxiliarySteps(ps, b)
-	refuseFailedPrechecks(ps, b)
 	for _, op := range final {
 		op(ps, b)
 	}
-	refuseDestructiveFlags(ps, b)
-	refuseVolumeLoss(ps, b)
-	refuseWithoutBackup(ps, b)
-	refuseFailedRemovalCheck(ps, b)
-	checkSchedulability(ps, b)
-	refuseDuringRestore(ps, b)
-	checkVotingChange(ps, b)
+	checkSteps(ps, b)
 	listSettingChanges(ps, b)
 	planProfileApproval(ps, b)
 	markDeclaredLost(ps, b)

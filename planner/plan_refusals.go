@@ -8,47 +8,65 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseUnsafeChanges runs the checks that do not depend on the plan's steps.
-func refuseUnsafeChanges(ps *planState, b *planBuilder) {
+// clusterCheck examines one available cluster.
+type clusterCheck func(*planState, *planBuilder, *targetCluster)
+
+// checkClusters runs checks in the available clusters that stay in the deployment, or in those that are being removed.
+func checkClusters(ps *planState, b *planBuilder, beingRemoved bool, checks ...clusterCheck) {
 	for _, s := range ps.clusters {
-		refuseUnsupportedStatefulSets(b, s)
-	}
-	refuseNameCollisions(ps, b)
-	refuseSingleClusterManifests(ps, b)
-	refuseFractionalSizes(ps, b)
-	checkNetworkMode(ps, b)
-	if ps.Offline {
-		return
-	}
-	for _, check := range []planningPass{
-		refuseUnreachableMajority, refuseUnknownClusters, refuseRevertToLocalHostnames, refuseStaticMemberListChange,
-		refuseMissingDNSServer, refuseWrongClusters,
-		refuseLostLockState, refuseRolledBackTemplates, refuseChangedInitialMembers, checkReplicaIdentity,
-	} {
-		check(ps, b)
-	}
-	for _, s := range ps.clusters {
-		if s.isUnavailable() {
+		if ps.Offline || s.isUnavailable() || s.beingRemoved != beingRemoved {
 			continue
 		}
-		for _, check := range clusterChecks(s) {
+		for _, check := range checks {
 			check(ps, b, s)
 		}
 	}
 }
 
-// clusterChecks returns the checks that each available cluster must pass.
-func clusterChecks(s *targetCluster) []func(*planState, *planBuilder, *targetCluster) {
-	if s.beingRemoved {
-		return []func(*planState, *planBuilder, *targetCluster){refuseUnsupportedScaleDown, refuseOnDeleteStrategy, refuseOrphanedPods}
+// refuseUnsafeMemberChanges refuses a topology whose replicas the plan cannot safely add, remove or recreate.
+func refuseUnsafeMemberChanges(ps *planState, b *planBuilder) {
+	checkClusters(ps, b, false, refuseStaticMembersWithoutData, refuseUnsupportedScaleDown, refuseRetainedPVCReuse, noteMissingReplicas,
+		checkPendingDeletions)
+	checkClusters(ps, b, true, refuseUnsupportedScaleDown, refuseOnDeleteStrategy, refuseOrphanedPods)
+}
+
+// refuseUnsafeManifests refuses overlays that cannot be rolled out, or that would abandon or duplicate the database.
+func refuseUnsafeManifests(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		refuseUnsupportedStatefulSets(b, s)
 	}
-	return []func(*planState, *planBuilder, *targetCluster){
-		refuseNamespaceChange, refuseStaticMembersWithoutData, refuseDNSZoneChange, refuseTLSToggle, refuseTLSModeChange,
-		refuseOverlappingDeployment,
-		refuseDroppedDataObjects, refuseUnsupportedScaleDown, refuseRetainedPVCReuse, refuseOnDeleteStrategy, refuseUnadoptablePods,
-		checkZoneLocality, noteMissingReplicas, checkUnreadableResources,
-		checkAdoptedDatabaseTLS, checkPendingDeletions,
+	if !ps.restoring { // a restore keeps the sizes that are in use
+		refuseFractionalSizes(ps, b)
 	}
+	checkClusters(ps, b, false, refuseNamespaceChange, refuseOverlappingDeployment, refuseDroppedDataObjects, refuseOnDeleteStrategy,
+		refuseUnadoptablePods, checkZoneLocality, checkUnreadableResources)
+}
+
+// refuseUnresolvableNames refuses a topology with which the replicas could not resolve each other's names.
+func refuseUnresolvableNames(ps *planState, b *planBuilder) {
+	refuseNameCollisions(ps, b)
+	refuseSingleClusterManifests(ps, b)
+	if !ps.Offline {
+		refuseMissingDNSServer(ps, b)
+	}
+	checkClusters(ps, b, false, refuseDNSZoneChange)
+}
+
+// refuseUnsafeTLSChanges refuses a change after which replicas would not trust each other. Restored replicas all start together.
+func refuseUnsafeTLSChanges(ps *planState, b *planBuilder) {
+	if checkClusters(ps, b, false, refuseTLSToggle, refuseTLSModeChange); !ps.restoring {
+		checkClusters(ps, b, false, checkAdoptedDatabaseTLS)
+	}
+}
+
+// checkNetwork refuses a topology with which replicas would be cut off or exposed.
+func checkNetwork(ps *planState, b *planBuilder) {
+	if ps.restoring {
+		checkNetworkForRestore(ps, b)
+		return
+	}
+	checkNetworkMode(ps, b)
+	checkHostNetwork(ps, b)
 }
 
 // MissingDNSServerRefusal returns the refusal for a topology that configures no DNS server, or false if it configures one. The refusal
@@ -77,6 +95,9 @@ func refuseMissingDNSServer(ps *planState, b *planBuilder) {
 }
 
 func refuseWrongClusters(ps *planState, b *planBuilder) {
+	if ps.Offline {
+		return
+	}
 	b.plan.Refusals = append(b.plan.Refusals, ps.wrongClusterRefusals(ps.clusterStates)...)
 	refuseInvalidRebuiltFlag(ps, b)
 }

@@ -20,6 +20,8 @@ type planState struct {
 	fullTopology    *regions.Topology
 	// restoring is set if the members get restored data, so that none may bootstrap the database.
 	restoring bool
+	// lostClusters are the clusters that a restore or recovery continues without.
+	lostClusters []lostCluster
 	// scaleDownDone is set if earlier steps have removed all replicas that are to go (see stateAfterClusterRemoval).
 	scaleDownDone bool
 	// expandingRegions is set if the plan continues a multi-region expansion. It is determined by withMembershipChanges.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -136,4 +137,8 @@ func (ps *planState) retentionRefusal(s *targetCluster) *Refusal {
 		return nil
 	}
 	return refusal
+}
+
+func writeDryRunEvidence(_ *planState, _ *Plan, s Step) []evidence.Kind {
+	return onlyIf(s.Traits().isDestructive(), evidence.WriteDryRuns)
 }

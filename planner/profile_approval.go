@@ -17,7 +17,7 @@ const codeProfileNotApproved = "profile-not-approved"
 func BuildProfileApproval(in Input) *Plan {
 	ps := newPlanState(in)
 	ps.approvesProfile = true
-	plan := runPlanningPasses(ps, []planningPass{listClusters, refuseWrongClusters, refuseApprovalBeforeInstallation})
+	plan := runPlanningPasses(ps, profileApprovalRequest{}, []planningPass{refuseApprovalBeforeInstallation})
 	for i := range plan.Steps {
 		plan.Steps[i].Payload.Asked = true
 	}

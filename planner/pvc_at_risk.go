@@ -86,9 +86,6 @@ func (p *pool) hasVolumeAtRisk() bool {
 // refuseVolumeLoss refuses a plan that takes down a replica whose volume is at risk, and notes all other such replicas. It checks the
 // finished steps, so the rule covers every operation.
 func refuseVolumeLoss(ps *planState, b *planBuilder) {
-	if ps.restoring {
-		return // every PV is retained before a pod stops
-	}
 	affected := ps.clustersLosingVolumes(b.plan)
 	// such a step takes many replicas down, and needs all of them healthy
 	needsSteadyState := b.plan.HasStep(func(t Traits) bool { return t.Calm })
@@ -257,6 +254,31 @@ func refuseVolumeLossOnDestroy(ps *planState, b *planBuilder) {
 					"--delete-data " +
 					b.plan.Deployment + "` instead",
 			})
+		}
+	}
+}
+
+// refusePVCDeletionByController refuses to scale down or delete a StatefulSet whose retention policy would delete its PVCs.
+func refusePVCDeletionByController(ps *planState, b *planBuilder, steps []Step) {
+	isDeletion := slices.ContainsFunc(steps, func(s Step) bool { return s.Traits().Destroys })
+	scaled := ClustersOfReplicas(lists.FlatMap(steps, func(s Step) []regions.ReplicaID { return s.Disrupts }))
+	for _, s := range ps.clusters {
+		for _, sts := range s.state.StatefulSets {
+			refusal := Refusal{Code: "volumes-go", Cluster: s.name}
+			switch {
+			case isDeletion && sts.TakesClaims: // in any cluster, because the others must not be uninstalled alone
+				refusal.Message = fmt.Sprintf("%s: cannot uninstall the database and keep its data: deleting StatefulSet %s would also "+
+					"delete its PVCs (persistentVolumeClaimRetentionPolicy.whenDeleted)", s.name, sts.Name)
+				refusal.Hint = "to keep the data, set whenDeleted to Retain and run `quorate apply` first. To delete the data too, run " +
+					"`quorate destroy --delete-data " + b.plan.Deployment + "`"
+			case !isDeletion && sts.DropsClaims && slices.Contains(scaled, s.name):
+				refusal.Message = fmt.Sprintf("%s: cannot evacuate the region: scaling down StatefulSet %s would delete its PVCs "+
+					"(persistentVolumeClaimRetentionPolicy.whenScaled)", s.name, sts.Name)
+				refusal.Hint = "to keep the PVCs, set whenScaled to Retain and apply that change first"
+			default:
+				continue
+			}
+			b.addRefusal(refusal)
 		}
 	}
 }

@@ -19,7 +19,7 @@ type VolumeToDelete struct {
 // BuildDeleteRetainedPVCs builds the plan that deletes retained PVCs, and never one that a replica uses. Each name is <pvc> or
 // <cluster>/<pvc>.
 func BuildDeleteRetainedPVCs(in Input, names []string) *Plan {
-	return runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(newPlanState(in), deleteVolumesRequest{names}, []planningPass{func(ps *planState, b *planBuilder) {
 		b.plan.Discards = true
 		var volumes []regions.RetainedVolume
 		var unknown []string

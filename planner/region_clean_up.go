@@ -21,9 +21,8 @@ func (in Input) ClustersToCleanUp() []TombstonedCluster {
 func buildCleanUp(in Input) *Plan {
 	ps := newPlanState(SeparateTombstonedClusters(in))
 	ps.allowsTombstoned = !ps.HasConflictingTombstones()
-	return runPlanningPasses(ps, []planningPass{
-		listClusters, refuseWrongClusters, refusePendingClusterRemoval, refuseUnsafeCleanUps, refuseUnsafeTombstoneDrops,
-		refuseMissingTombstones, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(ps, applyRequest{}, []planningPass{
+		checkPreconditions(effectCleansUp), refuseMissingTombstones, func(ps *planState, b *planBuilder) {
 			if b.plan.CleansUp = true; len(b.plan.Refusals) == 0 {
 				cleanUpClusters(ps, b)
 				dropTombstones(ps, b)
@@ -31,6 +30,13 @@ func buildCleanUp(in Input) *Plan {
 			}
 		},
 	})
+}
+
+// refuseUnsafeTombstoneChanges refuses to stop a cluster that may have newer data, or to forget one that the topology would start again.
+func refuseUnsafeTombstoneChanges(ps *planState, b *planBuilder) {
+	refusePendingClusterRemoval(ps, b)
+	refuseUnsafeCleanUps(ps, b)
+	refuseUnsafeTombstoneDrops(ps, b)
 }
 
 func refuseUnsafeCleanUps(ps *planState, b *planBuilder) {

@@ -24,10 +24,7 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 	if ps.isEvacuationComplete(e.Region) && ps.evacuationDisagreement(e.Region) == "" {
 		return e.buildIfAlreadyEvacuated(in)
 	}
-	p := runPlanningPasses(ps, []planningPass{listClusters, refuseWrongClusters, ensureMemberListsFirst, func(ps *planState,
-		b *planBuilder,
-	) {
-		e.refuseIfUnsafe(ps, b)
+	p := runPlanningPasses(ps, e, []planningPass{ensureMemberListsFirst, checkPlannedOutage, func(ps *planState, b *planBuilder) {
 		if len(b.plan.Refusals) > 0 {
 			return
 		}
@@ -44,7 +41,7 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 // buildIfAlreadyEvacuated adds the final health check if an earlier run stopped before it. Otherwise the plan is empty.
 func (e Evacuation) buildIfAlreadyEvacuated(in Input) *Plan {
 	in.Returns = slices.DeleteFunc(in.Returns, func(region string) bool { return region == e.Region })
-	return runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(newPlanState(in), e, []planningPass{func(ps *planState, b *planBuilder) {
 		b.addNote("region " + e.Region + " is already evacuated")
 		if run := ps.unverifiedRun(); run != "" {
 			b.addNote("an earlier run (" + run + ") stopped before its final health check; this plan performs that check")
@@ -92,33 +89,6 @@ func (ps *planState) isEvacuationComplete(region string) bool {
 		})
 }
 
-func (e Evacuation) refuseIfUnsafe(ps *planState, b *planBuilder) {
-	stopping := ps.requestedReplicasInRegion(e.Region)
-	healthPrecondition{"an evacuation", e.Region}.refuseUnlessMet(ps, b)
-	if len(b.plan.Refusals) > 0 {
-		return
-	}
-	refusePVCDeletionOnScale(ps, b, e.Region)
-	refuseQuorumLoss(b, "region "+e.Region, stopping, e.Unavailable)
-	refuseOverloadingOtherRegions(ps, b, ps.desiredReplicasInRegion(e.Region), e.Unavailable)
-}
-
-// refusePVCDeletionOnScale refuses if scaling a StatefulSet to zero would delete its PVCs.
-func refusePVCDeletionOnScale(ps *planState, b *planBuilder, region string) {
-	for _, s := range ps.clustersInRegion(region) {
-		for _, sts := range s.state.StatefulSets {
-			if sts.DropsClaims {
-				b.addRefusal(Refusal{
-					Code: "volumes-go", Cluster: s.name,
-					Message: fmt.Sprintf("%s: cannot evacuate the region: scaling down StatefulSet %s would delete its PVCs "+
-						"(persistentVolumeClaimRetentionPolicy.whenScaled)", s.name, sts.Name),
-					Hint: "to keep the PVCs, set whenScaled to Retain and apply that change first",
-				})
-			}
-		}
-	}
-}
-
 // addSteps adds the steps that stop a region's replicas. The evacuation expires after ttl or, if that is 0, lasts until the region is
 // restored.
 func (e Evacuation) addSteps(ps *planState, b *planBuilder, ttl time.Duration) {
@@ -154,7 +124,7 @@ func (e Evacuation) stopReplicasStep(replicas []regions.ReplicaID) Step {
 	return Step{
 		ID: "leave", Kind: KindEvacuate, Region: e.Region, Summary: fmt.Sprintf("Stop %s in region %s",
 			formatReplicaCount(len(replicas)), e.Region),
-		Why: "leadership is transferred first; PVCs are kept", Payload: Payload{Targets: replicas},
+		Why: "leadership is transferred first; PVCs are kept", Payload: Payload{Targets: replicas, AcceptsOutage: e.Unavailable},
 	}
 }
 

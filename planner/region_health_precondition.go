@@ -3,8 +3,6 @@ package planner
 import (
 	"slices"
 	"strings"
-
-	"quorate.dev/quorate/regions"
 )
 
 // healthPrecondition is the precondition for a drill or an evacuation: all replicas are ready, and no other operation is in progress.
@@ -13,13 +11,26 @@ type healthPrecondition struct {
 	exemptRegion string // a region that may already be down, if any
 }
 
-func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
-	if p := regions.ActivePause(ps.clusterStates); p != nil {
-		b.addRefusal(Refusal{Code: "paused", Message: p.Reason(), Hint: "find out why the deployment was paused, then run `quorate " +
-			"resume`"})
+// checkPlannedOutage evaluates the preconditions of a drill or an evacuation. A pause is reported with them.
+func checkPlannedOutage(ps *planState, b *planBuilder) {
+	b.evaluateCheck(ps, findCheck(checkPause), []Step{{}})
+	checkPreconditions(effectTakesDown|effectPlannedOutage)(ps, b)
+}
+
+func refuseUnlessSteadyState(ps *planState, b *planBuilder) {
+	c := healthPrecondition{action: "this operation"}
+	switch request := b.plan.Request.(type) {
+	case Evacuation:
+		c = healthPrecondition{"an evacuation", request.Region}
+	case Drill:
+		if c.action = "a drill"; request.Fault == FaultFullRestart {
+			c.action = "a full restart"
+		}
 	}
-	refuseDuringMembershipChange(ps, b)
-	refusePendingClusterRemoval(ps, b)
+	c.refuseUnlessMet(ps, b)
+}
+
+func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
 	if unavailable := ps.unavailableClusters(); len(unavailable) > 0 {
 		b.refuseUnavailable(unavailable, "", c.action+" requires a fully healthy deployment, but "+b.plan.describeUnavailable())
 		return

@@ -17,6 +17,8 @@ type DeferredStep struct {
 	Reason  string `json:"reason"`
 	// Until is the condition for running the step, unless that is an available cluster or a safe volume.
 	Until string `json:"until,omitempty"`
+	// Check names the safety check that deferred the step, or a step that it depends on.
+	Check string `json:"check,omitempty"`
 }
 
 // refuseUnreachableMajority refuses a plan with unavailable clusters, unless the others are known to have the database and form a lock

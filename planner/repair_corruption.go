@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -211,4 +212,15 @@ func disarmCorruptionAlarm(r replacement, b *planBuilder) {
 
 func (ps *planState) mayBecomeReady(id regions.ReplicaID) bool {
 	return ps.isRunning(id) && !ps.observedPod(id).IsCrashLooping()
+}
+
+func corruptionEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
+	return onlyIf(ps.Profile.Members.Recovery != nil && ps.Profile.Members.List != nil, evidence.Members)
+}
+
+// refuseReplacementDuringCorruption examines the first replacement, which clears an alarm that it is allowed to run under.
+func refuseReplacementDuringCorruption(ps *planState, b *planBuilder, steps []Step) {
+	if len(b.plan.Refusals) == 0 {
+		refuseDuringCorruption(ps, b, steps[0].Payload.Targets[0])
+	}
 }

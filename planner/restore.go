@@ -76,20 +76,26 @@ func (p *Plan) ReplacesExistingData() bool {
 // being removed, with their observations; the overlays of the remaining clusters, with dynamic membership if the profile has a member
 // list; and the reports of all reachable replicas.
 func BuildRecovery(in Input, request RecoveryRequest) *Plan {
-	r := &recoveryPlanner{RecoveryRequest: request, fullTopology: in.Topology, lost: findLostClusters(in)}
-	in = WithoutRemovedClusters(in)
+	ps := newRecoveryState(in)
+	r := &recoveryPlanner{RecoveryRequest: request, fullTopology: in.Topology, lost: ps.lostClusters}
+	plan := runPlanningPasses(ps, request, []planningPass{
+		r.describeRecovery, refuseTombstonedClusters, r.refuseUnusableClusters, r.planOperation,
+	})
+	r.summariseRecovery(ps, plan)
+	return plan
+}
+
+// newRecoveryState returns the state of the remaining clusters.
+func newRecoveryState(whole Input) *planState {
+	in := WithoutRemovedClusters(whole)
 	in.Former = nil // all replicas start together, with the topology's pod template
-	if !regions.ObservedLockQuorum(r.fullTopology, in.reachableStates()).HasMajority(in.hasCluster) {
+	if !regions.ObservedLockQuorum(whole.Topology, in.reachableStates()).HasMajority(in.hasCluster) {
 		// `quorate region restore` could not get the lock, so this plan ends any evacuation itself.
 		in.Returns = lists.Map(in.Topology.Spec.Regions, func(region regions.Region) string { return region.Name })
 	}
 	ps := newPlanState(in)
-	ps.restoring, ps.allowsTombstoned = true, true
-	plan := runPlanningPasses(ps, []planningPass{
-		r.describeRecovery, listClusters, refuseTombstonedClusters, r.refuseUnusableClusters, r.planOperation,
-	})
-	r.summariseRecovery(ps, plan)
-	return plan
+	ps.restoring, ps.allowsTombstoned, ps.lostClusters = true, true, findLostClusters(whole)
+	return ps
 }
 
 func (in Input) hasCluster(name string) bool { return in.Topology.RegionOf(name) != "" }

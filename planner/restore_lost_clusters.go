@@ -65,6 +65,9 @@ func (r *recoveryPlanner) fenceClusters(ps *planState, b *planBuilder, lost []lo
 		if l.Unreachable != "" {
 			continue
 		}
+		if obstacle == "" && slices.Contains(l.State.NotLooked, regions.UnreadNodes) {
+			b.addNote(l.Name + ": no permission to list nodes, so quorate did not check for replicas that keep running on a failed node")
+		}
 		recovery.Stopped = append(recovery.Stopped, l.Name)
 		stop := stopReplicasStep(l.State, l.Region)
 		stop.Summary, stop.Payload.Phase = "Fence lost cluster "+l.Name+": stop all its replicas", regions.RestoreFenced

@@ -14,9 +14,22 @@ import (
 )
 
 const (
+	codeQuorumUnknown = "quorum-unknown"
 	codeOtherDatabase = "other-database"
 	hintChooseSide    = "check both sides with `quorate status`. To choose which side continues, run `quorate recover --keep CLUSTER,…`"
 )
+
+// refuseRecoveryWithQuorum refuses to begin a rebuild while either side has a quorum, or may have one. planRecover calls the same two
+// functions earlier, because they also decide which steps it adds.
+func refuseRecoveryWithQuorum(ps *planState, b *planBuilder, _ []Step) {
+	r := &recoveryPlanner{RecoveryRequest: RecoveryRequest{ChoosesSide: b.plan.Recovery.ChoosesSide}, lost: ps.lostClusters}
+	if b.running == nil {
+		return
+	}
+	if r.refuseServingLostClusters(ps, b); len(b.plan.Refusals) == 0 {
+		r.refuseRebuildWithQuorum(ps, b)
+	}
+}
 
 // refuseServingLostClusters refuses if a replica of a lost cluster has a quorum, unless the user has chosen between two databases.
 func (r *recoveryPlanner) refuseServingLostClusters(ps *planState, b *planBuilder) {
@@ -95,7 +108,7 @@ func unqueriedReplicaRefusal(report regions.ReplicaReport) Refusal {
 
 func quorumUnknownRefusal(id regions.ReplicaID, message string) Refusal {
 	return Refusal{
-		Code: "quorum-unknown", Cluster: id.Cluster, Message: message,
+		Code: codeQuorumUnknown, Cluster: id.Cluster, Message: message,
 		Hint: "make sure that `kubectl exec` works for this pod, then re-run the command",
 	}
 }

@@ -14,12 +14,8 @@ const (
 	codeHasQuorum         = "has-quorum"
 )
 
-// refuseDuringRestore refuses every other plan while a cluster's volumes may belong to two databases. Only a destroy, which starts
-// nothing, is allowed.
+// refuseDuringRestore refuses every other plan while a cluster's volumes may belong to two databases.
 func refuseDuringRestore(ps *planState, b *planBuilder) {
-	if b.plan.Recovery != nil || b.plan.Destroys {
-		return
-	}
 	for _, state := range ps.reachableStates() {
 		if record := state.Record.Restore; record.IsUnfinished() {
 			b.plan.Refusals = []Refusal{UnfinishedRestoreRefusal(state.Cluster, *record)} // the others are only its symptoms
@@ -76,7 +72,6 @@ func (r *recoveryPlanner) refuseUnusableClusters(ps *planState, b *planBuilder) 
 	whole := *ps
 	whole.fullTopology = r.fullTopology
 	refuseUnknownClusters(&whole, b)
-	refuseWrongClusters(ps, b)
 	for i, refusal := range b.plan.Refusals {
 		if refusal.Stranger != nil && refusal.Stranger.Empty { // `apply --rebuilt` needs a quorum
 			b.plan.Refusals[i].Hint = correctContextHint + ". If the cluster was rebuilt, add " + refusal.Cluster + " to --lost, and add " +
@@ -103,20 +98,7 @@ func refuseUnrestorable(ps *planState, b *planBuilder) {
 		})
 		return
 	}
-	for _, check := range []planningPass{
-		refuseNameCollisions, refuseSingleClusterManifests, refuseMissingDNSServer, checkManifests, checkNetworkForRestore,
-	} {
-		check(ps, b)
-	}
-	for _, s := range ps.clusters {
-		refuseUnsupportedStatefulSets(b, s)
-		for _, check := range []func(*planState, *planBuilder, *targetCluster){
-			refuseNamespaceChange, refuseDNSZoneChange, refuseTLSToggle, refuseTLSModeChange, refuseOverlappingDeployment,
-			refuseDroppedDataObjects, refuseOnDeleteStrategy, refuseUnadoptablePods, checkZoneLocality, checkUnreadableResources,
-		} {
-			check(ps, b, s)
-		}
-	}
+	checkPreconditions(effectAppliesTopology)(ps, b)
 	compareObjects(ps, b)
 }
 

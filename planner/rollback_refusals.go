@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -86,21 +87,26 @@ func withoutField(object map[string]any, path ...string) map[string]any {
 // DataVersionQuery returns the query for the data version if the plan changes the database version, and otherwise nil.
 func DataVersionQuery(in Input) *kustomize.Hook {
 	rules := in.EffectiveProfile().Upgrade
-	cfg := rules.Finalization
-	if cfg == nil && rules.Version == nil {
+	switch {
+	case rules.Finalization == nil && rules.Version == nil, !newPlanState(in).dependsOnDataVersion():
 		return nil
+	case rules.Finalization == nil:
+		return rules.Version
 	}
-	ps := newPlanState(in)
-	if cfg == nil {
-		if slices.ContainsFunc(ps.imageChanges(), isMinorDowngrade) {
-			return rules.Version
-		}
-		return nil
+	return &rules.Finalization.Version
+}
+
+// dependsOnDataVersion reports whether a replica moves to a version that may be unable to read the data.
+func (ps *planState) dependsOnDataVersion() bool {
+	rules := ps.Profile.Upgrade
+	if _, raises := ps.raisesDataVersion(); raises && rules.Finalization != nil {
+		return true
 	}
-	if _, raises := ps.raisesDataVersion(); !raises && !slices.ContainsFunc(ps.imageChanges(), isMinorDowngrade) {
-		return nil
-	}
-	return &cfg.Version
+	return (rules.Finalization != nil || rules.Version != nil) && slices.ContainsFunc(ps.imageChanges(), isMinorDowngrade)
+}
+
+func dataVersionEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
+	return onlyIf(!s.Traits().Overlay && ps.dependsOnDataVersion(), evidence.DataVersion)
 }
 
 func isMinorDowngrade(u imageChange) bool {

@@ -90,7 +90,7 @@ type RenderedDigest struct {
 // Save returns the plan together with its baseline.
 func Save(p *Plan, in Input) *SavedPlan {
 	plan := *p
-	plan.FormatVersion = SavedVersion
+	plan.FormatVersion, plan.Request, plan.Down = SavedVersion, nil, nil // the file has neither
 	return &SavedPlan{Plan: &plan, Basis: newBaseline(in)}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // Drift is one change since a plan was saved.
 type Drift struct {
-	Code    string `json:"code"` // stable: topology, profile, rendered, cluster, database, replicas, object, field, disruption, volume
+	Code    string `json:"code"` // stable: topology, profile, rendered, cluster, database, replicas, object, field, disruption, volume, irreversible
 	Cluster string `json:"cluster,omitempty"`
 	Message string `json:"message"` // the old and the new value
 }
@@ -87,14 +87,7 @@ func overlayDrift(cluster string, before, after []RenderedDigest) []Drift {
 //
 // The plan carries the saved plan's digest, because that is what was reviewed.
 func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
-	baseline := s.Basis
-	in.ForceManagers, in.Again, in.NewCA, in.ExpectNodes, in.Rebuilt, in.LoseDisk = baseline.ForceManagers, baseline.Again, baseline.NewCA,
-		baseline.ExpectNodes, baseline.Rebuilt, baseline.LoseDisk
-	in.LeaveClaims, in.NewDisks, in.RestartToGrow, in.GitOpsSuspended = baseline.LeaveClaims, baseline.NewDisks, baseline.RestartToGrow,
-		baseline.GitOpsSuspended
-	in.SkipDataVolumeChecks, in.CleanUp, in.DropTombstones = baseline.SkipDataVolumeChecks, baseline.CleanUp, baseline.DropTombstones
-	in.AllowVotingChange = baseline.AllowVotingChange
-	in = SeparateTombstonedClusters(in)
+	in = SeparateTombstonedClusters(s.Basis.withOptions(in))
 	drift := s.OfflineDrift(in)
 	fresh := Build(in)
 	for _, cluster := range newPlanState(in).clusters {
@@ -119,8 +112,22 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	if drift = append(drift, s.clusterRemovalDrift(fresh)...); len(drift) == 0 { // otherwise the cause of a removal is already reported
 		drift = s.replicaRemovalDrift(fresh)
 	}
-	fresh.Digest = s.Digest
+	if len(drift) == 0 {
+		drift = s.irreversibleDrift(fresh)
+	}
+	fresh.Digest, fresh.Request = s.Digest, applyRequest{&s.Basis}
 	return fresh, drift
+}
+
+// withOptions returns the input with the options with which the plan was saved.
+func (b Baseline) withOptions(in Input) Input {
+	in.ForceManagers, in.Again, in.NewCA, in.ExpectNodes, in.Rebuilt, in.LoseDisk = b.ForceManagers, b.Again, b.NewCA,
+		b.ExpectNodes, b.Rebuilt, b.LoseDisk
+	in.LeaveClaims, in.NewDisks, in.RestartToGrow, in.GitOpsSuspended = b.LeaveClaims, b.NewDisks, b.RestartToGrow,
+		b.GitOpsSuspended
+	in.SkipDataVolumeChecks, in.CleanUp, in.DropTombstones = b.SkipDataVolumeChecks, b.CleanUp, b.DropTombstones
+	in.AllowVotingChange = b.AllowVotingChange
+	return in
 }
 
 // clusterDrift checks the cluster's UID, and that each pool's size is between its saved and its planned size.

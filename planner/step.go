@@ -81,6 +81,8 @@ type Payload struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// Rules are the replication rules that determine fault tolerance after the step (placement).
 	Rules []regions.ReplicationRule `json:"rules,omitempty"`
+	// Optional is set if the run continues with a warning when rebalancing stalls (placement).
+	Optional bool `json:"optional,omitempty"`
 	// Last is set if the members count as normal members until this step (remove).
 	Last bool `json:"last,omitempty"`
 	// KeepsDisk is set if the replica keeps its current volume (give-up).
@@ -111,6 +113,8 @@ type Payload struct {
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// DatabaseID is the ID to record (hook HookAcceptID).
 	DatabaseID string `json:"databaseID,omitempty"`
+	// AcceptsOutage is set if the user accepts that the step loses quorum (fault, leave).
+	AcceptsOutage bool `json:"acceptsOutage,omitempty"`
 	// MayBeFull lets the step proceed if the database's only problem is an exhausted data quota.
 	MayBeFull bool `json:"mayBeFull,omitempty"`
 	// Claim is the PVC to expand, and Size is its new request (grow).

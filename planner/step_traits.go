@@ -76,6 +76,8 @@ type Traits struct {
 	DeletesObjects bool
 	// KeepsDisks is set if the step moves PVs to retained PVCs, unless Payload.LeaveClaims is set.
 	KeepsDisks bool
+	// MovesVolumes is set if the step exchanges the volumes of stopped replicas.
+	MovesVolumes bool
 	// Resizes is set if the step resizes a volume or may recreate a StatefulSet, which needs RBAC mode resize.
 	Resizes bool
 	// Orphans is set if the step temporarily deletes a StatefulSet while its pods keep running.

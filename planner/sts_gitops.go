@@ -3,6 +3,8 @@ package planner
 import (
 	"fmt"
 	"slices"
+
+	"quorate.dev/quorate/regions"
 )
 
 // Argo CD and Flux recreate a deleted StatefulSet from Git. Their manifest has no partition and, in the documented setup, no replica
@@ -71,5 +73,16 @@ func suspendGitOpsHint(controller string) string {
 func addNoteOnce(b *planBuilder, text string) {
 	if !slices.Contains(b.plan.Notes, text) {
 		b.addNote(text)
+	}
+}
+
+// refuseReconciledStatefulSets applies checkGitOps to the finished plan. An operation calls that itself in order to defer a step.
+func refuseReconciledStatefulSets(ps *planState, b *planBuilder, steps []Step) {
+	for _, s := range steps {
+		if p := ps.findPool(regions.ReplicaID{Cluster: s.Cluster, Pool: s.Payload.Pool}); p != nil && !checkGitOps(ps, b, p, s) {
+			last := len(b.plan.Held) - 1
+			b.holdBack(s, b.plan.Held[last])
+			b.plan.Held = b.plan.Held[:last]
+		}
 	}
 }

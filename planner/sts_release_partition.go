@@ -15,9 +15,8 @@ func BuildRelease(in Input, clusters []string, undo bool) *Plan {
 	if undo {
 		change = repinPartition
 	}
-	return runPlanningPasses(newPlanState(in), []planningPass{
-		listClusters, refuseWrongClusters, refuseDuringMembershipChange,
-		ensureMemberListsFirst, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(newPlanState(in), releaseRequest{clusters, undo}, []planningPass{
+		checkPreconditions(effectReleasesPartition), ensureMemberListsFirst, func(ps *planState, b *planBuilder) {
 			for _, p := range ps.allPools() {
 				if !p.cluster.isUnavailable() && slices.Contains(clusters, p.cluster.name) {
 					change(ps, b, p)

@@ -100,35 +100,23 @@ func SurvivalGoalViolation(e regions.FaultTolerance, goal regions.Failure) strin
 	return ""
 }
 
-// checkSurvivalGoal reports whether a step stays in the plan. A step that violates the survival goal refuses the plan; while a cluster is
-// unavailable, the step is deferred instead. Restarting a replica that is already down is always allowed, because that is how it is
-// repaired.
+// checkSurvivalGoal reports whether a step stays in the plan. While a cluster is unavailable, it defers a step that refuseQuorumLoss
+// would refuse, so that the rest of the plan can run.
 func (b *planBuilder) checkSurvivalGoal(s Step) bool {
-	alreadyDown := !slices.ContainsFunc(s.Disrupts, func(id regions.ReplicaID) bool { return !b.members.Down[id] })
-	// If the membership change is refused, the goal would be evaluated for replicas that will never exist.
-	moot := slices.ContainsFunc(b.plan.Refusals, func(r Refusal) bool { return r.Code == codeMembersChanged })
-	if alreadyDown || moot || !b.plan.Promise.InForce {
+	unavailable := strings.Join(b.plan.UnavailableClusters(), ", ")
+	if unavailable == "" || areAllDown(b.members, s.Disrupts) || !b.plan.Promise.InForce {
 		return true
 	}
-	unavailable := strings.Join(b.plan.UnavailableClusters(), ", ")
-	unknown := b.members.Layout.Model == regions.ModelNone
-	reason := b.plan.DisruptionViolation(*s.Exposure)
-	switch {
-	case unknown && unavailable != "":
+	switch reason := b.plan.DisruptionViolation(*s.Exposure); {
+	case b.members.Layout.Model == regions.ModelNone:
 		b.deferStep(s, "cannot determine whether the database stays available during this step. The state of the replicas in "+unavailable+
 			" is unknown, so they count as down")
-		return false
-	case unknown, reason == "":
-		return true
-	case unavailable != "":
+	case reason != "":
 		b.deferStep(s, reason+", because the replicas in "+unavailable+" count as down"+b.describeWeakestRule())
-		return false
+	default:
+		return true
 	}
-	b.addRefusal(Refusal{
-		Code: "breaks-promise", Cluster: s.Cluster, Step: s.ID,
-		Message: s.Summary + ": " + reason + b.describeWeakestRule(), Hint: b.survivalGoalHint(*s.Exposure),
-	})
-	return true
+	return false
 }
 
 func (b *planBuilder) survivalGoalHint(e regions.FaultTolerance) string {

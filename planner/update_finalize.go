@@ -14,7 +14,7 @@ import (
 
 // BuildFinalize builds the plan that finalizes an upgrade now, regardless of rollout.finalizeAfter. A rollback is impossible afterwards.
 func BuildFinalize(in Input) *Plan {
-	return runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(newPlanState(in), finalizeRequest{}, []planningPass{func(ps *planState, b *planBuilder) {
 		unavailable := ps.unavailableClusters()
 		switch record := regions.RecordedUpgrade(ps.clusterStates); {
 		case len(unavailable) > 0:

@@ -42,10 +42,7 @@ func (r Restart) ReplicasIn(t *regions.Topology, state regions.ClusterState) []r
 // BuildRestart builds the plan that restarts replicas one at a time, with the same checks as an update, and changes no template. The pods
 // to restart are recorded, so that re-running the command resumes an interrupted restart.
 func BuildRestart(in Input, r Restart) *Plan {
-	p := runPlanningPasses(newPlanState(in), []planningPass{
-		listClusters, refuseWrongClusters, refuseDroppedClusters, ensureMemberListsFirst,
-		r.addSteps,
-	})
+	p := runPlanningPasses(newPlanState(in), r, []planningPass{checkPreconditions(effectTakesDown), ensureMemberListsFirst, r.addSteps})
 	p.Summary.Added = 0 // only an apply adds replicas
 	return p
 }

@@ -32,7 +32,6 @@ func (progress *restartProgress) refuseIfUnsafe(ps *planState, b *planBuilder) {
 		}
 	}
 	progress.refuseOtherUnfinishedRestart(ps, b)
-	refuseDuringMembershipChange(ps, b)
 	for _, p := range ps.allPools() {
 		if !p.cluster.isUnavailable() {
 			refuseIncompletePool(b, p)

@@ -60,6 +60,7 @@ const (
 	ChangeDatabaseID        ChangeKind = "database-id" // a different ID was accepted
 	ChangeFenced            ChangeKind = "fenced"
 	ChangeLoadBalancers     ChangeKind = "load-balancers"
+	ChangeAssumedSafe       ChangeKind = "assumed-safe" // --assume-safe named a safety check
 )
 
 // changeTemplates has two descriptions for each kind: one with all values, and an optional fallback for when a value is missing.
@@ -102,6 +103,7 @@ func changeTemplates() map[ChangeKind][2]string {
 		ChangeDatabaseID:        {"database ID accepted"},
 		ChangeFenced:            {"{where} fenced"},
 		ChangeLoadBalancers:     {"load balancers"},
+		ChangeAssumedSafe:       {"check {to} assumed safe"},
 	}
 }
 

@@ -261,6 +261,8 @@ type StateConfigMap struct {
 	LoadBalancers *LoadBalancerRecord
 	// Restore is the latest restore or recovery, if any.
 	Restore *RestoreRecord
+	// Damaged lists the keys on which safety checks depend and whose values cannot be decoded. Their fields are zero.
+	Damaged []string
 }
 
 // UpgradeRecord is a database upgrade that can still be rolled back.

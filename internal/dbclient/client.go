@@ -1,7 +1,7 @@
 // Package dbclient runs a profile's commands in the pods of a database and parses their output. The CLI, the rollout engine and the
 // simulator all use it, each with its own Client.Exec.
 //
-// Start with Client in client.go. plan_queries.go has the read-only queries whose results are part of a planner.Input.
+// Start with Client in client.go. plan_queries.go has the read-only queries that package collector runs.
 package dbclient
 
 import (
@@ -30,9 +30,9 @@ type Client struct {
 	Clock *clock.Clock
 	// Sequential runs one command at a time, in the caller's goroutine.
 	Sequential bool
-	// Forbidden reports whether an error of Exec means that the user lacks permission. The planning queries require it.
+	// Forbidden reports whether an error of Exec means that the user lacks permission. It may be nil.
 	Forbidden func(error) bool
-	// OnError is called when a query fails that a plan can do without. The planning queries require it.
+	// OnError is called when a query fails that a plan can do without. It may be nil.
 	OnError func(ctx context.Context, query, cluster string, err error)
 }
 
@@ -92,16 +92,16 @@ func (c Client) Quorum(ctx context.Context, hooks kustomize.Hooks, ids []regions
 	ctx, cancel := c.Clock.WithTimeout(ctx, answers.QuorumQueryTimeout)
 	defer cancel()
 	results, checks := make([]answers.QuorumStatus, len(ids)), []*kustomize.Hook{hooks.Serves, hooks.NoQuorum}
-	c.runConcurrently(len(ids), answers.QuorumQueryConcurrency, func(i int) {
+	c.RunConcurrently(len(ids), answers.QuorumQueryConcurrency, func(i int) {
 		var outputs [2]answers.Output
-		c.runConcurrently(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })
+		c.RunConcurrently(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })
 		results[i] = answers.ReadQuorum(hooks, ids[i], outputs[0], outputs[1])
 	})
 	return results
 }
 
-// runConcurrently calls do for 0 to n-1 concurrently, and waits for all calls. A positive limit bounds the concurrency.
-func (c Client) runConcurrently(n, limit int, do func(i int)) {
+// RunConcurrently calls do for 0 to n-1 concurrently, and waits for all calls. A positive limit bounds the concurrency.
+func (c Client) RunConcurrently(n, limit int, do func(i int)) {
 	group := c.Clock.Group()
 	if limit > 0 {
 		group.SetLimit(limit)

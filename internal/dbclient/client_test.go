@@ -48,7 +48,7 @@ func TestQueryAnyTriesOneReadyPodPerCluster(t *testing.T) {
 	_, err = c.QueryAny(t.Context(), planner.Input{Observed: all[:2]}, hook)
 	assert.Error(t, err, "b/db-1: exit code 1: no quorum")
 	_, err = c.QueryAny(t.Context(), planner.Input{Observed: all[:1]}, hook)
-	assert.ErrorIs(t, err, errNoReadyPod)
+	assert.ErrorIs(t, err, ErrNoReadyPod)
 }
 
 func TestClientTimeoutReplacesTheHookTimeout(t *testing.T) {

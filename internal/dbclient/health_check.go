@@ -38,7 +38,7 @@ func (c Client) QueryHealth(ctx context.Context, check kustomize.Gate, cluster s
 		}
 	}
 	errs := make([]error, len(queries))
-	c.runConcurrently(len(queries), answers.QuorumQueryConcurrency, func(i int) {
+	c.RunConcurrently(len(queries), answers.QuorumQueryConcurrency, func(i int) {
 		q := queries[i]
 		*q.into, errs[i] = c.Run(ctx, q.pod.ID, q.table.Command(q.pod.Host, c.Port), cmp.Or(c.Timeout, q.table.TimeoutDuration()))
 	})

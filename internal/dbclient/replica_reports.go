@@ -3,7 +3,10 @@ package dbclient
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
@@ -37,24 +40,50 @@ func (c Client) ReplicaReports(ctx context.Context, p kustomize.Profile, states 
 
 // ReportsIfIdentitiesDiffer returns ReplicaReports if the replicas may belong to more than one database, or to another one than the state
 // ConfigMaps record. Otherwise it returns nil, after one command per member of a single quorum group, or else one per cluster.
-func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) []regions.ReplicaReport {
-	identities := c.queryIdentities(ctx, p, states)
+// The error names a cluster that has ready replicas, but reported no database ID.
+func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) (
+	[]regions.ReplicaReport, error,
+) {
+	var mu sync.Mutex
+	execErrs, recording := map[string]error{}, c
+	recording.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+		out, err := c.Exec(ctx, id, argv)
+		mu.Lock()
+		defer mu.Unlock()
+		execErrs[id.Cluster] = cmp.Or(execErrs[id.Cluster], err)
+		return out, err
+	}
+	identities := recording.queryIdentities(ctx, p, states)
+	var errs []error
+	for _, state := range states {
+		isIdentified := func(r regions.ReplicaReport) bool { return r.Replica.Cluster == state.Cluster && r.DatabaseID != "" }
+		isServing := func(pod regions.PodState) bool { return pod.IsUp() && !quorum.IsOnFailedNode(state, pod) }
+		if len(identities) > 0 && slices.ContainsFunc(state.Pods, isServing) && !slices.ContainsFunc(identities, isIdentified) {
+			errs = append(errs, fmt.Errorf("%s: %w", state.Cluster, cmp.Or(execErrs[state.Cluster], errors.New("no replica reported one"))))
+		}
+	}
 	ids := slices.Concat(
 		lists.Map(identities, func(r regions.ReplicaReport) string { return r.DatabaseID }),
 		lists.Map(states, func(s regions.ClusterState) string { return s.Record.Database.ClusterID }),
 	)
 	if len(lists.Difference(lists.SortedUnique(ids), []string{""})) <= 1 && !quorum.HasSeparateMemberLists(identities) {
-		return nil
+		return nil, c.mostRelevant(errs)
 	}
-	return c.ReplicaReports(ctx, p, states)
+	return c.ReplicaReports(ctx, p, states), c.mostRelevant(errs)
 }
 
 // queryIdentities returns reports that have only DatabaseID and Members.
 func (c Client) queryIdentities(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) []regions.ReplicaReport {
 	if own := p.Hooks.OwnStatus; own != nil {
 		return c.queryPods(c.possiblyRunningPods(states), func(pod Pod) regions.ReplicaReport {
-			out := c.forNodeOf(pod, states).runReportHooks(ctx, pod, &own.Members)[0]
-			id, _ := own.Members.Extract(out.Stdout) // empty if the replica does not respond
+			client := c.forNodeOf(pod, states)
+			out := client.runReportHooks(ctx, pod, &own.Members)[0]
+			id, _ := own.Members.Extract(out.Stdout)                       // empty if the replica does not respond
+			if id == "" && out.Failure == "" && p.Hooks.ClusterID != nil { // an older version may lack the local query
+				outputs := client.runReportHooks(ctx, pod, p.Hooks.ClusterID, memberListHook(p))
+				id, _ = p.Hooks.ClusterID.Extract(outputs[0].Stdout)
+				out = outputs[1]
+			}
 			return regions.ReplicaReport{Replica: pod.ID, DatabaseID: id, Members: c.parseMembers(p, out, states)}
 		})
 	}
@@ -64,7 +93,6 @@ func (c Client) queryIdentities(ctx context.Context, p kustomize.Profile, states
 			pods = append(pods, pod)
 		}
 	}
-	c.Timeout = PlanningTimeout
 	return c.queryPods(pods, func(pod Pod) regions.ReplicaReport {
 		id, _ := p.Hooks.ClusterID.Extract(c.runReportHooks(ctx, pod, p.Hooks.ClusterID)[0].Stdout) // as above
 		return regions.ReplicaReport{Replica: pod.ID, DatabaseID: id}
@@ -94,14 +122,14 @@ func (c Client) possiblyRunningPods(states []regions.ClusterState) []Pod {
 
 func (c Client) queryPods(pods []Pod, query func(Pod) regions.ReplicaReport) []regions.ReplicaReport {
 	reports := make([]regions.ReplicaReport, len(pods))
-	c.runConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) { reports[i] = query(pods[i]) })
+	c.RunConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) { reports[i] = query(pods[i]) })
 	return reports
 }
 
 // runReportHooks runs hooks concurrently, so that an unresponsive replica costs one timeout. A nil hook yields a failed output.
 func (c Client) runReportHooks(ctx context.Context, pod Pod, hooks ...*kustomize.Hook) []answers.Output {
 	outputs := make([]answers.Output, len(hooks))
-	c.runConcurrently(len(hooks), 0, func(i int) {
+	c.RunConcurrently(len(hooks), 0, func(i int) {
 		if hooks[i] == nil {
 			outputs[i].Failure = "the profile has no such command"
 			return

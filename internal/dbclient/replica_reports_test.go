@@ -112,7 +112,8 @@ func TestSplitBrainOfRealEtcd(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"v3.6.16", "v3.7.3"} {
 		e := newRecordedEtcd(t, version, "forced-new-cluster", "old-majority", "old-majority")
-		reports := e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+		reports, err := e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+		assert.NilError(t, err)
 		got := quorum.Assess(quorum.Input{Topology: e.client.Topology, States: e.states, Reports: reports})
 		assert.Equal(t, got.Verdict, quorum.SplitBrain)
 		assert.Equal(t, got.Groups[0].DatabaseID, got.Groups[1].DatabaseID)
@@ -123,9 +124,12 @@ func TestSplitBrainOfRealEtcd(t *testing.T) {
 func TestMatchingIdentitiesCostOneCommandPerMember(t *testing.T) {
 	t.Parallel()
 	e := newRecordedEtcd(t, "v3.7.3", "healthy", "healthy", "forbidden")
-	assert.Assert(t, e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states) == nil)
+	reports, err := e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+	assert.Assert(t, reports == nil)
+	assert.Assert(t, err != nil, "the third cluster reported no ID")
 	assert.Equal(t, e.commands, 3)
 
 	e.states[0].Record.Database.ClusterID = "1"
-	assert.Equal(t, len(e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)), 3)
+	reports, _ = e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+	assert.Equal(t, len(reports), 3)
 }

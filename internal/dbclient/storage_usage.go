@@ -19,14 +19,14 @@ import (
 func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, hook kustomize.Hook, parse func(string) error) error {
 	pod, found := c.ReadyPod(state)
 	if !found {
-		return errNoReadyPod
+		return ErrNoReadyPod
 	}
 	stdout, queryErr := c.query(ctx, pod, hook)
 	switch {
-	case c.Forbidden(queryErr):
-		return errors.New("no permission to query the database (pods/exec)")
+	case c.isForbidden(queryErr):
+		return forbiddenError{queryErr}
 	case queryErr != nil && strings.TrimSpace(stdout) == "":
-		c.reportQueryError(ctx, "storage usage", pod.ID.Cluster, queryErr)
+		c.ReportQueryError(ctx, "storage usage", pod.ID.Cluster, queryErr)
 		return errors.New("the database query failed")
 	}
 	err := parse(stdout)
@@ -48,7 +48,7 @@ func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState
 	}
 	pods := c.possiblyRunningPods(states)
 	rows, usable := make([]answers.QuotaUsage, len(pods)), make([]bool, len(pods))
-	c.runConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
+	c.RunConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
 		rows[i], usable[i] = c.forNodeOf(pods[i], states).queryOwnQuotaUsage(ctx, pods[i], hooks)
 	})
 	if slices.Contains(usable, false) {
@@ -87,3 +87,9 @@ func ParseOwnQuotaUsage(spec kustomize.QuotaHooks, stdout string) (answers.Quota
 	}
 	return rows[0], nil
 }
+
+// forbiddenError hides the pod's name in an authorization failure.
+type forbiddenError struct{ cause error }
+
+func (forbiddenError) Error() string   { return "no permission to query the database (pods/exec)" }
+func (e forbiddenError) Unwrap() error { return e.cause }

@@ -58,7 +58,7 @@ func (d *fakeEtcd) runEtcdctl(id regions.ReplicaID, argv []string) rollout.ExecR
 	case clusterWide && d.members.byReplica(id).learner:
 		return etcdErrorResult("rpc not supported for learner")
 	case d.listsMembersLocally(id, command):
-		return d.runMemberList()
+		return d.runMemberList(id)
 	case clusterWide && d.isIsolated(id):
 		return rollout.ExecResult{
 			Stderr:   "{\"level\":\"warn\"}\nError: failed to fetch endpoints from etcd cluster member list: context deadline exceeded",
@@ -79,7 +79,7 @@ func runEtcdCommand(d *fakeEtcd, id regions.ReplicaID, command string, argv []st
 	case strings.HasPrefix(command, "endpoint health"):
 		return d.runEndpointHealth()
 	case strings.HasPrefix(command, "member list"):
-		return d.runMemberList()
+		return d.runMemberList(id)
 	case command == "alarm list":
 		return etcdAlarms{d}.runAlarmList()
 	case memberSubcommand(argv) != nil:
@@ -165,7 +165,7 @@ func (d *fakeEtcd) runEndpointHealth() rollout.ExecResult {
 }
 
 // runMemberList omits zero values, as etcdctl does. An added member has no name until it has started.
-func (d *fakeEtcd) runMemberList() rollout.ExecResult {
+func (d *fakeEtcd) runMemberList(queried regions.ReplicaID) rollout.ExecResult {
 	type memberRow struct {
 		ID         uint64   `json:"ID"`
 		Name       string   `json:"name,omitempty"`
@@ -184,7 +184,14 @@ func (d *fakeEtcd) runMemberList() rollout.ExecResult {
 		}
 		rows = append(rows, row)
 	}
-	return jsonResult(map[string]any{"members": rows})
+	return jsonResult(map[string]any{"header": map[string]any{"cluster_id": d.reportedClusterID(queried)}, "members": rows})
+}
+
+func (d *fakeEtcd) reportedClusterID(queried regions.ReplicaID) json.Number {
+	if d.foreignClusterID != "" && queried.Cluster == "west" {
+		return json.Number(d.foreignClusterID)
+	}
+	return json.Number(d.id)
 }
 
 // etcdEndpointStatus is a row of `endpoint status`.
@@ -212,10 +219,7 @@ func (d *fakeEtcd) endpointStatuses(ids []regions.ReplicaID) []etcdEndpointStatu
 		}
 		row := etcdEndpointStatus{Endpoint: clientURL(own)}
 		status := &row.Status
-		status.Header.ClusterID, status.Header.MemberID = json.Number(d.id), d.memberIDOf(id)
-		if d.foreignClusterID != "" && id.Cluster == "west" {
-			status.Header.ClusterID = json.Number(d.foreignClusterID)
-		}
+		status.Header.ClusterID, status.Header.MemberID = d.reportedClusterID(id), d.memberIDOf(id)
 		status.RaftTerm, status.DBSize, status.DBSizeInUse = d.term, d.backend.dbSize(), d.backend.dbSize()
 		if !runsVersionBefore(d, id, "v3.6.0") {
 			status.DBSizeQuota = new(etcdQuotaEnforcer{d}.memberQuota(id))

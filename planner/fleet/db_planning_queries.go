@@ -6,20 +6,27 @@ import (
 	"fmt"
 	"strings"
 
+	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
 
 // databaseClient returns a client that queries the simulated database without advancing the clock. The caller must hold f.mu.
 func (f *Simulator) databaseClient(in planner.Input) dbclient.Client {
 	return dbclient.Client{
-		Topology: in.Topology, Port: in.Profile.SeedPort, Sequential: true, Forbidden: func(error) bool { return false },
+		Topology: in.Topology, Port: in.Profile.SeedPort, Sequential: true,
+		Forbidden: func(err error) bool { return errors.Is(err, rollout.ErrForbidden) },
 		Exec: func(_ context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
 			if !f.clusters[id.Cluster].pods[id.Pod()].canExec() {
 				return answers.Output{}, errors.New("container not running")
+			}
+			if err := f.queries.execError(argv); err != nil {
+				return answers.Output{}, err
 			}
 			out := f.databaseOf(id).execCommand(id, argv).Output()
 			if strings.HasPrefix(out.Stderr, unknownStatement) {
@@ -35,33 +42,111 @@ func (f *Simulator) databaseClient(in planner.Input) dbclient.Client {
 	}
 }
 
-// queryReplication returns the replication rules from the first cluster that responds.
-func (f *Simulator) queryReplication(in planner.Input) []regions.ReplicationRule {
-	db, hooks := f.databaseClient(in), in.EffectiveProfile().Hooks
-	for _, state := range planner.ReachableStates(in.Observed) {
-		pod, found := db.ReadyPod(state)
-		if found && answers.VoterCountHook(hooks) != nil && regions.DatabaseHasData(in.Topology, []regions.ClusterState{state}) {
-			if rules := db.ReplicationRules(context.Background(), pod, hooks); rules != nil {
-				return rules
+// newCollector returns the collector that the CLI uses, connected to the simulator. The caller must hold f.mu while it runs.
+func (f *Simulator) newCollector(in planner.Input) collector.Collector {
+	db := f.databaseClient(in)
+	return collector.Collector{
+		Database: db,
+		Quorum: func(ctx context.Context, in planner.Input, running []regions.ReplicaID) []answers.QuorumStatus {
+			return db.Quorum(ctx, in.EffectiveProfile().Hooks, running, func(ctx context.Context, id regions.ReplicaID,
+				hook kustomize.Hook,
+			) answers.Output {
+				out, _ := db.RunHook(ctx, dbclient.Pod{ID: id, Host: planner.Hostname(in.Topology, id)}, hook) // out includes the error
+				return out
+			})
+		},
+		ConfigMap: func(_ context.Context, cluster, name string) (map[string]string, error) {
+			return f.readConfigMap(cluster, name)
+		},
+		Backup: func(_ context.Context, in planner.Input) planner.Backup {
+			if f.queries.latestBackup != nil {
+				return f.queries.latestBackup()
 			}
-		}
+			return in.Backup // a rehearsal needs none
+		},
+		DryRunWrites: func(_ context.Context, cluster string, writes []regions.PlannedWrite) regions.Precheck {
+			return dryRunWrites(f.clusters[cluster], writes)
+		},
+		DryRunExpansions: func(_ context.Context, cluster string, volumes []regions.Volume) regions.ExpansionPrecheck {
+			return f.clusters[cluster].admission.dryRunResize(volumes)
+		},
+		DeniesVolumeAccess: func(_ context.Context, cluster string) bool {
+			return f.clusters[cluster] != nil && f.clusters[cluster].pvAccessDenied
+		},
+		FindRetainedVolumes: func(context.Context, []planner.Observation) {}, // every observation of the simulator has them
 	}
-	return nil
 }
 
-// queryForPlan runs the same database queries as the CLI does before it builds a plan.
-func (f *Simulator) queryForPlan(in planner.Input) planner.Input {
-	ctx, db := context.Background(), f.databaseClient(in)
-	run := func(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
-		out, _ := db.RunHook(ctx, dbclient.Pod{ID: id, Host: planner.Hostname(in.Topology, id)}, hook) // out includes the error
-		return out
-	}
-	return db.QueryForPlan(ctx, in, func(in planner.Input) []answers.QuorumStatus {
-		if running := planner.ReplicasToQueryForQuorum(in); len(running) > 0 {
-			return db.Quorum(ctx, in.EffectiveProfile().Hooks, running, run)
-		}
+// queryFaults lets a test fail single queries, and supply the evidence that the simulator does not model.
+type queryFaults struct {
+	// exec returns the error of a command in a pod, or nil to run it. configMap does the same for a read of a ConfigMap.
+	exec         func(argv []string) error
+	configMap    error
+	latestBackup func() planner.Backup
+}
+
+func (q queryFaults) execError(argv []string) error {
+	if q.exec == nil {
 		return nil
+	}
+	return q.exec(argv)
+}
+
+func (f *Simulator) readConfigMap(cluster, name string) (map[string]string, error) {
+	c := f.clusters[cluster]
+	if c.apiUnreachable {
+		return nil, c.newUnreachableError()
+	}
+	for ref, object := range c.objects {
+		if ref.IsBuiltinKind("ConfigMap") && ref.Name == name && f.queries.configMap == nil {
+			values, _ := object["data"].(map[string]any)
+			data := map[string]string{}
+			for key, value := range values {
+				data[key] = fmt.Sprint(value)
+			}
+			return data, nil
+		}
+	}
+	return nil, f.queries.configMap
+}
+
+// ConfigMap implements rollout.ConfigMapReader.
+func (r *simulatedRun) ConfigMap(_ context.Context, cluster, name string) (data map[string]string, err error) {
+	r.sim.readLocked(func() { data, err = r.sim.readConfigMap(cluster, name) })
+	return data, err
+}
+
+// Replan implements rollout.Replanner, with the options of the run's own input.
+func (r *simulatedRun) Replan(ctx context.Context, plan *planner.Plan) (*planner.Plan, error) {
+	f, in := r.sim, r.input
+	crashed := false
+	if f.readLocked(func() { crashed = r.crashed }); crashed {
+		return nil, errProcessCrashed
+	}
+	if request, isRecovery := plan.Request.(planner.RecoveryRequest); isRecovery {
+		_, fresh := PlanRecovery(ctx, f, in, r.recoveryRun.file, request)
+		return fresh, nil
+	}
+	_, fresh := PlanWithEvidence(ctx, f, f.Observe(in), func(in planner.Input) *planner.Plan {
+		if r.editReplannedInput != nil {
+			in = r.editReplannedInput(in)
+		}
+		return planner.Replan(plan, in)
 	})
+	return fresh, nil
+}
+
+// PlanWithEvidence builds a plan from the result of Simulator.Observe, and runs the queries that its steps need, as the CLI does.
+func PlanWithEvidence(ctx context.Context, f *Simulator, in planner.Input, build func(planner.Input) *planner.Plan) (
+	planner.Input, *planner.Plan,
+) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, kind := range []evidence.Kind{evidence.WriteDryRuns, evidence.RemovalDryRun, evidence.ExpansionDryRuns} {
+		in.Evidence = in.Evidence.With(kind, evidence.Result{}) // Observe has made these dry runs for an apply
+	}
+	in.Prechecks = nil
+	return f.newCollector(in).Plan(ctx, in, build)
 }
 
 // canExec returns false for a nil pod.

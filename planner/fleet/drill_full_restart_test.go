@@ -36,14 +36,18 @@ func (f *testSimulator) prepareFullRestart(w testTopology, id string) *preparedR
 	if w.database == "etcd" {
 		command = []any{"/usr/local/bin/etcd", "--data-dir=/data"}
 	}
-	shown := in
-	shown.Observed = slices.Clone(in.Observed)
-	for i := range shown.Observed {
-		sts := shown.Observed[i].State.StatefulSets[0]
-		sts.Revisions = []regions.Revision{{Name: sts.UpdateRevision, Template: map[string]any{"spec": map[string]any{"containers": []any{
-			map[string]any{"name": "db", "command": command, "volumeMounts": []any{map[string]any{"name": "data", "mountPath": "/data"}}},
-		}}}}}
-		shown.Observed[i].State.StatefulSets = []regions.StatefulSetState{sts}
+	template := map[string]any{"spec": map[string]any{"containers": []any{
+		map[string]any{"name": "db", "command": command, "volumeMounts": []any{map[string]any{"name": "data", "mountPath": "/data"}}},
+	}}}
+	withDataVolume := func(in planner.Input) planner.Input {
+		shown := in
+		shown.Observed = slices.Clone(in.Observed)
+		for i := range shown.Observed {
+			sts := shown.Observed[i].State.StatefulSets[0]
+			sts.Revisions = []regions.Revision{{Name: sts.UpdateRevision, Template: template}}
+			shown.Observed[i].State.StatefulSets = []regions.StatefulSetState{sts}
+		}
+		return shown
 	}
 	d := planner.Drill{
 		Fault: planner.FaultFullRestart, Before: 10 * time.Second, After: 10 * time.Second, Unavailable: true, SkipBackupCheck: true,
@@ -51,7 +55,9 @@ func (f *testSimulator) prepareFullRestart(w testTopology, id string) *preparedR
 	for _, r := range in.Topology.Replicas() {
 		d.Replicas = append(d.Replicas, r.ID)
 	}
-	return f.preparePlan(in, planner.BuildDrill(shown, d), id)
+	c := f.prepareWithEvidence(in, id, func(in planner.Input) *planner.Plan { return planner.BuildDrill(withDataVolume(in), d) })
+	c.editReplannedInput = withDataVolume
+	return c
 }
 
 // onStepStart calls do, with the simulator's mutex held, when a step of the run starts.

@@ -25,7 +25,8 @@ func newRecoveryState() recoveryState {
 
 // recoveryRun is what the user asked a restore or recovery to do. The invariants derive from it, and not from the plan.
 type recoveryRun struct {
-	snapshotFile *keyspace // nil unless the run restores a file
+	file         *regions.Topology // may also list the lost clusters
+	snapshotFile *keyspace         // nil unless the run restores a file
 	undo         bool
 	// remaining are the clusters that the database continues in. lost are the others, and unfenced those of them that the user confirmed.
 	remaining, lost, unfenced []string

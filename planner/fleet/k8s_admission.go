@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -51,22 +50,15 @@ func (c *fakeCluster) exceedsQuota(size string) bool {
 	return false
 }
 
-// withPrechecks returns the input with the results of dry-running the writes of the plan that build makes from it.
-func withPrechecks(f *Simulator, in planner.Input, build func(planner.Input) *planner.Plan) planner.Input {
-	in.Prechecks = nil
-	results := map[string]regions.Precheck{}
-	for name, writes := range planner.WritesToPrecheck(in, build(in)) {
-		c := f.clusters[name]
-		result := regions.Precheck{Denied: map[regions.WriteKey]string{}, Quotas: resourceQuotas(c)}
-		for _, write := range writes {
-			if c.sim.deniedRequests[admissionRule{name, apiVerb(write.Action), strings.ToLower(write.Object.Kind) + "s"}] {
-				result.Denied[write.WriteKey] = "ValidatingAdmissionPolicy denied the request"
-			}
+// dryRunWrites reports which of the writes an admission policy denies.
+func dryRunWrites(c *fakeCluster, writes []regions.PlannedWrite) regions.Precheck {
+	result := regions.Precheck{Denied: map[regions.WriteKey]string{}, Quotas: resourceQuotas(c)}
+	for _, write := range writes {
+		if c.sim.deniedRequests[admissionRule{c.name, apiVerb(write.Action), strings.ToLower(write.Object.Kind) + "s"}] {
+			result.Denied[write.WriteKey] = "ValidatingAdmissionPolicy denied the request"
 		}
-		results[name] = result
 	}
-	in.Prechecks = results
-	return in
+	return result
 }
 
 func apiVerb(action regions.WriteAction) string {

@@ -3,7 +3,6 @@ package fleet
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -64,36 +63,7 @@ func (f memberOperations) breakVolume(id regions.ReplicaID, damage func(*fakePV)
 
 // Replace observes the simulator, and returns the input and the plan that gives a replica an empty volume.
 func (f memberOperations) Replace(in planner.Input, id regions.ReplicaID) (planner.Input, *planner.Plan) {
-	in = f.sim.Observe(in)
-	build := func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, id) }
-	f.sim.mutateLocked(func() {
-		in.Observed, in.VolumesDenied = f.queryMembers(in), f.clustersDenyingPVAccess([]string{id.Cluster})
-		in.RemovalCheck = f.sim.databaseClient(in).CheckRemoval(context.Background(), in, id)
-		in = withPrechecks(f.sim, in, build)
+	return PlanWithEvidence(context.Background(), f.sim, f.sim.Observe(in), func(in planner.Input) *planner.Plan {
+		return planner.BuildReplace(in, id)
 	})
-	return in, build(in)
-}
-
-// queryForMembershipChange adds the query results that a plan needs in order to add or remove members.
-func (f memberOperations) queryForMembershipChange(in planner.Input) planner.Input {
-	if planner.NeedsMemberList(in) {
-		in.Observed = f.queryMembers(in)
-	}
-	if departing := planner.ReplicasToRemove(in); len(departing) > 0 {
-		in.Room = planner.Headroom{} // the input may come from an earlier observation
-		in.Room, in.VolumesDenied = f.sim.databaseClient(in).DiskUsage(context.Background(), in),
-			f.clustersDenyingPVAccess(planner.ClustersOfReplicas(departing))
-	}
-	return in
-}
-
-func (f memberOperations) clustersDenyingPVAccess(clusters []string) []string {
-	return slices.DeleteFunc(clusters, func(name string) bool {
-		return f.sim.clusters[name] == nil || !f.sim.clusters[name].pvAccessDenied
-	})
-}
-
-// queryMembers queries one replica of each cluster.
-func (f memberOperations) queryMembers(in planner.Input) []planner.Observation {
-	return f.sim.databaseClient(in).Members(context.Background(), in)
 }

@@ -3,7 +3,6 @@ package fleet
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -105,14 +104,6 @@ func (p expansionPort) checkSafeToOrphan(s *fakeStatefulSet) {
 			p.sim.reportViolation("the StatefulSet of %s was deleted while that replica had no pod", s.replicaID(i))
 		}
 	}
-}
-
-func (f memberOperations) dryRunExpansions(in planner.Input) map[string]regions.ExpansionPrecheck {
-	requests, out := planner.VolumesToCheck(in), map[string]regions.ExpansionPrecheck{}
-	for _, name := range slices.Sorted(maps.Keys(requests)) {
-		out[name] = f.sim.clusters[name].admission.dryRunResize(requests[name])
-	}
-	return out
 }
 
 // withoutResizeEvents returns PVCs as a watch shows them: only an Event reports that a volume is in use.

@@ -98,10 +98,11 @@ func (f *testSimulator) prepareRestartToExpand(w testTopology, id string) *prepa
 func (f *testSimulator) prepareReplaceAll(w testTopology, id string) *preparedRun {
 	f.t.Helper()
 	in, _ := f.prepareApplyWithFlags(w, id, setNewVolumesOnlyFlag)
-	f.mutateLocked(func() {
-		in.Observed, in.VolumesDenied = f.queryMembers(in), f.clustersDenyingPVAccess(slices.Clone(f.clusterNames()))
-	})
-	return f.preparePlan(in, planner.BuildReplaceAll(in), id)
+	// The simulated database reports more data than these tests' volumes hold.
+	withoutDiskUsage := func(in planner.Input) planner.Input { in.Room = planner.Headroom{}; return in }
+	c := f.prepareWithEvidence(in, id, func(in planner.Input) *planner.Plan { return planner.BuildReplaceAll(withoutDiskUsage(in)) })
+	c.editReplannedInput = withoutDiskUsage
+	return c
 }
 
 // mustFailAndGetStep runs a command that must fail, and returns the failed step.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -19,7 +20,7 @@ func PlanRecovery(ctx context.Context, f *Simulator, in planner.Input, file *reg
 	f.setTopology(file)
 	in = f.observeClusters(in)
 	run := recoveryRun{
-		undo: request.Operation == planner.OperationUndo, remaining: regions.ClusterNames(in.Topology), lost: request.Lost,
+		file: file, undo: request.Operation == planner.OperationUndo, remaining: regions.ClusterNames(in.Topology), lost: request.Lost,
 		unfenced: request.Unfenced, members: lists.Map(in.Topology.Replicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
 	}
 	if request.Snapshot != "" {
@@ -28,8 +29,8 @@ func PlanRecovery(ctx context.Context, f *Simulator, in planner.Input, file *reg
 	isLost := func(cluster, _ string) bool { return slices.Contains(request.Lost, cluster) }
 	in = observeOtherClusters(f, in, regions.ClustersOutside(in.Topology, file, planner.ReachableStates(in.Observed), isLost))
 	selectCurrentDatabase(f)
-	in.Reports = f.databaseClient(in).ReplicaReports(ctx, in.EffectiveProfile(), planner.ReachableStates(in.Observed))
-	plan := planner.BuildRecovery(in, request)
+	in = f.newCollector(in).Collect(ctx, in, nil, evidence.Reports)
+	in, plan := f.newCollector(in).Plan(ctx, in, func(in planner.Input) *planner.Plan { return planner.BuildRecovery(in, request) })
 	f.recovery.requests[plan] = run
 	return in, plan
 }

@@ -306,7 +306,7 @@ func TestDeclaredInvariantsDetectWrongOrder(t *testing.T) {
 			f.mustApply(three.withReplicas(2, 2, 1), "install")
 			c, declared := f.prepareApply(three.withMembers(edit), "fewer"), three.loadProfile(f.t)
 			f.mutateLocked(func() { f.simulateProfile(declared) })
-			_ = c.executePlan() // the violation matters, not whether the run notices it
+			_ = c.withoutReplanning().executePlan() // the violation matters, not whether the run notices it
 			assert.Assert(f.t, f.consumeViolation(violation))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -26,7 +27,7 @@ func (f *testSimulator) markCorrupt(ids ...regions.ReplicaID) {
 // findCorruption returns the corruption that `quorate status` reports.
 func (f *testSimulator) findCorruption(w testTopology) *planner.Corruption {
 	in := f.observeInput(w, "status")
-	f.mutateLocked(func() { in.Observed = f.queryMembers(in) })
+	f.mutateLocked(func() { in = f.newCollector(in).Collect(f.t.Context(), in, nil, evidence.Members) })
 	return planner.FindCorruption(in)
 }
 
@@ -155,7 +156,7 @@ func TestCorruptAlarmWithoutIntactQuorum(t *testing.T) {
 	})
 }
 
-// If another member raises an alarm after planning, the run neither disarms it nor adds a member that could copy the corrupt data.
+// If another member raises an alarm during the run, the run neither disarms it nor adds a member that could copy the corrupt data.
 func TestCorruptAlarmAfterPlanning(t *testing.T) {
 	id, other := replicaIn("east", 0), replicaIn("west", 1)
 	stops := func(fault func(*testSimulator)) func(*testSimulator) {
@@ -164,7 +165,11 @@ func TestCorruptAlarmAfterPlanning(t *testing.T) {
 			f.mustApply(w, "install")
 			fault(f)
 			c := f.prepareReplace(w, id, "replace")
-			f.markCorrupt(other)
+			c.onEvent = func(e rollout.Event) {
+				if e.Type == rollout.EventStepDone && e.Kind == string(planner.KindDecommission) {
+					etcdAlarms{f.asEtcd()}.raiseCorruptAlarm(f.database.members.byReplica(other).id)
+				}
+			}
 			assert.ErrorIs(f.t, c.executePlan(), rollout.ErrOutdated)
 			advice := f.findCorruption(w).Advice()
 			f.runAdvisedCommands(w, advice)
@@ -237,7 +242,7 @@ func TestReplaceWithoutAMemberList(t *testing.T) {
 		for i := range in.Observed {
 			in.Observed[i].State.Members = nil
 		}
-		in.RemovalCheck = f.databaseClient(in).CheckRemoval(f.t.Context(), in, first)
+		in.RemovalCheck, _ = f.databaseClient(in).CheckRemoval(f.t.Context(), in, first)
 		return f.preparePlan(in, planner.BuildReplace(in, first), "replace")
 	}
 	etcdAfter := func(version string, fault func(*testSimulator), refusals ...string) func(*testSimulator) {

@@ -26,8 +26,10 @@ func TestUpdateDetectsDifferentEtcdClusterID(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		two := installEtcd(f, nil, "east/bank-0").withImage(etcdImageV2)
+		c := f.prepareApply(two, "update").withoutReplanning()
 		f.mutateLocked(func() { f.asEtcd().foreignClusterID = "1234567890123456789" })
-		assertRunFailedWith(t, f.runApply(two, "update"), "west", "1234567890123456789", etcdClusterID)
+		f.assertRefused(f.prepareApply(two, "later"), "split-brain")
+		assertRunFailedWith(t, c.executePlan(), "west", "1234567890123456789", etcdClusterID)
 		if got := f.disruptedReplicas(); len(got) != 0 {
 			t.Errorf("taken down: %v", got)
 		}

@@ -27,9 +27,7 @@ func (f *testSimulator) denyRequests(cluster string, rules ...string) {
 // prepareWithPrechecks prepares a command as the CLI does, with dry runs of its destructive writes.
 func (f *testSimulator) prepareWithPrechecks(w testTopology, id string, build func(planner.Input) *planner.Plan) *preparedRun {
 	f.t.Helper()
-	in := f.observeInput(w, id)
-	f.mutateLocked(func() { in = withPrechecks(f.Simulator, in, build) })
-	return f.preparePlan(in, build(in), id)
+	return f.prepareWithEvidence(f.observeInput(w, id), id, build)
 }
 
 func (f *testSimulator) prepareReplaceDeclaringLost(w testTopology, id regions.ReplicaID, run string) *preparedRun {

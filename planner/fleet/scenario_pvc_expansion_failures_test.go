@@ -138,7 +138,7 @@ func TestFailedExpansionNamesAWorkingCommand(t *testing.T) {
 		runVolumeScenario(t, expandOffline, w, func(f *testSimulator) {
 			c, west := f.prepareRestartToExpand(large, "fails"), f.clusters["west"]
 			f.mutateLocked(func() { west.admission.quota = 3 << 30 })
-			assert.Equal(f.t, f.mustFailAndGetStep(c).ID, "west/remount/bank-1")
+			assert.Equal(f.t, f.mustFailAndGetStep(c.withoutReplanning()).ID, "west/remount/bank-1")
 			time.Sleep(time.Minute)
 			f.mutateLocked(func() {
 				assert.Check(f.t, west.statefulSets["bank"] != nil && len(west.downReplicas()) == 0, f.logTail())
@@ -152,7 +152,7 @@ func TestFailedExpansionNamesAWorkingCommand(t *testing.T) {
 		runVolumeScenario(t, expandOnline, w, func(f *testSimulator) {
 			before, c := f.podUIDs(), f.prepareApply(large, "fails")
 			f.mutateLocked(func() { f.deniedRequests = map[admissionRule]bool{{"east", "delete", "statefulsets"}: true} })
-			assert.Equal(f.t, f.mustFailAndGetStep(c).ID, "east/remake/bank")
+			assert.Equal(f.t, f.mustFailAndGetStep(c.withoutReplanning()).ID, "east/remake/bank")
 			f.mutateLocked(func() { f.deniedRequests = nil })
 			f.mustRun(f.prepareApply(large, "advice"))
 			f.assertVolumesConverged(large)

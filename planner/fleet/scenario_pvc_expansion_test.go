@@ -79,7 +79,7 @@ func TestRejectedPVCExpansionStopsRun(t *testing.T) {
 	runVolumeScenario(t, expandOnline, w, func(f *testSimulator) {
 		c := f.prepareApply(w.withVolumeSize("2Gi"), "grow")
 		f.mutateLocked(func() { f.clusters["east"].admission.quota = 2 << 30 })
-		failed := f.mustFailAndGetStep(c)
+		failed := f.mustFailAndGetStep(c.withoutReplanning())
 		assert.Check(f.t, failed.Kind == planner.KindExpandPVC && failed.Cluster == "east", failed.ID)
 		assert.Check(f.t, len(f.replicasWithMatchingPVC(isResizeRequested)) == 2 && len(f.recreatedStatefulSets()) == 0)
 	})

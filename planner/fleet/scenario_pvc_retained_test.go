@@ -107,7 +107,7 @@ func TestDestroyWithoutQuorumDuringScaleDown(t *testing.T) {
 				o.State.Pods[i].Ready = false
 			}
 		}
-		f.mustRun(f.preparePlan(in, planner.BuildDestroy(in, false), "destroy"))
+		f.mustRun(f.preparePlan(in, planner.BuildDestroy(in, false), "destroy").withoutReplanning())
 		listed := f.listRetainedVolumes(w)
 		assert.Assert(t, len(listed) == 1 && listed[0].Unbound, "%+v", listed)
 	})

@@ -13,7 +13,9 @@ import (
 func (f *testSimulator) prepareEvacuate(w testTopology, region, id string) *preparedRun {
 	f.t.Helper()
 	in := f.observeInput(w, id)
-	return f.preparePlan(in, planner.BuildEvacuate(in, planner.Evacuation{Region: region}), id)
+	return f.prepareWithEvidence(in, id, func(in planner.Input) *planner.Plan {
+		return planner.BuildEvacuate(in, planner.Evacuation{Region: region})
+	})
 }
 
 func (f *testSimulator) prepareRestore(w testTopology, region, id string) *preparedRun {
@@ -153,7 +155,9 @@ func (f *testSimulator) prepareFailoverDrill(w testTopology, id string) *prepare
 		What: "region r-east", Evacuates: "r-east", Replicas: replicasInRegion(in, "r-east"), Before: time.Minute, Hold: 5 * time.Minute,
 		After: time.Minute,
 	}
-	return f.preparePlan(in, planner.BuildDrill(in, drill), id)
+	return f.prepareWithEvidence(in, id, func(in planner.Input) *planner.Plan {
+		return planner.BuildDrill(in, drill)
+	})
 }
 
 func replicasInRegion(in planner.Input, region string) []regions.ReplicaID {

@@ -263,7 +263,7 @@ func TestCrossClusterJoinRefusedWithClusterLocalNames(t *testing.T) {
 		c := f.prepareApply(w.withReplicas(3, 1, 1), "early")
 		f.assertRefused(c, "names-not-unique")
 		c.plan.Refusals = nil
-		f.assertFailsAtStep(c, "north/scale/bank-0")
+		f.assertFailsAtStep(c.withoutReplanning(), "north/scale/bank-0")
 		if p := f.clusters["north"].pods["bank-0"]; p.waiting != reasonCrashLoop || len(f.database.members) != 3 {
 			f.t.Errorf("the new replica waits with %q, and there are %d nodes", p.waiting, len(f.database.members))
 		}

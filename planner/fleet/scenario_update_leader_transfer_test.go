@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -251,7 +252,7 @@ func TestUpdateToleratesFailedLeaderQuery(t *testing.T) {
 		f.mutateLocked(func() {
 			f.asEtcd().unresponsive = map[regions.ReplicaID]bool{{Cluster: "west", Pool: "bank"}: true}
 		})
-		c := f.prepareApply(two, "update")
+		_, c := f.prepareApplyWithFlags(two, "update", func(in *planner.Input) { in.AssumeSafe = []string{"split-brain"} })
 		if err := c.executePlan(); err != nil {
 			t.Fatal(describeRunError(err))
 		}

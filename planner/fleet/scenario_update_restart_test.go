@@ -25,7 +25,9 @@ func parseRestartScope(t testing.TB, scope string) planner.Restart {
 func (f *testSimulator) prepareRestart(w testTopology, scope, id string) *preparedRun {
 	f.t.Helper()
 	in := f.observeInput(w, id)
-	return f.preparePlan(in, planner.BuildRestart(in, parseRestartScope(f.t, scope)), id)
+	return f.prepareWithEvidence(in, id, func(in planner.Input) *planner.Plan {
+		return planner.BuildRestart(in, parseRestartScope(f.t, scope))
+	})
 }
 
 func (f *testSimulator) podUIDsAndRevisions() (uids, revisions map[regions.ReplicaID]string) {

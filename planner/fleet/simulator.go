@@ -32,6 +32,7 @@ type Simulator struct {
 	fakeDB   fakeDatabase // the behaviour of the profile's database
 	network  *fakeNetwork
 	recovery recoveryState
+	queries  queryFaults
 	invariantChecker
 	memberOperations
 	changeCounters

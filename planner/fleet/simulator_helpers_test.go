@@ -57,8 +57,9 @@ type preparedRun struct {
 	ctx  context.Context
 	stop chan struct{}
 	// events are the events emitted so far.
-	events []rollout.Event
-	sim    *testSimulator
+	events          []rollout.Event
+	sim             *testSimulator
+	skipsReplanning bool
 }
 
 // testSimulator adds test helpers to the simulator.
@@ -76,7 +77,23 @@ type testSimulator struct {
 func (f *testSimulator) prepareApply(w testTopology, id string) *preparedRun {
 	f.t.Helper()
 	in := f.observeInput(w, id)
-	return f.preparePlan(in, planner.Build(in), id)
+	plan := planner.Build(in)
+	if len(plan.Unknown) > 0 { // Observe has collected the evidence, but does not retry
+		return f.prepareWithEvidence(in, id, planner.Build)
+	}
+	return f.preparePlan(in, plan, id)
+}
+
+// prepareWithEvidence plans a command as the CLI does, with the queries that its steps need.
+func (f *testSimulator) prepareWithEvidence(in planner.Input, id string, build func(planner.Input) *planner.Plan) *preparedRun {
+	in, plan := PlanWithEvidence(context.Background(), f.Simulator, in, build)
+	return f.preparePlan(in, plan, id)
+}
+
+// withoutReplanning runs the plan as a Go program without a rollout.Replanner does, so that a test reaches the checks of the steps.
+func (c *preparedRun) withoutReplanning() *preparedRun {
+	c.skipsReplanning = true
+	return c
 }
 
 // observeInput returns the planner's input for w, after waiting for pending deletions.
@@ -142,6 +159,9 @@ func (c *preparedRun) executePlan() error {
 		}
 	}
 	ports, ended := c.sim.wrapPorts(c.enginePorts()), make(chan error, 1)
+	if c.skipsReplanning {
+		ports.Planner = nil
+	}
 	c.sim.activeRuns.Go(func() { ended <- rollout.Run(c.ctx, ports, c.work, c.plan) })
 	return c.waitForExit(ended)
 }

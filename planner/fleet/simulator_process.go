@@ -34,7 +34,10 @@ var (
 
 // simulatedRun is one quorate process that runs the engine, with its ports, journal and injected faults.
 type simulatedRun struct {
-	sim *Simulator
+	// editReplannedInput, if set, lets a test add to an observation what the simulator does not model.
+	editReplannedInput func(planner.Input) planner.Input
+	input              planner.Input // from which the plan was built
+	sim                *Simulator
 	recoveryRun
 	id                   string
 	cancel               context.CancelFunc
@@ -71,6 +74,7 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 		Disposal: volumeDeletionPort{r}, Resizing: expansionPort{r}, Retention: retainedPVManagerPort{r}, Deletions: deletionsPort{r},
 	}
 	ports.Workspaces, ports.Attacher = workspacesPort{r}, volumeAttacherPort{r}
+	ports.Planner, ports.ConfigMaps = r, r
 	ports.Services, ports.Hairpin = loadBalancersPort{r}, loadBalancersPort{r}
 	if r.isRecovery() {
 		ports.Volumes = recoveryRetainerPort{r}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/planner/journal"
@@ -58,12 +59,8 @@ func (f *Simulator) Observe(in planner.Input) planner.Input {
 			in = observeClustersToCleanUp(f, in)
 			return
 		}
-		in.Replication = f.queryReplication(in)
-		in = f.queryForPlan(f.queryForMembershipChange(observeRemovedClusters(f, in)))
-		in.Offers = f.dryRunExpansions(in)
-		if in.Prechecks = nil; planner.NeedsPrecheck(in) {
-			in = withPrechecks(f, in, planner.Build)
-		}
+		in = observeRemovedClusters(f, in)
+		in = f.newCollector(in).ForApply(context.Background(), in)
 	})
 	return in
 }
@@ -80,21 +77,7 @@ func (f *Simulator) observeClusters(in planner.Input) planner.Input {
 	for _, name := range f.clusterNames() {
 		in.Observed = append(in.Observed, f.clusters[name].observeForPlan(in.Desired[name]))
 	}
-	in.ConfigMaps = liveConfigMaps(f)
-	return in
-}
-
-// liveConfigMaps returns the ConfigMaps of every cluster that can be reached.
-func liveConfigMaps(f *Simulator) map[string][]map[string]any {
-	out := map[string][]map[string]any{}
-	for name, c := range f.clusters {
-		for ref, object := range c.objects {
-			if ref.IsBuiltinKind("ConfigMap") && !c.apiUnreachable {
-				out[name] = append(out[name], object)
-			}
-		}
-	}
-	return out
+	return collector.Reset(in)
 }
 
 // Run runs a plan on the simulator with the given run ID. emit receives every event.
@@ -130,7 +113,7 @@ func (f *Simulator) RunSetup(ctx context.Context, in planner.Input, plan *planne
 
 func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *simulatedRun {
 	r := &simulatedRun{
-		sim: f, id: id, lastIntents: map[string]journal.Entry{}, openSteps: map[string]journal.Entry{},
+		sim: f, id: id, input: in, lastIntents: map[string]journal.Entry{}, openSteps: map[string]journal.Entry{},
 		minResourceVersion: map[string]int{},
 		steps:              map[string]planner.Step{},
 		skippedClusters:    map[string]bool{}, excludedRegions: plan.Without, removedReplicas: plan.RemovedReplicas(),

@@ -126,7 +126,7 @@ func (h leadershipTransfer) runTransferCommand(ctx context.Context, seen cluster
 		return err
 	}
 	detail := fmt.Sprintf("transfer leadership from %s to %s", target, to)
-	if err := h.journalIntent(detail, seen); err != nil {
+	if err := h.journalIntent(ctx, detail, seen); err != nil {
 		return err
 	}
 	result, err := h.databaseClient().execInReplica(ctx, target, argv, move.TimeoutDuration())

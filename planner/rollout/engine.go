@@ -81,6 +81,9 @@ type planExecution struct {
 	sharedReads       sharedReads
 	expectedDown      expectedDown
 	reachability      reachabilityProofs
+	permits           stepPermits
+	// hasProgressed is set if a step has finished since the plan was last built again.
+	hasProgressed atomic.Bool
 
 	mu             sync.Mutex
 	stepNumbers    map[string]int             // step ID → position, from 1
@@ -111,6 +114,7 @@ func Run(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan)
 		firstTemplates: map[string]map[string]any{},
 		startedByRun:   map[regions.ReplicaID]bool{}, recreating: map[string]bool{}, offlineOnly: map[string]bool{},
 		evictionBlock: evictionBlock{warned: map[string]bool{}},
+		permits:       stepPermits{byStep: map[string]stepPermit{}, warned: map[string]bool{}},
 	}
 	x.lock = newDeploymentLock(x.Now, x.LeaseTTL)
 	x.history = newHistoryRecorder(x)
@@ -153,9 +157,12 @@ func (x *planExecution) runPlan(parent context.Context) error {
 	wait := x.watchCache.startWatches(ctx, x.Ports, x.activeClusters())
 	background := x.Clock.Group()
 	background.Go(func() error { x.emitHealthEvents(ctx); return nil })
-	background.Go(func() error { x.abortOnStatefulSetDrift(ctx, abort); return nil })
 	background.Go(func() error { x.wakeWaitersOnStop(ctx); return nil })
 	defer func() { cancel(); wait(); _ = background.Wait() }()
+	if err := x.recheckPlanUnderLock(ctx); err != nil {
+		return x.newStoppedError(ctx, err) // the history has no entry for a run that changed nothing
+	}
+	background.Go(func() error { x.abortOnStatefulSetDrift(ctx, abort); return nil })
 	x.history.recordRunStart(ctx)
 	x.recordTrustedCAs(ctx)
 	err = x.markVerificationPending(ctx)

@@ -105,13 +105,18 @@ func (x *planExecution) runStep(ctx context.Context, s planner.Step) error {
 	}
 	x.emitEvent(x.newStepEvent(EventStepStart, s, s.Summary))
 	x.history.recordStepStart(ctx, s)
-	err = a.performStep(ctx)
+	base := stepBase{run: x, step: s}
+	if err = base.recheckBeforeIrreversibleStep(ctx); err == nil {
+		err = a.performStep(ctx)
+	}
+	base.settlePermit()
 	x.history.waitForStepRecorded(s.ID) // even if the step failed before it acted
 	if err == nil {
 		err = a.verifyStep(ctx)
 	}
 	x.releaseEvictionBlockAfter(ctx, s, err)
 	x.expectedDown.onStepEnd(s)
+	x.hasProgressed.Store(true)
 	e := x.newStepEvent(EventStepDone, s, s.Summary)
 	entry := journal.Entry{Event: journal.StepDone, Step: s.ID, Kind: string(s.Kind)}
 	if err != nil {

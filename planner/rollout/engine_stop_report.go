@@ -153,7 +153,10 @@ func recoveryHint(cause error) string {
 	var replace needsReplaceError
 	var paused removalPausedError
 	var hinted hintedError
+	var check *CheckError
 	switch {
+	case errors.As(cause, &check):
+		return check.hint()
 	case errors.As(cause, &hinted):
 		return hinted.hint
 	case errors.As(cause, &paused):

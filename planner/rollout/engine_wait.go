@@ -91,6 +91,7 @@ func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
 			return err
 		}
 		before = missing
+		w.updatePermit(func(p *stepPermit) { p.checked = false })
 		due := messages.setMessage(summarisePending(missing))
 		w.run.Clock.Wait(limited, changed, minPositiveDuration(pollTicker.untilNextTick(w.run.Now()), heartbeat.untilNextTick(w.run.Now()),
 			due, spec.untilNextCheck()))

@@ -7,7 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -51,7 +53,7 @@ var errRecheckAfterWait = errors.New("the step's safety checks must be repeated,
 const guardPollInterval = defaultHeartbeat / 10
 
 // runWhenSafe runs an action that takes the targets down or, with no targets, adds a replica. It re-reads every cluster, checks
-// maxUnavailable and the survival goal, and acts with preconditions from that same read.
+// maxUnavailable, evaluates the step's safety checks, and acts with preconditions from that same read.
 //
 // If the action is blocked, it waits for up to the run's timeout. The database may then have to catch up, so it must pass the full health
 // check again. If nothing was blocked, its health is checked once.
@@ -66,6 +68,7 @@ func (g disruptionGuard) runWhenSafe(ctx context.Context, targets []regions.Repl
 func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []regions.ReplicaID, prepare, act func(context.Context,
 	clusterSnapshot) error,
 ) error {
+	g.settlePermit()
 	act = g.withVolumeLossCheck(targets, act)
 	for began := g.run.Now(); ; {
 		err := g.attemptWhenSafe(ctx, targets, prepare, act)
@@ -97,7 +100,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 	return g.waiter().pollUntil(ctx, waitSpec{
 		clusters: g.run.activeClusters(), timeout: g.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			fresh, missing := g.disruptionBlockers(ctx, targets)
+			fresh, check, missing := g.disruptionBlockers(ctx, targets)
 			if awaits, _ := g.pendingApproval(fresh, targets); awaits != "" {
 				return nil, errNeedsApproval
 			}
@@ -106,7 +109,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 			}
 			if len(missing) == 0 {
 				var err error
-				if fresh, missing, err = g.prepareDisruption(ctx, fresh, targets, prepare); err != nil {
+				if fresh, missing, err = g.prepareDisruption(ctx, fresh, check, targets, prepare); err != nil {
 					return pendingIfRetryable(err, g.step.Cluster)
 				}
 			}
@@ -122,21 +125,39 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 
 // needsHealthCheck returns false if the database may need the action in order to become healthy.
 func (g disruptionGuard) needsHealthCheck(v clusterSnapshot, targets []regions.ReplicaID) bool {
+	if g.step.Traits().Calm { // a resumed evacuation may have caused the outage that the user accepted
+		running := countRequested(v, targets)
+		return g.healthChecker().isEnabled() && running > 0 && (running == len(targets) || !g.step.Payload.AcceptsOutage)
+	}
 	return g.healthChecker().isEnabled() && !g.targetsAlreadyDown(v, targets) && !g.policy.recovery
+}
+
+// countRequested returns how many of the replicas their StatefulSets still specify.
+func countRequested(v clusterSnapshot, ids []regions.ReplicaID) int {
+	return len(lists.Filter(ids, func(id regions.ReplicaID) bool {
+		return slices.Contains(planner.ExpectedReplicas(v.states[id.Cluster]), id)
+	}))
 }
 
 // prepareDisruption runs everything that precedes the action, and then repeats the checks.
 //
 // Database health is checked again because the last check preceded the soak, and a member that has since lost its peers can still be
 // ready. Evictions are blocked before the final read, so that the read shows every earlier eviction.
-func (g disruptionGuard) prepareDisruption(
-	ctx context.Context, fresh clusterSnapshot, targets []regions.ReplicaID, prepare func(context.Context, clusterSnapshot) error,
-) (clusterSnapshot, []string, error) {
+func (g disruptionGuard) prepareDisruption(ctx context.Context, fresh clusterSnapshot, check planner.StepCheck, targets []regions.ReplicaID,
+	prepare func(context.Context, clusterSnapshot) error,
+) (_ clusterSnapshot, missing []string, err error) {
 	checksHealth := len(targets) > 0 && g.needsHealthCheck(fresh, targets)
+	group := g.run.Clock.Group()
 	if checksHealth {
-		if missing, _ := g.healthChecker().checkHealth(ctx, fresh); len(missing) > 0 {
-			return fresh, missing, nil
-		}
+		group.Go(func() error { missing, _ = g.healthChecker().checkHealth(ctx, fresh); return nil })
+	}
+	in := g.collectEvidence(ctx, check, fresh)
+	if _ = group.Wait(); len(missing) > 0 { // that also explains a failed query, so it gets the step's whole timeout
+		g.updatePermit(func(p *stepPermit) { p.blockedSince = time.Time{} })
+		return fresh, missing, nil
+	}
+	if missing, err = g.evaluateChecks(check, in); err != nil || len(missing) > 0 {
+		return fresh, missing, err
 	}
 	if prepare != nil {
 		if err := prepare(ctx, fresh); err != nil {
@@ -149,24 +170,33 @@ func (g disruptionGuard) prepareDisruption(
 			return fresh, evicting, nil
 		}
 	}
-	if !checksHealth && prepare == nil && !blocksEvictions {
+	if !checksHealth && prepare == nil && !blocksEvictions && len(in.Evidence) == 0 {
 		return fresh, nil, nil
 	}
-	fresh, missing := g.disruptionBlockers(ctx, targets)
-	return fresh, missing, nil
+	fresh, final, missing := g.disruptionBlockers(ctx, targets)
+	if len(missing) > 0 {
+		return fresh, missing, nil
+	}
+	if check.RestoresService && !final.RestoresService {
+		return fresh, []string{"the safety checks to be repeated, because " + joinReplicaIDs(targets) + " has recovered"}, nil
+	}
+	missing, err = g.evaluateChecks(final, g.withObservations(in, fresh))
+	return fresh, missing, err
 }
 
-// disruptionBlockers re-reads every cluster and returns why the targets may not be taken down now.
-func (g disruptionGuard) disruptionBlockers(ctx context.Context, targets []regions.ReplicaID) (clusterSnapshot, []string) {
+// disruptionBlockers re-reads every cluster and returns why the targets may not be taken down now, apart from the step's safety checks.
+func (g disruptionGuard) disruptionBlockers(ctx context.Context, targets []regions.ReplicaID) (
+	_ clusterSnapshot, check planner.StepCheck, _ []string,
+) {
 	fresh := g.run.observeAll(ctx, g.run.activeClusters())
 	missing := fresh.describeUnreachable(g.run.activeClusters())
 	if len(missing) == 0 {
-		missing = g.blockersInSnapshot(ctx, fresh, targets)
+		check, missing = g.blockersInSnapshot(ctx, fresh, targets)
 	}
 	if len(missing) == 0 {
 		missing = g.unreachableReplicas(ctx, fresh, targets)
 	}
-	return fresh, missing
+	return fresh, check, missing
 }
 
 // allTargetsStuck reports whether the action only repairs replicas that do not recover by themselves, which costs no availability.
@@ -238,36 +268,59 @@ func describeStartingTargets(v clusterSnapshot, targets []regions.ReplicaID) []s
 	return out
 }
 
-// blockersInSnapshot returns why the targets may not be taken down. The targets and all down replicas count against maxUnavailable, and
-// the live layout must meet the survival goal. A new replica is added only while none is down, but a missing one is always recreated.
-func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapshot, targets []regions.ReplicaID) []string {
+// blockersInSnapshot returns what the safety checks must know about the action, and why the targets may not be taken down. The targets
+// and all down replicas count against maxUnavailable. A new replica is added only while none is down, but a missing one is always
+// recreated.
+func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapshot, targets []regions.ReplicaID) (
+	planner.StepCheck, []string,
+) {
+	check := g.newStepCheck()
+	repair := check
+	repair.RestoresService = true
 	if !g.run.plan.Promise.InForce {
-		return nil // the survival goal applies only after initialisation
+		return check, nil // the survival goal applies only after initialisation
 	}
 	if unobserved := append(describeUnobservedSpecs(v), g.run.describeDeletedStatefulSets(v)...); len(unobserved) > 0 {
-		return unobserved
+		return check, unobserved
 	}
 	if g.policy.recovery {
-		return nil
+		return repair, nil
+	}
+	if g.step.Traits().Calm {
+		check.TakesDown, check.RestoresService = targets, countRequested(v, targets) == 0
+		return check, g.plannedOutageBlockers(ctx, v)
 	}
 	others := g.run.expectedDown.filterProblems(g.unhealthyReplicas(ctx, v))
 	for _, id := range targets {
 		delete(others, id)
 	}
 	if g.allDownReplicasFailing(v, others, targets) || g.restartsHungReplicas(v, targets) {
-		return nil
+		return repair, nil
 	}
 	budget := g.run.Topology.Spec.Rollout.MaxUnavailable
 	if len(others)+len(targets) > budget || len(targets) == 0 && len(others) > 0 {
-		return sortedReasons(others)
+		return check, sortedReasons(others)
 	}
-	if g.targetsAlreadyDown(v, targets) {
-		return nil
+	if g.targetsAlreadyDown(v, targets) && (len(targets) > 0 || g.step.Disruptive()) {
+		return repair, nil
 	}
 	if missing := describeStartingTargets(v, targets); len(missing) > 0 {
-		return missing
+		return check, missing
 	}
-	return append(g.survivalGoalBlockers(v, others, targets), g.run.plan.NodeWaitConditions(g.step, v.sortedStates())...)
+	check.TakesDown, check.Unhealthy = targets, slices.Collect(maps.Keys(others))
+	return check, g.run.plan.NodeWaitConditions(g.step, v.sortedStates())
+}
+
+// plannedOutageBlockers lists the unhealthy replicas before a drill or an evacuation. A resumed evacuation does not wait for its own.
+func (g disruptionGuard) plannedOutageBlockers(ctx context.Context, v clusterSnapshot) []string {
+	unhealthy := g.unhealthyReplicas(ctx, v)
+	for _, id := range g.step.Payload.Targets {
+		if unhealthy[id] != "" && g.step.Traits().Replicas == planner.EffectStops {
+			delete(unhealthy, id)
+			g.run.expectedDown.addUntilStepEnds(id, g.step)
+		}
+	}
+	return append(sortedReasons(unhealthy), g.run.plan.NodeWaitConditions(g.step, v.sortedStates())...)
 }
 
 // describeUnobservedSpecs lists the StatefulSets whose controller has not observed the latest generation, so that its next action is
@@ -283,21 +336,6 @@ func describeUnobservedSpecs(v clusterSnapshot) []string {
 		}
 	}
 	return out
-}
-
-// survivalGoalBlockers checks the survival goal against the members that the StatefulSets still specify, without the targets and the
-// unhealthy replicas.
-func (b stepBase) survivalGoalBlockers(v clusterSnapshot, others map[regions.ReplicaID]string, targets []regions.ReplicaID) []string {
-	members := regions.ObservedMembership(b.run.Topology, v.sortedStates(), regions.SurplusCountsAsGone)
-	members.Layout.Replication = b.run.plan.Promise.Replication
-	if members.Layout.Model == regions.ModelNone || len(targets) == 0 {
-		return nil // adding a replica disrupts nothing
-	}
-	tolerance := members.FaultTolerance(slices.AppendSeq(slices.Clone(targets), maps.Keys(others))...)
-	if reason := b.run.plan.DisruptionViolation(tolerance); reason != "" {
-		return []string{fmt.Sprintf("enough ready replicas to meet the survival goal (with %s down, %s)", joinReplicaIDs(targets), reason)}
-	}
-	return nil
 }
 
 // sortedReasons returns the reasons ordered by replica ID.

@@ -24,6 +24,9 @@ var errNeedsApproval = errors.New("the run is waiting for `quorate resume`, an a
 // pendingApproval returns the resume, approval or maintenance window that the step must wait for, or "". Only a pause stops a rollback,
 // or the repair of stuck or missing replicas.
 func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.ReplicaID) (WaitReason, string) {
+	if g.step.Traits().Calm {
+		return "", "" // the user starts it by hand, and the check "pause" stops it
+	}
 	states, rollout := g.run.statesWithMajorityApprovals(v), g.run.Topology.Spec.Rollout
 	if by := g.run.describePause(v); by != "" && !g.policy.ignorePause {
 		return AwaitsResume, "`quorate resume`: " + by
@@ -72,16 +75,18 @@ func (x *planExecution) describePause(v clusterSnapshot) string {
 	return ""
 }
 
-// errPaused stops a drill or an evacuation before it takes any replica down.
+// errPaused stops a full restart before it takes any replica down.
 func errPaused(by string) error {
 	return fmt.Errorf("%s. Run `quorate resume`, then re-run the command", by)
 }
 
 // waitForApproval waits until pendingApproval returns nothing. A pause ends the wait with an error if the plan still removes a member.
+// After a wait, it repeats all safety checks.
 func (g disruptionGuard) waitForApproval(ctx context.Context, targets []regions.ReplicaID) error {
 	g.policy.ignorePause = false // a replacement that is still waiting here has not started, so a pause applies
 	var awaits WaitReason
-	return g.waiter().pollUntil(ctx, waitSpec{
+	waited := false
+	err := g.waiter().pollUntil(ctx, waitSpec{
 		clusters: g.run.activeClusters(), timeout: approvalTimeout, pollInterval: approvalPollInterval, interruptible: true,
 		reason:      &awaits,
 		nextCheckIn: func() time.Duration { return g.run.Topology.Spec.Rollout.NextWindowStart(g.run.Now()).Sub(g.run.Now()) },
@@ -93,9 +98,13 @@ func (g disruptionGuard) waitForApproval(ctx context.Context, targets []regions.
 			missing = fresh.describeUnreachable(g.run.activeClusters())
 			var reason string
 			if awaits, reason = g.pendingApproval(fresh, targets); awaits != "" {
-				missing = append(missing, reason)
+				missing, waited = append(missing, reason), true
 			}
 			return missing, nil
 		},
 	})
+	if err != nil || !waited {
+		return err
+	}
+	return g.recheckPlan(ctx, false)
 }

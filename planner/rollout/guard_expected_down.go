@@ -46,6 +46,15 @@ func (e *expectedDown) onStepStart(s planner.Step) {
 	}
 }
 
+// addUntilStepEnds adds one of the step's targets.
+func (e *expectedDown) addUntilStepEnds(id regions.ReplicaID, s planner.Step) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !slices.Contains(e.steps[id], s.ID) {
+		e.steps[id] = append(e.steps[id], s.ID)
+	}
+}
+
 func (e *expectedDown) onStepEnd(s planner.Step) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -16,6 +16,8 @@ func uncheckedPortMethods() map[string]string {
 	const readOnly, locking = "read-only", "part of acquiring, renewing or releasing the lock"
 	return map[string]string{
 		"Observer.Observe":      readOnly,
+		"Planner.Replan":        readOnly,
+		"ConfigMaps.ConfigMap":  readOnly,
 		"Observer.Watch":        readOnly,
 		"Authority.Lookup":      readOnly,
 		"Authority.Answers":     readOnly,

@@ -69,7 +69,7 @@ func (s resetLockStep) performStep(ctx context.Context) error {
 	epoch := s.run.lock.currentEpoch()
 	term := regions.Term{Epoch: epoch, Electorate: regions.LockQuorum{Voters: regions.DeclaredLockVoters(s.run.Topology)}.WithEpoch(epoch)}
 	return s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
-		if err := s.journalIntent(s.step.Summary, seen); err != nil {
+		if err := s.journalIntent(ctx, s.step.Summary, seen); err != nil {
 			return err
 		}
 		for _, cluster := range s.run.activeClusters() {

@@ -105,7 +105,7 @@ func (s stepBase) updateMemberAddress(ctx context.Context, seen clusterSnapshot,
 	}
 	s.step.Cluster = id.Cluster // journal the replica's cluster, not the step's
 	detail := fmt.Sprintf("update the member address of %s to %s", id, config.DesiredAddress(db.declaredHost(id), s.run.Profile.SeedPort))
-	if err := s.journalIntent(detail, seen); err != nil {
+	if err := s.journalIntent(ctx, detail, seen); err != nil {
 		return err
 	}
 	if _, err := db.execOnAnyPeer(ctx, seen, id, config.Change, member); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/regions"
@@ -13,6 +14,21 @@ import (
 
 // ErrConflict is returned by a write whose precondition failed. The engine then re-reads the cluster and decides again.
 var ErrConflict = errors.New("the object has changed since it was read")
+
+// ErrForbidden is returned by a read that the user's RBAC role does not permit.
+var ErrForbidden = errors.New("permission denied")
+
+// Replanner builds a plan again, so that the engine can repeat all its safety checks.
+type Replanner interface {
+	// Replan observes the clusters, collects new evidence and returns the result of planner.Replan. It changes nothing.
+	Replan(ctx context.Context, plan *planner.Plan) (*planner.Plan, error)
+}
+
+// ConfigMapReader reads the ConfigMaps that configure the database.
+type ConfigMapReader interface {
+	// ConfigMap returns the data of a ConfigMap in the deployment's namespace, or nil if it does not exist.
+	ConfigMap(ctx context.Context, cluster, name string) (map[string]string, error)
+}
 
 // Observer reads and watches clusters.
 type Observer interface {
@@ -160,6 +176,8 @@ type Ports struct {
 	Attacher     VolumeAttacher            // required to restore
 	Services     LoadBalancerWriter        // required if the deployment has load balancers
 	Hairpin      HairpinChecker            // required for load balancers with a DNS server that all clusters share
+	Planner      Replanner                 // if nil, only the checks that run before each step are repeated
+	ConfigMaps   ConfigMapReader           // if nil, the run warns that it has not checked them
 	Journal      Journal
 	Now          func() time.Time
 	// Clock drives the run's waits, and must agree with Now. If nil, the system clock is used.

@@ -17,7 +17,7 @@ const maxParallelWrites = 8
 type applyStep struct{ stepBase }
 
 func (a applyStep) performStep(ctx context.Context) error {
-	if err := a.journalIntent("apply "+a.step.Cluster, clusterSnapshot{}); err != nil {
+	if err := a.journalIntent(ctx, "apply "+a.step.Cluster, clusterSnapshot{}); err != nil {
 		return err
 	}
 	if a.step.Traits().Overlay {
@@ -109,7 +109,7 @@ func (a applyStep) pinPartition(ctx context.Context, pool string) error {
 type pruneStep struct{ stepBase }
 
 func (r pruneStep) performStep(ctx context.Context) error {
-	if err := r.journalIntent(r.step.Summary, clusterSnapshot{}); err != nil {
+	if err := r.journalIntent(ctx, r.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	for _, ref := range r.step.Payload.Objects {

@@ -17,8 +17,12 @@ type stepBase struct {
 
 func (stepBase) isAlreadyDone(context.Context) (bool, string) { return false, "" }
 
-// journalIntent journals the next action, and the resource versions that it is based on.
-func (b stepBase) journalIntent(detail string, seen clusterSnapshot) error {
+// journalIntent journals the next action, and the resource versions that it is based on. It first runs the step's safety checks, unless
+// they have just passed.
+func (b stepBase) journalIntent(ctx context.Context, detail string, seen clusterSnapshot) error {
+	if err := b.requirePermit(ctx); err != nil {
+		return err
+	}
 	b.run.history.waitForStepRecorded(b.step.ID)
 	return b.run.Journal.Append(journal.Entry{
 		Event: journal.StepIntended, Step: b.step.ID, Kind: string(b.step.Kind),
@@ -28,6 +32,7 @@ func (b stepBase) journalIntent(detail string, seen clusterSnapshot) error {
 
 // journalWrite journals a write that a cluster acknowledged.
 func (b stepBase) journalWrite(object, resourceVersion string) error {
+	b.settlePermit()
 	return b.run.Journal.Append(journal.Entry{
 		Event: journal.StepWrote, Step: b.step.ID, Kind: string(b.step.Kind),
 		Cluster: b.step.Cluster, Object: object, ResourceVersion: resourceVersion,

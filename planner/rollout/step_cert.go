@@ -43,7 +43,7 @@ func (c certificatesStep) updateReason(v clusterSnapshot) string {
 
 func (c certificatesStep) performStep(ctx context.Context) error {
 	v := c.run.observeAll(ctx, c.clustersToRead())
-	if err := c.journalIntent(c.step.Summary, v); err != nil {
+	if err := c.journalIntent(ctx, c.step.Summary, v); err != nil {
 		return err
 	}
 	if c.run.Topology.HasExternalCertificates() {

@@ -9,7 +9,7 @@ import (
 type reloadCertificatesStep struct{ stepBase }
 
 func (r reloadCertificatesStep) performStep(ctx context.Context) error {
-	if err := r.journalIntent(r.step.Summary, r.run.observeAll(ctx, r.run.activeClusters())); err != nil {
+	if err := r.journalIntent(ctx, r.step.Summary, r.run.observeAll(ctx, r.run.activeClusters())); err != nil {
 		return err
 	}
 	for _, id := range r.step.Payload.Targets {

@@ -38,7 +38,7 @@ func (r recordClusterIDStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the database cluster ID was not recorded: %w", err)
 	}
-	if err := r.journalIntent("record database "+id, seen); err != nil {
+	if err := r.journalIntent(ctx, "record database "+id, seen); err != nil {
 		return err
 	}
 	return r.databaseClient().updateDatabaseRecord(ctx, func(d *regions.DatabaseRecord) { d.ClusterID = id })

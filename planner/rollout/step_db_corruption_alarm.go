@@ -24,7 +24,7 @@ func (s disarmCorruptionStep) performStep(ctx context.Context) error {
 		if !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return m.Corrupt }) {
 			return nil
 		}
-		if err := s.journalIntent(s.step.Summary, seen); err != nil {
+		if err := s.journalIntent(ctx, s.step.Summary, seen); err != nil {
 			return err
 		}
 		stdout, err := s.memberClient().runMemberCommand(ctx, seen, config.Disarm, nil, nil)

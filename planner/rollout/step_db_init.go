@@ -22,7 +22,7 @@ func (i initDatabaseStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := i.journalIntent("initialise in "+i.targetReplica().String(), seen); err != nil {
+	if err := i.journalIntent(ctx, "initialise in "+i.targetReplica().String(), seen); err != nil {
 		return err
 	}
 	if err := i.databaseClient().updateDatabaseRecord(ctx, func(d *regions.DatabaseRecord) {

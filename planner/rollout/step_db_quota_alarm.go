@@ -83,7 +83,7 @@ func (s disarmQuotaAlarmStep) performStep(ctx context.Context) error {
 
 // runDisarmCommand fails if the command also cleared another alarm, raised since the health check.
 func (s disarmQuotaAlarmStep) runDisarmCommand(ctx context.Context, v clusterSnapshot) error {
-	if err := s.journalIntent(s.step.Summary, v); err != nil {
+	if err := s.journalIntent(ctx, s.step.Summary, v); err != nil {
 		return err
 	}
 	stdout, err := s.databaseClient().runQueryHook(ctx, v, s.space.Disarm)

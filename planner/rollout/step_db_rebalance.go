@@ -2,8 +2,10 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/kustomize/answers"
@@ -28,7 +30,15 @@ func (p waitForRebalanceStep) performStep(ctx context.Context) error {
 			clusters: p.run.activeClusters(), timeout: p.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
 			pending: s.checkProgress,
 		})
+		_, stalled := errors.AsType[waitTimeoutError](err)
 		switch {
+		case stalled && p.step.Payload.Optional:
+			p.emitNote(err.Error() + ". The region is restored, but the database does not tolerate the loss of a region until " +
+				"rebalancing finishes. `quorate status` shows the progress")
+			unplaced := regions.RangePlacement{Left: s.fewestLeft, Unknown: s.fewestLeft == math.MaxInt}
+			rule := regions.ReplicationRule{Of: unplaced.String(), Voters: p.run.Topology.Spec.Survive.Voters, Placing: &unplaced}
+			p.run.rebalancedRules.Store(new(append(slices.Clone(p.step.Payload.Rules), rule)))
+			return nil
 		case err != nil && ctx.Err() == nil && !p.run.isStopRequested(ctx):
 			return fmt.Errorf("%w. Until rebalancing finishes, the database does not tolerate the loss of a region. Check whether full "+
 				"disks or the database's placement constraints block rebalancing. Then re-run the command", err)

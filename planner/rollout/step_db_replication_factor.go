@@ -45,7 +45,7 @@ func (r setReplicationFactorStep) queryReplicationFactor(ctx context.Context) (v
 
 func (r setReplicationFactorStep) performStep(ctx context.Context) error {
 	v := r.run.observeAll(ctx, r.run.activeClusters())
-	if err := r.journalIntent(r.step.Summary, v); err != nil {
+	if err := r.journalIntent(ctx, r.step.Summary, v); err != nil {
 		return err
 	}
 	r.run.recordReplicationStatus(v, false) // the data is under-replicated from now on

@@ -35,7 +35,7 @@ func (s applySettingsStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.journalIntent(s.step.Summary, v); err != nil {
+	if err := s.journalIntent(ctx, s.step.Summary, v); err != nil {
 		return err
 	}
 	for _, setting := range unset {

@@ -45,7 +45,7 @@ func (s deleteStatefulSetsStep) deleteOrphanedPods(ctx context.Context, seen clu
 		if pod.Loose == nil || pod.Loose.Owner != "" || pod.Terminating || !slices.Contains(s.step.Payload.Targets, pod.ID) {
 			continue
 		}
-		if err := s.journalIntent("delete Pod/"+pod.ID.Pod(), seen); err != nil {
+		if err := s.journalIntent(ctx, "delete Pod/"+pod.ID.Pod(), seen); err != nil {
 			return err
 		}
 		if err := s.statefulSetClient().deletePod(ctx, pod); err != nil {
@@ -64,7 +64,7 @@ func (s deleteStatefulSetsStep) deleteStatefulSet(ctx context.Context, seen clus
 			return err
 		}
 	}
-	if err := s.journalIntent("delete StatefulSet/"+sts.Name, seen); err != nil {
+	if err := s.journalIntent(ctx, "delete StatefulSet/"+sts.Name, seen); err != nil {
 		return err
 	}
 	if err := s.run.Removal.End(ctx, s.step.Cluster, sts); err != nil {
@@ -95,7 +95,7 @@ func (s deleteStatefulSetsStep) verifyStep(ctx context.Context) error {
 type deleteDataStep struct{ stepBase }
 
 func (e deleteDataStep) performStep(ctx context.Context) error {
-	if err := e.journalIntent(e.step.Summary, clusterSnapshot{}); err != nil {
+	if err := e.journalIntent(ctx, e.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	var pvcs, others, stateConfigMaps []regions.ObjectRef

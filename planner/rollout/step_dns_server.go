@@ -73,7 +73,7 @@ func (c dnsCredentialsStep) performStep(ctx context.Context) error {
 	if len(due.Peers)+len(due.Extra) == 0 {
 		return nil
 	}
-	if err := c.journalIntent(due.Summary(), seen); err != nil {
+	if err := c.journalIntent(ctx, due.Summary(), seen); err != nil {
 		return err
 	}
 	if err := c.run.Credentials.Issue(ctx, c.step.Cluster, due.Peers); err != nil {

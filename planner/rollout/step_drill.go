@@ -107,33 +107,12 @@ func (x *planExecution) revertFaultsOnExit(ctx context.Context) {
 // injectFaultStep injects a failure and keeps it in place for the drill's duration.
 type injectFaultStep struct{ stepBase }
 
-// performStep re-checks all clusters first, because something may have failed since planning.
 func (f injectFaultStep) performStep(ctx context.Context) error {
-	return f.waiter().pollUntil(ctx, waitSpec{
-		clusters: f.run.activeClusters(), timeout: f.waitTimeout(), pollInterval: guardPollInterval,
-		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			fresh := f.run.observeAll(ctx, f.run.activeClusters())
-			if by := f.run.describePause(fresh); by != "" {
-				return nil, errPaused(by)
-			}
-			if missing := append(fresh.describeUnreachable(f.run.activeClusters()),
-				slices.Concat(sortedReasons(f.disruptionGuard().unhealthyReplicas(ctx, fresh)),
-					f.run.plan.NodeWaitConditions(f.step, fresh.sortedStates()))...); len(missing) > 0 {
-				return missing, nil
-			}
-			if missing := f.disruptionGuard().unreachableReplicas(ctx, fresh, f.step.Payload.Targets); len(missing) > 0 {
-				return missing, nil
-			}
-			if evicting := f.holdEvictionBlock(ctx); len(evicting) > 0 {
-				return evicting, nil
-			}
-			return nil, f.withVolumeLossCheck(f.step.Payload.Targets, f.injectFault)(ctx, fresh)
-		},
-	})
+	return f.disruptionGuard().runWhenSafe(ctx, f.step.Payload.Targets, f.injectFault)
 }
 
 func (f injectFaultStep) injectFault(ctx context.Context, seen clusterSnapshot) error {
-	if err := f.journalIntent(f.step.Summary, seen); err != nil {
+	if err := f.journalIntent(ctx, f.step.Summary, seen); err != nil {
 		return err
 	}
 	if f.step.Payload.Fault.IsNetworkPartition() {

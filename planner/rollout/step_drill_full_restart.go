@@ -44,7 +44,8 @@ func (s deleteAllPodsStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.journalIntent(s.step.Summary, seen); err != nil {
+	s.updatePermit(func(p *stepPermit) { p.healthy = true })
+	if err := s.journalIntent(ctx, s.step.Summary, seen); err != nil {
 		return err
 	}
 	targets := s.step.Payload.Targets

@@ -30,7 +30,7 @@ func (l loadBalancerClient) writeService(ctx context.Context, seen clusterSnapsh
 	stage loadbalancer.Stage,
 ) error {
 	state, name := seen.states[id.Cluster], "Service/"+regions.LoadBalancerName(id.Pod())
-	if err := l.journalIntent(fmt.Sprintf("write %s: %+v", name, stage), seen); err != nil {
+	if err := l.journalIntent(ctx, fmt.Sprintf("write %s: %+v", name, stage), seen); err != nil {
 		return err
 	}
 	live := state.LoadBalancerOf(id)
@@ -46,7 +46,7 @@ func (l loadBalancerClient) writeService(ctx context.Context, seen clusterSnapsh
 }
 
 func (l loadBalancerClient) deleteService(ctx context.Context, seen clusterSnapshot, lb regions.LoadBalancerState) error {
-	if err := l.journalIntent("delete Service/"+lb.Name, seen); err != nil {
+	if err := l.journalIntent(ctx, "delete Service/"+lb.Name, seen); err != nil {
 		return err
 	}
 	if err := l.run.Services.DeleteService(ctx, l.step.Cluster, lb); err != nil {
@@ -104,7 +104,7 @@ func (l loadBalancerClient) forEachTarget(do func(regions.ReplicaID) error) erro
 func (l loadBalancerClient) updateRecord(ctx context.Context, cluster string,
 	change func(*regions.LoadBalancerRecord) *regions.LoadBalancerRecord,
 ) error {
-	if err := l.journalIntent("record the network mode in "+cluster, clusterSnapshot{}); err != nil {
+	if err := l.journalIntent(ctx, "record the network mode in "+cluster, clusterSnapshot{}); err != nil {
 		return err
 	}
 	err := l.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
@@ -210,7 +210,7 @@ func (c createLoadBalancersStep) verifyHairpin(ctx context.Context) error {
 	if err != nil || probed == nil {
 		return err
 	}
-	if err := c.journalIntent("probe Service/"+probed.Name+" from a pod behind it", clusterSnapshot{}); err != nil {
+	if err := c.journalIntent(ctx, "probe Service/"+probed.Name+" from a pod behind it", clusterSnapshot{}); err != nil {
 		return err
 	}
 	message := fmt.Sprintf("waiting for a probe pod to reach itself through Service %s/%s (%s)",

@@ -15,7 +15,7 @@ import (
 type cancelRemovalStep struct{ stepBase }
 
 func (r cancelRemovalStep) performStep(ctx context.Context) error {
-	if err := r.journalIntent(r.step.Summary, clusterSnapshot{}); err != nil {
+	if err := r.journalIntent(ctx, r.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	if r.run.Profile.Members.List != nil {

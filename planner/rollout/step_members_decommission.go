@@ -61,12 +61,12 @@ func (r cancelRemovalStep) restartDrainedMembers(ctx context.Context, seen clust
 func (r cancelRemovalStep) restartPod(ctx context.Context, seen clusterSnapshot, id regions.ReplicaID) error {
 	local := r.statefulSetClient()
 	local.step.Cluster = id.Cluster
-	if err := local.journalIntent("delete Pod/"+id.Pod(), seen); err != nil {
+	if err := local.journalIntent(ctx, "delete Pod/"+id.Pod(), seen); err != nil {
 		return err
 	}
 	r.emitNote("restarting " + id.String() + ": its decommission was cancelled, but the replica is still draining")
 	if err := local.deletePod(ctx, *planner.FindPod(seen.states[id.Cluster], id)); err != nil {
 		return err
 	}
-	return r.journalIntent(r.step.Summary, clusterSnapshot{})
+	return r.journalIntent(ctx, r.step.Summary, clusterSnapshot{})
 }

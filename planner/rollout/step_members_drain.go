@@ -29,7 +29,7 @@ func (d drainMemberStep) performStep(ctx context.Context) error {
 	switch {
 	case err != nil:
 	case removal.isRemovalRecorded(seen):
-		err = d.journalIntent(d.step.Summary, seen)
+		err = d.journalIntent(ctx, d.step.Summary, seen)
 	default:
 		err = removal.beginWhenSafe(ctx, removal.requirePlannedTolerance)
 	}
@@ -72,7 +72,7 @@ func (b stepBase) requireDrained(ctx context.Context, seen clusterSnapshot) erro
 	if err != nil {
 		return err
 	}
-	if err := b.journalIntent("drain "+b.step.Payload.Targets[0].String(), seen); err != nil {
+	if err := b.journalIntent(ctx, "drain "+b.step.Payload.Targets[0].String(), seen); err != nil {
 		return err
 	}
 	_, err = b.drainOnce(ctx, seen, members)

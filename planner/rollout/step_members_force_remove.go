@@ -28,7 +28,7 @@ func (e forceRemoveMembersStep) performStep(ctx context.Context) error {
 			return err
 		}
 		removal.forcedIDs = planner.MembersToForceRemove(members, e.step.Payload.Leavers).IDs()
-		return e.journalIntent(e.step.Summary+": "+strings.Join(removal.forcedIDs, ", "), seen)
+		return e.journalIntent(ctx, e.step.Summary+": "+strings.Join(removal.forcedIDs, ", "), seen)
 	})
 	if err == nil {
 		e.holdEvictionBlock(ctx)
@@ -72,7 +72,8 @@ func (e forceRemoveMembersStep) recommissionMembers(ctx context.Context, ids []s
 	if e.run.Profile.Members.TakeBack == nil {
 		return nil
 	}
-	if err := e.journalIntent("recommission the members of "+strings.Join(e.step.Payload.Leavers, ", "), clusterSnapshot{}); err != nil {
+	detail := "recommission the members of " + strings.Join(e.step.Payload.Leavers, ", ")
+	if err := e.journalIntent(ctx, detail, clusterSnapshot{}); err != nil {
 		return err
 	}
 	return e.waiter().pollUntil(ctx, waitSpec{

@@ -64,7 +64,7 @@ func (j joinMemberStep) recordJoin(ctx context.Context, seen clusterSnapshot) er
 		return stalePlanError("cannot add " + id.String() + ": its StatefulSet still uses a static member list, and must be updated to " +
 			"dynamic membership first")
 	}
-	if err := j.journalIntent(j.step.Summary, seen); err != nil || j.step.Payload.Replaces {
+	if err := j.journalIntent(ctx, j.step.Summary, seen); err != nil || j.step.Payload.Replaces {
 		return err
 	}
 	return j.recordMembershipChange(ctx, id, regions.MemberJoining, func(*regions.MembershipChange) {})
@@ -122,7 +122,7 @@ func (j joinMemberStep) startPod(ctx context.Context, seen clusterSnapshot, sts 
 	if pod == nil || pod.Terminating || !pod.IsCrashLooping() || !state.MemberList.IsOpen() {
 		return nil
 	}
-	if err := j.journalIntent("delete Pod/"+pod.ID.Pod(), j.run.observeAll(ctx, j.run.activeClusters())); err != nil {
+	if err := j.journalIntent(ctx, "delete Pod/"+pod.ID.Pod(), j.run.observeAll(ctx, j.run.activeClusters())); err != nil {
 		return err
 	}
 	return j.statefulSetClient().deletePod(ctx, *pod)

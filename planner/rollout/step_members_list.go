@@ -101,7 +101,7 @@ func (b stepBase) writeMemberList(ctx context.Context, seen clusterSnapshot, lis
 	if list.IsStartupState() {
 		detail = strings.TrimSpace(name + ": " + list.State + " " + list.Replicas)
 	}
-	if err := b.journalIntent(detail, seen); err != nil {
+	if err := b.journalIntent(ctx, detail, seen); err != nil {
 		return err
 	}
 	if err := b.run.MemberLists.Write(ctx, b.step.Cluster, list); err != nil {

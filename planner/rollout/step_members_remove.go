@@ -56,7 +56,7 @@ func (r removeMembersStep) removeMembers(ctx context.Context) error {
 		err = r.runGuardedReplacement(ctx, r.step.Disrupts, func(_ context.Context,
 			seen clusterSnapshot,
 		) error {
-			return r.journalIntent(r.step.Summary, seen)
+			return r.journalIntent(ctx, r.step.Summary, seen)
 		})
 	case len(leaving) == 0 && r.isRemovalRecorded(seen):
 		// already final: a pause must not leave the pod and the PVC of a removed member behind
@@ -129,7 +129,7 @@ func (r removeMembersStep) beginRemoval(ctx context.Context, seen clusterSnapsho
 			return err
 		}
 	}
-	if err := r.journalIntent(r.step.Summary, seen); err != nil {
+	if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 		return err
 	}
 	if err := r.databaseClient().updateDatabaseRecord(ctx, func(d *regions.DatabaseRecord) { d.Slots = r.run.Slots }); err != nil {

@@ -52,7 +52,7 @@ func (g beginReplacementStep) performStep(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := g.journalIntent(g.step.Summary, seen); err != nil {
+		if err := g.journalIntent(ctx, g.step.Summary, seen); err != nil {
 			return err
 		}
 		return g.recordMembershipChange(ctx, id, regions.MemberBeingReplaced, func(m *regions.MembershipChange) {
@@ -108,7 +108,7 @@ func (n replaceVolumeStep) performStep(ctx context.Context) error {
 		if err := cmp.Or(n.requireQuorumToDiscard(seen, retainer.disks), n.requireQuorumOfOthers(ctx, seen)); err != nil {
 			return err
 		}
-		if err := n.journalIntent(n.step.Summary, seen); err != nil {
+		if err := n.journalIntent(ctx, n.step.Summary, seen); err != nil {
 			return err
 		}
 		if err := n.recordNewlyBoundPVs(ctx, state, retainer.disks); err != nil {

@@ -84,7 +84,7 @@ func (s scaleDownStep) recordVolumesToRetain(ctx context.Context, seen clusterSn
 	if len(members.ForReplica(id))+len(recordedMembers(members, state.Record.MembershipChangeOf(id))) > 0 {
 		return nil, stalePlanError(id.String() + " is still a member of the database")
 	}
-	if err := s.journalIntent(s.step.Summary, seen); err != nil {
+	if err := s.journalIntent(ctx, s.step.Summary, seen); err != nil {
 		return nil, err
 	}
 	var disks []regions.RetainedVolumeRef

@@ -19,7 +19,7 @@ func newScaleDownPolicyAction(b stepBase) stepAction {
 }
 
 func (s recordScaleDownPolicyStep) performStep(ctx context.Context) error {
-	if err := s.journalIntent(s.step.Summary, clusterSnapshot{}); err != nil {
+	if err := s.journalIntent(ctx, s.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	for _, cluster := range s.run.activeClusters() {

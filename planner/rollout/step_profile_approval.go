@@ -20,7 +20,7 @@ func newApproveProfileAction(b stepBase) stepAction {
 }
 
 func (s approveProfileStep) performStep(ctx context.Context) error {
-	if err := s.journalIntent(s.step.Summary, clusterSnapshot{}); err != nil {
+	if err := s.journalIntent(ctx, s.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	for _, cluster := range s.run.activeClusters() {

@@ -25,7 +25,7 @@ const volumePollInterval = time.Second
 type deleteRetainedVolumesStep struct{ stepBase }
 
 func (s deleteRetainedVolumesStep) performStep(ctx context.Context) error {
-	if err := s.journalIntent(s.step.Summary, clusterSnapshot{}); err != nil {
+	if err := s.journalIntent(ctx, s.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	if err := s.updateVolumeRecords(ctx, (*regions.StateConfigMap).RecordVolumeDeletion); err != nil {

@@ -101,7 +101,7 @@ func (g expandPVCStep) requestSize(ctx context.Context, seen clusterSnapshot, v 
 	if at := slices.IndexFunc(g.run.plan.Steps, expandsPVC); at >= 0 {
 		g.step.Kind = g.run.plan.Steps[at].Kind
 	}
-	if err := g.journalIntent(fmt.Sprintf("expand PVC %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), seen); err != nil {
+	if err := g.journalIntent(ctx, fmt.Sprintf("expand PVC %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), seen); err != nil {
 		return err
 	}
 	if err := g.run.Resizing.Grow(ctx, g.step.Cluster, v.Claim, v.Want.Size); err != nil {

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -75,13 +76,13 @@ func (s restartWithEmptyVolumeStep) performStep(ctx context.Context) error {
 		if pod == nil || planner.VolumeAtRiskReason(state, s.targetReplica()) == "" {
 			return nil // already done; verifyStep waits for the replica
 		}
-		others := downReplicaReasons(seen)
-		delete(others, s.targetReplica())
-		// Check this even if the replica is already down, because its data will be lost.
-		if missing := s.survivalGoalBlockers(seen, others, s.step.Disrupts); len(missing) > 0 {
-			return pendingError(missing[0])
+		// The guard treats a replica that is down as a repair, but its data will be lost.
+		check := s.newStepCheck()
+		check.TakesDown = s.step.Disrupts
+		if missing, err := s.evaluateChecks(check, s.collectEvidence(ctx, check, seen)); err != nil || len(missing) > 0 {
+			return cmp.Or(err, error(pendingError(summarisePending(missing))))
 		}
-		if err := s.journalIntent(s.step.Summary, seen); err != nil {
+		if err := s.journalIntent(ctx, s.step.Summary, seen); err != nil {
 			return err
 		}
 		return s.statefulSetClient().deletePod(ctx, *pod)

@@ -58,7 +58,7 @@ func (r restartForExpansionStep) performStep(ctx context.Context) error {
 				deleted, err = statefulSetRecreator(r).deleteOrphaningPods(ctx, seen)
 				return err
 			}
-			if err := r.journalIntent(r.step.Summary, seen); err != nil {
+			if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 				return err
 			}
 			return r.statefulSetClient().deletePod(ctx, *pod)
@@ -140,7 +140,7 @@ func (r restartForExpansionStep) detachAndExpand(ctx context.Context, before clu
 		if pod == nil {
 			return nil
 		}
-		if err := r.journalIntent(r.step.Summary, seen); err != nil {
+		if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 			return err
 		}
 		return r.statefulSetClient().deletePod(ctx, *pod)

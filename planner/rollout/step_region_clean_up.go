@@ -40,7 +40,7 @@ func (d dropTombstoneStep) performStep(ctx context.Context) error {
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot read the remaining clusters: %w", err)
 	}
-	if err := d.journalIntent(d.step.Summary, seen); err != nil {
+	if err := d.journalIntent(ctx, d.step.Summary, seen); err != nil {
 		return err
 	}
 	if tombstone := d.step.Payload.Tombstone; tombstone != nil {

@@ -27,7 +27,7 @@ func (e recordEvacuationStep) performStep(ctx context.Context) error {
 		}
 		entry.Until = entry.At.Add(duration)
 	}
-	if err := e.journalIntent(e.step.Summary, clusterSnapshot{}); err != nil {
+	if err := e.journalIntent(ctx, e.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	region := planner.ClustersInRegions(e.run.Topology, []string{e.step.Region})
@@ -66,36 +66,7 @@ func (e recordEvacuationStep) setEvacuation(r *regions.StateConfigMap, entry reg
 type evacuateRegionStep struct{ stepBase }
 
 func (l evacuateRegionStep) performStep(ctx context.Context) error {
-	return l.waiter().pollUntil(ctx, waitSpec{
-		clusters: l.run.activeClusters(), timeout: l.waitTimeout(), pollInterval: guardPollInterval,
-		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := l.run.observeAll(ctx, l.run.activeClusters())
-			if by := l.run.describePause(seen); by != "" {
-				return nil, errPaused(by)
-			}
-			if missing := slices.Concat(seen.describeUnreachable(l.run.activeClusters()), l.describeUnhealthyPeers(ctx, seen),
-				l.run.plan.NodeWaitConditions(l.step, seen.sortedStates())); len(missing) > 0 {
-				return missing, nil
-			}
-			if err := l.transferLeadership(ctx, seen); err != nil {
-				return pendingIfRetryable(err, l.step.Region)
-			}
-			if evicting := l.holdEvictionBlock(ctx); len(evicting) > 0 {
-				return evicting, nil
-			}
-			return pendingIfRetryable(l.withVolumeLossCheck(l.step.Payload.Targets, l.scaleToZero)(ctx, l.run.observeAll(ctx,
-				l.run.activeClusters())), l.step.Region)
-		},
-	})
-}
-
-func (l evacuateRegionStep) describeUnhealthyPeers(ctx context.Context, seen clusterSnapshot) []string {
-	unhealthy := l.disruptionGuard().unhealthyReplicas(ctx, seen)
-	maps.DeleteFunc(unhealthy, func(id regions.ReplicaID, _ string) bool { return slices.Contains(l.step.Payload.Targets, id) })
-	if len(unhealthy) > 0 {
-		return sortedReasons(unhealthy)
-	}
-	return l.disruptionGuard().unreachableReplicas(ctx, seen, l.step.Payload.Targets)
+	return l.disruptionGuard().prepareAndRunWhenSafe(ctx, l.step.Disrupts, l.transferLeadership, l.scaleToZero)
 }
 
 // transferLeadership moves leadership to a replica outside the region.
@@ -113,9 +84,6 @@ func (l evacuateRegionStep) transferLeadership(ctx context.Context, seen cluster
 
 // scaleToZero scales down the region's StatefulSets. It keeps the partition, so that the replicas return at the same revision.
 func (l evacuateRegionStep) scaleToZero(ctx context.Context, seen clusterSnapshot) error {
-	if missing := seen.describeUnreachable(l.run.activeClusters()); len(missing) > 0 {
-		return pendingError(missing[0])
-	}
 	l.run.emitEvent(l.run.newStepEvent(EventFault, l.step, "starting evacuation: "+l.step.Summary)) // measurements start here
 	for _, cluster := range planner.ClustersOfReplicas(l.step.Payload.Targets) {
 		local := stepBase{run: l.run, step: l.step}

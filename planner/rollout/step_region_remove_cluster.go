@@ -33,7 +33,7 @@ func (w cleanUpClusterStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := w.journalIntent(w.step.Summary, seen); err != nil {
+	if err := w.journalIntent(ctx, w.step.Summary, seen); err != nil {
 		return err
 	}
 	if err := w.deleteObjects(ctx, seen.states[w.step.Cluster]); err != nil {
@@ -225,7 +225,7 @@ func (f deregisterClusterStep) performStep(ctx context.Context) error {
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot read the remaining clusters: %w", err)
 	}
-	if err := f.journalIntent(f.step.Summary, seen); err != nil {
+	if err := f.journalIntent(ctx, f.step.Summary, seen); err != nil {
 		return err
 	}
 	registeredIn := slices.DeleteFunc(f.run.activeClusters(), func(cluster string) bool {

@@ -20,7 +20,7 @@ func (s recordRestoreStep) performStep(ctx context.Context) error {
 		update := s.finishRestore
 		switch s.step.Payload.Phase {
 		case regions.RestoreSwitching:
-			update, err = s.beginRestore, s.requireNoQuorumIfRebuilding(ctx, seen)
+			update = s.beginRestore
 		case regions.RestoreStarting:
 			update, err = s.markSwitched, s.requireOnlyIncomingVolumes(seen, true)
 		case regions.RestoreDone, regions.RestoreFenced:
@@ -36,7 +36,7 @@ func (s recordRestoreStep) performStep(ctx context.Context) error {
 func (b stepBase) updateRestoreRecords(ctx context.Context, seen clusterSnapshot,
 	update func(*regions.StateConfigMap, regions.ClusterState),
 ) error {
-	if err := b.journalIntent(b.step.Summary, seen); err != nil {
+	if err := b.journalIntent(ctx, b.step.Summary, seen); err != nil {
 		return err
 	}
 	for _, cluster := range b.run.activeClusters() {
@@ -97,27 +97,6 @@ func setRestorePhase(r *regions.StateConfigMap, phase regions.RestorePhase) {
 		next := *r.Restore
 		next.Phase, r.Restore = phase, &next
 	}
-}
-
-// requireNoQuorumIfRebuilding queries the replicas again, because the quorum may have returned while the user read the plan.
-func (s recordRestoreStep) requireNoQuorumIfRebuilding(ctx context.Context, seen clusterSnapshot) error {
-	recovery := s.run.plan.Recovery
-	if recovery.Operation != planner.OperationRecover {
-		return nil
-	}
-	states := seen.sortedStates()
-	if !recovery.ChoosesSide && len(recovery.Stopped) > 0 {
-		states = slices.Concat(states, s.run.observeAll(ctx, recovery.Stopped).sortedStates())
-	}
-	for _, report := range s.databaseClient().client().ReplicaReports(ctx, s.run.Profile, states) {
-		if report.HasQuorum() {
-			return hintedError{
-				fmt.Errorf("%s has a quorum again, so the database was not rebuilt", report.Replica),
-				"check the database with `quorate status`",
-			}
-		}
-	}
-	return nil
 }
 
 // requireOnlyIncomingVolumes fails if a cluster still has a volume of the replaced database under a replica's PVC name, or could create

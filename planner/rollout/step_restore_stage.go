@@ -30,7 +30,7 @@ func (s stageVolumesStep) performStep(ctx context.Context) (err error) {
 		if workspaces, err = s.plannedWorkspaces(v); err != nil {
 			return err
 		}
-		return s.journalIntent(s.step.Summary, v)
+		return s.journalIntent(ctx, s.step.Summary, v)
 	})
 	if err != nil {
 		return err

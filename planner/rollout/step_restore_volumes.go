@@ -49,7 +49,7 @@ func (s stopReplicasStep) performStep(ctx context.Context) error {
 
 // retainVolumes records the volumes, so that they are found after their PVCs are gone, and sets their PVs to Retain.
 func (b stepBase) retainVolumes(ctx context.Context, seen clusterSnapshot, disks []regions.RetainedVolumeRef) error {
-	if err := b.journalIntent(b.step.Summary, seen); err != nil {
+	if err := b.journalIntent(ctx, b.step.Summary, seen); err != nil {
 		return err
 	}
 	err := b.run.Records.Update(ctx, b.step.Cluster, func(r *regions.StateConfigMap) error {
@@ -125,7 +125,7 @@ func (s detachVolumesStep) performStep(ctx context.Context) error {
 	if len(disks) == 0 {
 		return nil
 	}
-	if err := s.journalIntent(s.step.Summary, clusterSnapshot{}); err != nil {
+	if err := s.journalIntent(ctx, s.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	return pvRetention{s.stepBase, disks}.createRetainedPVCs(ctx)
@@ -167,7 +167,7 @@ func (s attachVolumesStep) performStep(ctx context.Context) error {
 		if err := s.requireOnlyIncomingVolumes(seen, false); err != nil {
 			return err
 		}
-		return s.journalIntent(s.step.Summary, seen)
+		return s.journalIntent(ctx, s.step.Summary, seen)
 	})
 	if err == nil {
 		err = s.stopWorkspaces(ctx, []string{s.step.Cluster}) // a killed run's helper pod may still mount a volume

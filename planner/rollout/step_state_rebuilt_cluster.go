@@ -35,7 +35,7 @@ func (r recordRebuiltClusterStep) performStep(ctx context.Context) error {
 	}
 	rebuilt := regions.ClusterRebuild{UID: r.UID, Former: r.Former, By: r.run.Run, At: truncateToMillisUTC(r.run.Now())}
 	rebuilt.At = regions.TimestampAfter(regions.LatestClusterRebuild(r.Cluster, seen.sortedStates()).At, rebuilt.At)
-	if err := r.journalIntent(r.step.Summary, seen); err != nil {
+	if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 		return err
 	}
 	for _, cluster := range r.run.activeClusters() {

@@ -102,7 +102,7 @@ func (r statefulSetRecreator) deleteOrphaningPods(ctx context.Context, seen clus
 		return nil, pendingError(waitsFor)
 	}
 	detail := fmt.Sprintf("delete StatefulSet %s/%s to recreate it (its %d pods keep running)", r.step.Cluster, sts.Name, sts.Replicas)
-	if err := r.journalIntent(detail, seen); err != nil {
+	if err := r.journalIntent(ctx, detail, seen); err != nil {
 		return nil, err
 	}
 	r.setRecreating(true)

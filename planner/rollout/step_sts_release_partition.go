@@ -29,7 +29,7 @@ func (r releasePartitionStep) performStep(ctx context.Context) error {
 	if err := r.statefulSetClient().retryOnFreshStatefulSet(ctx, pool, r.checkSafeToRelease); err != nil {
 		return err
 	}
-	if err := r.journalIntent(fmt.Sprintf("record in %s that the partition of %s is released", r.step.Cluster, pool),
+	if err := r.journalIntent(ctx, fmt.Sprintf("record in %s that the partition of %s is released", r.step.Cluster, pool),
 		clusterSnapshot{}); err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (r releasePartitionStep) performStep(ctx context.Context) error {
 			return err
 		}
 		detail := fmt.Sprintf("%s/%s: partition %d → released", r.step.Cluster, sts.Name, sts.Partition)
-		if err := r.journalIntent(detail, seen); err != nil {
+		if err := r.journalIntent(ctx, detail, seen); err != nil {
 			return err
 		}
 		version, err := r.run.StatefulSets.Release(ctx, r.step.Cluster, sts.Name, sts.Replicas, sts.ResourceVersion)

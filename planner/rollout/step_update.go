@@ -156,7 +156,7 @@ func (r recreatePodsStep) performStep(ctx context.Context) error {
 		return err
 	}
 	return r.disruptionGuard().runWhenSafe(ctx, r.step.Disrupts, func(ctx context.Context, seen clusterSnapshot) error {
-		if err := r.journalIntent(r.step.Summary, seen); err != nil {
+		if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 			return err
 		}
 		state := seen.states[r.step.Cluster]

@@ -35,7 +35,7 @@ func (f finalizeUpgradeStep) emitManualFinalizationNote() {
 
 func (f finalizeUpgradeStep) performStep(ctx context.Context) error {
 	v := f.run.observeAll(ctx, f.run.activeClusters())
-	if err := f.journalIntent(f.step.Summary, v); err != nil || f.recordedUpgrade(v) == nil {
+	if err := f.journalIntent(ctx, f.step.Summary, v); err != nil || f.recordedUpgrade(v) == nil {
 		return err // any pin was set outside quorate
 	}
 	return f.databaseClient().runMutatingHook(ctx, v, f.run.Profile.Upgrade.Finalization.Release, "")

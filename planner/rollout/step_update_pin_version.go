@@ -86,7 +86,7 @@ func (h pinDataVersionStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := h.journalIntent("keep the data at version "+version, v); err != nil {
+	if err := h.journalIntent(ctx, "keep the data at version "+version, v); err != nil {
 		return err
 	}
 	if err := h.databaseClient().recordUpgrade(ctx, &regions.UpgradeRecord{From: version, Run: h.run.Run}); err != nil {
@@ -104,7 +104,7 @@ func (u recordUpgradeTimeStep) performStep(ctx context.Context) error {
 	if upgrade == nil {
 		return nil // quorate did not pin the version
 	}
-	if err := u.journalIntent(u.step.Summary, v); err != nil {
+	if err := u.journalIntent(ctx, u.step.Summary, v); err != nil {
 		return err
 	}
 	updated := *upgrade

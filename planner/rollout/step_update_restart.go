@@ -45,7 +45,7 @@ func (r restartReplicaStep) performStep(ctx context.Context) error {
 		if changed := planner.RevisionChangeOnRestart(state, r.targetReplica()); changed != "" {
 			return stalePlanError(changed)
 		}
-		if err := r.journalIntent(r.step.Summary, seen); err != nil {
+		if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 			return err
 		}
 		return r.statefulSetClient().deletePod(ctx, *planner.FindPod(state, r.targetReplica()))
@@ -82,7 +82,7 @@ func (r recordRestartsStep) performStep(ctx context.Context) error {
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot list the pods to restart: %w", err)
 	}
-	if err := r.journalIntent(r.step.Summary, seen); err != nil {
+	if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 		return err
 	}
 	for _, cluster := range clusters {
@@ -136,7 +136,7 @@ func (r clearRestartsStep) performStep(ctx context.Context) error {
 			}
 		}
 	}
-	if err := r.journalIntent(r.step.Summary, seen); err != nil {
+	if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 		return err
 	}
 	markEnded := func(record *regions.StateConfigMap) {

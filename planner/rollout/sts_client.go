@@ -24,7 +24,7 @@ func (p statefulSetClient) setReplicasAndPartition(ctx context.Context, seen clu
 	}
 	detail := fmt.Sprintf("%s/%s: replicas %d → %d, partition %d → %d", p.step.Cluster, sts.Name, sts.Replicas, replicas, sts.Partition,
 		partition)
-	if err := p.journalIntent(detail, seen); err != nil {
+	if err := p.journalIntent(ctx, detail, seen); err != nil {
 		return err
 	}
 	version, err := p.run.StatefulSets.SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, sts.ResourceVersion)

@@ -141,6 +141,9 @@ func (r stateStore) decodeState(stored *corev1.ConfigMap) (regions.StateConfigMa
 		if err != nil {
 			reflect.ValueOf(key.field).Elem().SetZero()
 		}
+		if err != nil && regions.IsSafetyStateKey(key.name) {
+			state.Damaged = append(state.Damaged, key.name)
+		}
 	}
 	slices.SortFunc(state.Inventory, regions.ObjectRef.Compare)
 	if state.Clusters == nil {

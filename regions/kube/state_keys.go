@@ -12,7 +12,8 @@ type stateKey struct {
 	field any // pointer to the field that it is decoded into
 	// These select what happens to an empty value. If neither is set, the stored key is left unchanged.
 	alwaysWrite, deleteWhenEmpty bool
-	// critical means that the data exists nowhere else, so corruption is an error. Any other corrupt key is treated as empty.
+	// critical means that the data exists nowhere else, so corruption is an error. Any other corrupt key is treated as empty, and
+	// listed in Damaged if a safety check depends on it.
 	critical bool
 }
 

@@ -82,9 +82,9 @@
   is: "\tif len(targets) > budget {"
   tests: [planner/fleet]
 - bug: the survival goal is not checked against live health
-  file: planner/rollout/guard.go
-  was: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.run.plan.GoalDuringDisruption()); reason != \"\" {"
-  is: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.run.plan.GoalDuringDisruption()); reason == \"never\" {"
+  file: planner/check_quorum.go
+  was: "\t\tif reason := b.plan.DisruptionViolation(tolerance); reason != \"\" {"
+  is: "\t\tif reason := b.plan.DisruptionViolation(tolerance); reason != \"\" && b.running == nil {"
   tests: [planner/fleet]
 - bug: the guard does not wait for the StatefulSet controller to observe the latest generation
   file: planner/rollout/guard.go

@@ -175,7 +175,7 @@ func (a adoptCmd) runAdoptionPlan(ctx context.Context, o adoptOptions, file stri
 			if err != nil {
 				return preparedPlan{}, err
 			}
-			plan = planner.Build(w.PlanInput(observed))
+			plan = w.BuildPlan(ctx, observed, planner.Build)
 			return preparedPlan{w, observed, plan}, nil
 		},
 		extraCheck: func(context.Context, preparedPlan) error {

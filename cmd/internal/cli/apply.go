@@ -70,7 +70,8 @@ func (a applyCmd) apply(ctx context.Context, approval approvalOptions, skipPrefl
 	}
 	for remaining := maxReplans; ; remaining-- {
 		err := a.applyOnce(ctx, approval, skipPreflight, remaining > 0)
-		if remaining == 0 || !hasErrorType[*rollout.StoppedError](err) || exitCode(err) != ExitUnreachable {
+		if remaining == 0 || !hasErrorType[*rollout.StoppedError](err) || exitCode(err) != ExitUnreachable ||
+			hasErrorType[*rollout.CheckError](err) {
 			return err
 		}
 		fmt.Fprintf(a.err, "%v\nre-planning without the unreachable cluster\n", err)
@@ -107,7 +108,7 @@ func (a applyCmd) applyOnce(ctx context.Context, approval approvalOptions, skipP
 			if target := safety.FindInterruptedRollback(w.PlanInput(observed)); target != nil {
 				return a.resumeRollback(ctx, w, *target, approval)
 			}
-			plan := planner.Build(w.PlanInput(observed))
+			plan := w.BuildPlan(ctx, observed, planner.Build)
 			a.addRollbackNote(ctx, w, observed, plan)
 			if w.Profile.Client != nil && plan.InstallsDatabase() {
 				clientUsage = w.Profile.Client.Usage()

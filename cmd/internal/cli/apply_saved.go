@@ -100,6 +100,10 @@ func (a applyCmd) applySavedPlan(ctx context.Context, file string, dryRun, skipP
 			return err
 		},
 	})
+	if stopped, isCheck := errors.AsType[*rollout.CheckError](err); isCheck && exitCode(err) == ExitUnsafe &&
+		stopped.Refusals[0].Code == planner.CodePlanChanged {
+		return a.reportStalePlan(file, []planner.Drift{{Code: "disruption", Message: stopped.Refusals[0].Message}})
+	}
 	return a.addSavedPlanHint(file, err)
 }
 
@@ -126,7 +130,11 @@ func (a applyCmd) resumeSavedPlan(ctx context.Context, file string, saved *plann
 	if target := safety.FindInterruptedRollback(w.PlanInput(observed)); target != nil {
 		return a.resumeRollback(ctx, w, *target, approval)
 	}
-	plan, drift := planner.ReplanSaved(saved, w.PlanInput(observed))
+	var drift []planner.Drift
+	plan := w.BuildPlan(ctx, observed, func(in planner.Input) (plan *planner.Plan) {
+		plan, drift = planner.ReplanSaved(saved, in)
+		return plan
+	})
 	if len(drift) > 0 {
 		return preparedPlan{}, a.reportStalePlan(file, drift)
 	}

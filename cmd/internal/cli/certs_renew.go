@@ -42,7 +42,7 @@ func (a certsCmd) renewCertificates(ctx context.Context, approval approvalOption
 				"for %s "+
 				"(spec.tls.mode is \"%s\")", w.File, w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
 		}
-		return preparedPlan{w, observed, planner.BuildRenewal(w.PlanInput(observed))}, nil
+		return preparePlan(ctx, w, observed, planner.BuildRenewal), nil
 	}})
 }
 

@@ -115,6 +115,6 @@ func (a certsCmd) rotateCertificates(ctx context.Context, o rotateOptions) error
 		if observed, err = w.RequestCertRotation(ctx, rotation, newCA); err != nil {
 			return preparedPlan{}, err
 		}
-		return preparedPlan{w, observed, planner.Build(w.PlanInput(observed))}, nil
+		return preparePlan(ctx, w, observed, planner.Build), nil
 	}})
 }

@@ -32,8 +32,6 @@ type changeRequest struct {
 	confirmByName bool
 	// afterApproval, if set, is called after approval, even if the plan is empty.
 	afterApproval func() error
-	// revertsDrill lets the plan run during a split brain, because it only undoes an injected failure.
-	revertsDrill bool
 	// fileStatus, if set, is added to a refusal and describes whether local files were written.
 	fileStatus string
 }
@@ -43,6 +41,13 @@ type preparedPlan struct {
 	clusters *session.Clusters
 	observed []planner.Observation
 	plan     *planner.Plan
+}
+
+// preparePlan builds a plan with the evidence that its steps need.
+func preparePlan(ctx context.Context, w *session.Clusters, observed []planner.Observation,
+	build func(planner.Input) *planner.Plan,
+) preparedPlan {
+	return preparedPlan{w, observed, w.BuildPlan(ctx, observed, build)}
 }
 
 // approvalOptions holds the flags that decide whether a plan runs.
@@ -60,6 +65,7 @@ func addChangeFlags(cmd *cobra.Command, c *approvalOptions) {
 	cmd.Flags().String("notify-command", "", "notification `program` to run when quorate needs user action or exits; for a webhook, set "+
 		"QUORATE_NOTIFY_URL")
 	addReportFlag(cmd)
+	addAssumeSafeFlag(cmd)
 }
 
 func setDryRunUsage(cmd *cobra.Command, usage string) { cmd.Flags().Lookup("dry-run").Usage = usage }
@@ -67,6 +73,16 @@ func setDryRunUsage(cmd *cobra.Command, usage string) { cmd.Flags().Lookup("dry-
 // planAndRun builds and shows a plan, adds it to the report, checks permissions, prompts for approval and runs it. If the run fails, it
 // applies rollout.onFailure.
 func (a *app) planAndRun(ctx context.Context, c changeRequest) error {
+	changedBefore := a.hasChangedClusters
+	err := a.showAndRunPlan(ctx, c)
+	if code := exitCode(err); changedBefore && (code == ExitUnsafe || code == ExitStalePlan) { // those promise that nothing was changed
+		return failure.WithHint(errors.New("an earlier plan of this command changed the clusters, but the next one cannot run: "+
+			strings.ReplaceAll(err.Error(), " (nothing was changed)", "")), nextStepHint(err))
+	}
+	return err
+}
+
+func (a *app) showAndRunPlan(ctx context.Context, c changeRequest) error {
 	if !c.autoApprove && !c.dryRun && !a.inTerminal {
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s requires approval, but standard input is not a terminal",
 			strings.TrimPrefix(a.session.Command, "quorate "))), c.noTerminalHint)
@@ -76,7 +92,6 @@ func (a *app) planAndRun(ctx context.Context, c changeRequest) error {
 	if err != nil {
 		return err
 	}
-	c.refuseDuringSplitBrain(ctx, p)
 	if err := a.showAndRecordPlan(c, p); err != nil {
 		return err
 	}
@@ -100,14 +115,12 @@ func (a *app) planAndRun(ctx context.Context, c changeRequest) error {
 		err = a.session.RunPlan(ctx, p.clusters, p.observed, p.plan,
 			func(lines string) session.RunListener { return a.newProgressReporter(p, lines) })
 	}
-	return cmp.Or(a.applyOnFailurePolicy(ctx, p.clusters, p.plan, err), session.DeferredStepsError(p.plan))
-}
-
-// refuseDuringSplitBrain adds a refusal to the plan if the replicas form separate databases, unless the plan may resolve that.
-func (c changeRequest) refuseDuringSplitBrain(ctx context.Context, p preparedPlan) {
-	if !c.revertsDrill && !p.plan.Destroys && p.plan.Recovery == nil {
-		p.clusters.CheckForSplitBrain(ctx, p.observed, p.plan)
+	if stopped, isCheck := errors.AsType[*rollout.CheckError](err); isCheck { // the new version is not at fault, so nothing is rolled back
+		a.hasChangedClusters = a.hasChangedClusters || !stopped.Unchanged
+		return err
 	}
+	a.hasChangedClusters = a.hasChangedClusters || !p.plan.Empty()
+	return cmp.Or(a.applyOnFailurePolicy(ctx, p.clusters, p.plan, err), session.DeferredStepsError(p.plan))
 }
 
 // showAndRecordPlan shows the plan, and adds it to the report with the initial health of the deployment.

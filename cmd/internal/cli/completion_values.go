@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
@@ -52,6 +53,8 @@ func (a shellCompleter) flagValueCompletion(flag *pflag.Flag) cobra.CompletionFu
 			}
 			return append(out, replicaNames(t)...)
 		})
+	case assumeSafeFlag:
+		return cobra.FixedCompletions(planner.AssumableChecks(), cobra.ShellCompDirectiveNoFileComp)
 	case "mode":
 		return cobra.FixedCompletions(strings.Split(rbacModeNames(), ", "), cobra.ShellCompDirectiveNoFileComp)
 	}

@@ -58,11 +58,8 @@ func (a destroyCmd) destroy(ctx context.Context, name string, deleteData bool, a
 					return p, err
 				}
 			}
-			if deleteData {
-				w.FindRetainedVolumes(ctx, p.observed)
-			}
 			w.IsMaintenance = true
-			p.clusters, p.plan = w, session.BuildPrecheckedPlan(ctx, w, p.observed, func(in planner.Input) *planner.Plan {
+			p.clusters, p.plan = w, w.BuildPlan(ctx, p.observed, func(in planner.Input) *planner.Plan {
 				return planner.BuildDestroy(in, deleteData)
 			})
 			return p, nil

@@ -40,14 +40,13 @@ func (a drillCmd) restoreRegion(ctx context.Context, w *session.Clusters, region
 	if err != nil {
 		return false, err
 	}
-	plan := planner.BuildFailback(w.PlanInput(observed), region, ids)
+	plan := w.BuildPlan(ctx, observed, func(in planner.Input) *planner.Plan { return planner.BuildFailback(in, region, ids) })
 	if err := session.CheckPlanRunnable(plan); err != nil || plan.Empty() {
 		return false, err
 	}
 	fmt.Fprintf(a.err, "the drill was aborted: restoring region %s\n", region)
 	w.Drill = nil // the drill is over
 	return true, a.planAndRun(ctx, changeRequest{
-		revertsDrill:    true,
 		approvalOptions: approvalOptions{autoApprove: true}, buildPlan: func(context.Context) (preparedPlan,
 			error,
 		) {

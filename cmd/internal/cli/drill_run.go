@@ -186,7 +186,8 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 			if err != nil {
 				return p, err
 			}
-			evacuates, p.plan = spec.Evacuates, planner.BuildDrill(p.clusters.PlanInput(p.observed), spec)
+			evacuates = spec.Evacuates
+			p.plan = p.clusters.BuildPlan(ctx, p.observed, func(in planner.Input) *planner.Plan { return planner.BuildDrill(in, spec) })
 			return p, nil
 		},
 		extraCheck: func(ctx context.Context, p preparedPlan) error {

@@ -24,7 +24,7 @@ const (
 	ExitAborted        = 14 // stopped or aborted by a signal
 	ExitRevertFailed   = 15 // an injected failure could not be removed
 	ExitStalePlan      = 16 // the inputs of a saved plan have changed
-	ExitUnreachable    = 17 // a cluster is unreachable
+	ExitUnreachable    = 17 // a cluster is unreachable, or steps were deferred
 	ExitClientFailed   = 18 // the database client failed
 	ExitGoalNotMet     = 19 // the survival goal is not met or cannot be determined, only with status --check
 	ExitSyncTimeout    = 20 // Argo CD or Flux did not sync in time
@@ -48,6 +48,7 @@ func exitCode(err error) int {
 		locked              *kube.LeaseHeldError
 		lost                *kube.LeaseLost
 	)
+	check, isCheck := errors.AsType[*rollout.CheckError](err)
 	switch {
 	case err == nil:
 		return ExitOK
@@ -69,6 +70,10 @@ func exitCode(err error) int {
 		return ExitUnsafe
 	case errors.As(err, &stale):
 		return ExitStalePlan
+	case isCheck && len(check.Refusals) == 0:
+		return ExitUnreachable // like any other deferred step
+	case isCheck && check.Unchanged:
+		return ExitUnsafe
 	case hasErrorType[*gitsync.TimeoutError](err):
 		return ExitSyncTimeout
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, session.ErrInterrupted), errors.Is(err, errNotApproved),

@@ -36,7 +36,6 @@ func (a finalizeCmd) finalizeUpgrade(ctx context.Context, approval approvalOptio
 			return preparedPlan{}, err
 		}
 		w.IsMaintenance = true
-		w.QueryDataVersion(ctx, observed)
-		return preparedPlan{w, observed, planner.BuildFinalize(w.PlanInput(observed))}, nil
+		return preparePlan(ctx, w, observed, planner.BuildFinalize), nil
 	}})
 }

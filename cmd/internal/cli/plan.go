@@ -52,6 +52,7 @@ func planCommand(a *app) *cobra.Command {
 	addExpectsSyncFlag(cmd, a, "assume-sync", "plan for \"quorate apply --wait-for-sync\", before Argo CD or Flux has applied the overlays")
 	cmd.MarkFlagsMutuallyExclusive("assume-sync", "offline")
 	addBackupCommandFlag(cmd)
+	addAssumeSafeFlag(cmd)
 	addReportFlag(cmd)
 	cmd.Flags().StringVarP(&o.outFile, "out", "o", "", "save the plan to this `file` (mode 0600), to run with quorate apply FILE")
 	return cmd
@@ -126,9 +127,8 @@ func (a planCmd) buildPlan(ctx context.Context, o planCommandOptions) (*planner.
 	if err := w.ValidateExcludedRegions(observed); err != nil {
 		return nil, planner.Input{}, err
 	}
+	plan := w.BuildPlan(ctx, observed, planner.Build)
 	in := w.PlanInput(observed)
-	plan := planner.Build(in)
-	w.CheckForSplitBrain(ctx, observed, plan)
 	a.addRollbackNote(ctx, w, observed, plan)
 	return plan, in, a.session.WarnMissingPermissions(ctx, w, observed, plan)
 }

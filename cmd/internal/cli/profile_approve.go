@@ -53,5 +53,5 @@ func planProfileApproval(ctx context.Context, a *app) (preparedPlan, error) {
 	if err != nil {
 		return preparedPlan{}, err
 	}
-	return preparedPlan{w, observed, planner.BuildProfileApproval(w.PlanInput(observed))}, nil
+	return preparePlan(ctx, w, observed, planner.BuildProfileApproval), nil
 }

@@ -80,7 +80,7 @@ func (r *recoveryRun) planRecovery(ctx context.Context, file session.TopologyFil
 			"pass the names of clusters, not regions. Without the flag, the plan lists the clusters that need it")
 	}
 	p.clusters.SnapshotFile, p.clusters.SnapshotDigest = r.snapshotFile, r.request.Snapshot
-	p.plan = planner.BuildRecovery(p.clusters.PlanInput(p.observed), r.request)
+	p.plan = p.clusters.BuildPlan(ctx, p.observed, func(in planner.Input) *planner.Plan { return planner.BuildRecovery(in, r.request) })
 	if recovery := p.plan.Recovery; !recovery.ReplacesData {
 		p.clusters.IsMaintenance = true
 	}

@@ -100,8 +100,7 @@ func (a regionCmd) evacuateRegion(ctx context.Context, region string, o evacuate
 				return preparedPlan{}, err
 			}
 			w.IsMaintenance = true
-			w.QueryDiskHeadroom(ctx, observed)
-			return preparedPlan{w, observed, planner.BuildEvacuate(w.PlanInput(observed), evacuation)}, nil
+			return preparePlan(ctx, w, observed, func(in planner.Input) *planner.Plan { return planner.BuildEvacuate(in, evacuation) }), nil
 		},
 		extraCheck: func(ctx context.Context, p preparedPlan) error {
 			if !o.dryRun {

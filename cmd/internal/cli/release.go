@@ -56,7 +56,7 @@ func (a releaseCmd) releasePartitions(ctx context.Context, names []string, undo 
 		if err != nil {
 			return preparedPlan{}, err
 		}
-		return preparedPlan{w, observed, planner.BuildRelease(w.PlanInput(observed), clusters, undo)}, nil
+		return preparePlan(ctx, w, observed, func(in planner.Input) *planner.Plan { return planner.BuildRelease(in, clusters, undo) }), nil
 	}})
 }
 

@@ -64,14 +64,7 @@ func (a replaceCmd) planReplaceAll(ctx context.Context) (preparedPlan, error) {
 		return preparedPlan{}, err
 	}
 	w.IsMaintenance, w.PartialInput.NewDisks = true, true
-	observed = w.QueryMembers(ctx, observed)
-	w.CheckVolumePermissions(ctx, w.ClusterNames())
-	w.QueryStorageCapabilities(ctx, observed)
-	w.QueryDiskHeadroom(ctx, observed)
-	if all := w.Topology.Replicas(); len(all) > 0 {
-		w.DryRunMemberRemoval(ctx, observed, all[0].ID) // one member is enough to verify the removal command
-	}
-	return preparedPlan{w, observed, session.BuildPrecheckedPlan(ctx, w, observed, planner.BuildReplaceAll)}, nil
+	return preparePlan(ctx, w, observed, planner.BuildReplaceAll), nil
 }
 
 func (a replaceCmd) replaceReplica(ctx context.Context, args []string, declaredLost string, approval approvalOptions) error {
@@ -97,11 +90,7 @@ func (a replaceCmd) replaceReplica(ctx context.Context, args []string, declaredL
 		if declaredLost != "" {
 			w.PartialInput.DeclaredLost = target.Replica
 		}
-		observed = w.QueryMembers(ctx, observed)
-		w.CheckVolumePermissions(ctx, []string{target.Cluster})
-		w.DryRunMemberRemoval(ctx, observed, target.Replica)
-		build := func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, target.Replica) }
-		return preparedPlan{w, observed, session.BuildPrecheckedPlan(ctx, w, observed, build)}, nil
+		return preparePlan(ctx, w, observed, func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, target.Replica) }), nil
 	}})
 }
 

@@ -57,7 +57,7 @@ func (a restartCmd) restartReplicas(ctx context.Context, args []string, abandonP
 			return preparedPlan{}, err
 		}
 		w.IsMaintenance = true
-		return preparedPlan{w, observed, planner.BuildRestart(w.PlanInput(observed), request)}, nil
+		return preparePlan(ctx, w, observed, func(in planner.Input) *planner.Plan { return planner.BuildRestart(in, request) }), nil
 	}})
 }
 

@@ -59,14 +59,16 @@ func (a rollbackCmd) rollback(ctx context.Context, run string, approval approval
 		if err != nil {
 			return preparedPlan{}, err
 		}
-		return a.buildRollbackPlan(w, observed, target), nil
+		return a.buildRollbackPlan(ctx, w, observed, target), nil
 	}})
 }
 
-func (a *app) buildRollbackPlan(w *session.Clusters, observed []planner.Observation, target regions.RollbackTarget) preparedPlan {
+func (a *app) buildRollbackPlan(ctx context.Context, w *session.Clusters, observed []planner.Observation,
+	target regions.RollbackTarget,
+) preparedPlan {
 	fmt.Fprintf(a.err, "rolling back to the topology of run %s (started %s)\n", regions.SafeValue(target.To.ID),
 		target.To.Started.UTC().Format(time.RFC3339))
-	plan := planner.Build(w.PlanInput(observed))
+	plan := w.BuildPlan(ctx, observed, planner.Build)
 	for _, cluster := range w.SkippedClusters {
 		plan.Notes = append(plan.Notes, "the rollback skips cluster "+cluster+", because that cluster is no longer in the topology file")
 	}
@@ -191,7 +193,7 @@ func (a *app) observeAndPlanRollback(ctx context.Context, w *session.Clusters, t
 	if err != nil {
 		return preparedPlan{}, err
 	}
-	return a.buildRollbackPlan(back, observed, target), nil
+	return a.buildRollbackPlan(ctx, back, observed, target), nil
 }
 
 // resumeRollback finishes an interrupted automatic rollback, and returns errRolledBack if that succeeds. In a dry run, it returns the plan

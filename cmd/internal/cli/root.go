@@ -20,6 +20,8 @@ import (
 
 // app is the state of one invocation: the process, its settings and its session.
 type app struct {
+	// hasChangedClusters is set once a run of this command may have changed something.
+	hasChangedClusters bool
 	*process
 	settings    *viper.Viper
 	log         *slog.Logger
@@ -119,6 +121,7 @@ func (a *app) loadSettings(cmd *cobra.Command) error {
 	a.log = slog.New(a.newLogHandler(cmd, level))
 	a.session = a.newSession(cmd.CommandPath())
 	a.session.AlsoRead = a.extraReadableDirs(cmd.Flags())
+	a.session.PlanOptions.AssumeSafe = assumedSafeChecks(cmd)
 	return a.beginReport(cmd)
 }
 

@@ -87,7 +87,7 @@ func (a scaleCmd) scale(ctx context.Context, targets []string, approval approval
 				a.allowExternalPrograms(!approval.dryRun)); err != nil {
 				return p, err
 			}
-			p.plan = planner.Build(p.clusters.PlanInput(p.observed))
+			p.plan = p.clusters.BuildPlan(ctx, p.observed, planner.Build)
 			return p, nil
 		},
 		showPlan: func(plan *planner.Plan) error { return a.showEditAndPlan(e, plan, approval.dryRun) },

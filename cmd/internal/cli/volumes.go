@@ -121,10 +121,9 @@ func (a volumesCmd) deleteRetainedPVCs(ctx context.Context, names []string, appr
 		if err != nil {
 			return preparedPlan{}, err
 		}
-		w.FindRetainedVolumes(ctx, observed)
 		w.IsMaintenance = true
 		build := func(in planner.Input) *planner.Plan { return planner.BuildDeleteRetainedPVCs(in, names) }
-		return preparedPlan{w, observed, session.BuildPrecheckedPlan(ctx, w, observed, build)}, nil
+		return preparePlan(ctx, w, observed, build), nil
 	}})
 }
 

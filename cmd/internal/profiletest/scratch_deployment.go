@@ -66,7 +66,7 @@ func (d *scratchDeployment) Apply(ctx context.Context, extra int) error {
 	if err != nil {
 		return err
 	}
-	return d.runPlan(ctx, w, observed, planner.Build(w.PlanInput(observed)))
+	return d.runPlan(ctx, w, observed, planner.Build)
 }
 
 func (d *scratchDeployment) Restart(ctx context.Context) error {
@@ -74,7 +74,7 @@ func (d *scratchDeployment) Restart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return d.runPlan(ctx, w, observed, planner.BuildRestart(w.PlanInput(observed), planner.Restart{}))
+	return d.runPlan(ctx, w, observed, func(in planner.Input) *planner.Plan { return planner.BuildRestart(in, planner.Restart{}) })
 }
 
 func (d *scratchDeployment) Replace(ctx context.Context, id regions.ReplicaID) error {
@@ -82,14 +82,13 @@ func (d *scratchDeployment) Replace(ctx context.Context, id regions.ReplicaID) e
 	if err != nil {
 		return err
 	}
-	observed = w.QueryMembers(ctx, observed)
-	w.DryRunMemberRemoval(ctx, observed, id)
-	build := func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, id) }
-	return d.runPlan(ctx, w, observed, session.BuildPrecheckedPlan(ctx, w, observed, build))
+	return d.runPlan(ctx, w, observed, func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, id) })
 }
 
-func (d *scratchDeployment) runPlan(ctx context.Context, w *session.Clusters, observed []planner.Observation, plan *planner.Plan) error {
-	w.CheckForSplitBrain(ctx, observed, plan)
+func (d *scratchDeployment) runPlan(ctx context.Context, w *session.Clusters, observed []planner.Observation,
+	build func(planner.Input) *planner.Plan,
+) error {
+	plan := w.BuildPlan(ctx, observed, build)
 	if len(plan.Refusals) > 0 {
 		reasons := lists.Map(plan.Refusals, func(r planner.Refusal) string { return r.Message + " [" + r.Code + "]" })
 		return errors.New("the plan was refused:\n" + strings.Join(reasons, "\n"))

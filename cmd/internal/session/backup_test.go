@@ -47,7 +47,7 @@ func TestRecordedBackupSatisfiesRequireBackupUnlessCommandIsSet(t *testing.T) {
 		}
 		w := &Clusters{Deployment: &Deployment{Topology: topology, Profile: profile}, Now: func() time.Time { return now }}
 		w.PartialInput.ReadOnly = true // the state ConfigMaps need no pods/exec
-		w.findLatestBackup(t.Context(), observed)
+		w.PartialInput.Backup = w.findLatestBackup(t.Context(), w.PlanInput(observed))
 		return w.PartialInput.Backup
 	}
 	assert.DeepEqual(t, find(2), planner.Backup{Asked: true, Ended: backup.At})

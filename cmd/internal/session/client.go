@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/certissuer"
 	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -50,6 +51,10 @@ type Clusters struct {
 	tombstones       tombstoneAccess
 	kubeletCache     sync.Map // kubeletResponse by cluster and node
 	skipKubelets     bool
+	// comparesOverlays is set once an observation has diffed the overlays, and collected the evidence for an apply.
+	comparesOverlays bool
+	// wasUnreachable is set while a run builds its plan again. It has, for each cluster that was unreachable, whether to try it briefly.
+	wasUnreachable map[string]bool
 }
 
 // ObserveOptions controls how the clusters are observed.
@@ -232,7 +237,10 @@ func (d *Deployment) databaseContainer() string {
 // PlanInput returns the complete input for a plan.
 func (w *Clusters) PlanInput(observed []planner.Observation) planner.Input {
 	in := w.OfflinePlanInputWith(w.PartialInput)
-	in.Observed, in.Replication, in.Now, in.GoesBack = observed, w.ReplicationRules(), w.Now(), w.RollbackFrom != ""
+	in.Observed, in.Now, in.GoesBack = observed, w.Now(), w.RollbackFrom != ""
+	if in.Evidence[evidence.Replication].Status == evidence.NotQueried {
+		in = w.withCachedReplicationRules(in)
+	}
 	in.QueriesSkippedIn = w.profileGuard.deniedClusters()
 	return in
 }

@@ -17,52 +17,28 @@ import (
 
 const backupCommandTimeout = time.Minute
 
-// QueryDataVersion queries the version of the database's data, regardless of the plan.
-func (w *Clusters) QueryDataVersion(ctx context.Context, observed []planner.Observation) {
-	in := w.PlanInput(observed)
-	if spec := in.EffectiveProfile().Upgrade.Finalization; spec != nil {
-		w.PartialInput.DataVersion = w.database().DataVersion(ctx, in, spec.Version)
-	}
-}
-
-// checkBackupIfRequired finds the latest backup if rollout.requireBackup applies to this plan.
-func (w *Clusters) checkBackupIfRequired(ctx context.Context, observed []planner.Observation) {
-	w.PartialInput.Backup = planner.Backup{Waived: w.RollbackFrom != ""}
-	if planner.NeedsBackup(w.PlanInput(observed)) {
-		w.findLatestBackup(ctx, observed)
-	}
-}
-
-// checkBackupForDrill finds the latest backup for a drill, which requires one even if the topology has no changes.
-func (w *Clusters) checkBackupForDrill(ctx context.Context, d planner.Drill, observed []planner.Observation) {
-	if w.Topology.Spec.Rollout.MaxBackupAge() > 0 || d.Fault == planner.FaultFullRestart && !d.SkipBackupCheck {
-		w.findLatestBackup(ctx, observed)
-	}
-}
-
-func (w *Clusters) findLatestBackup(ctx context.Context, observed []planner.Observation) {
+// findLatestBackup runs rollout.backupCommand if the user allows that, or else reads the time from the state ConfigMaps or the database.
+func (w *Clusters) findLatestBackup(ctx context.Context, in planner.Input) (backup planner.Backup) {
 	var err error
 	switch command := w.Topology.Spec.Rollout.BackupCommand; {
 	case len(command) > 0 && !w.AllowPrograms:
-		w.PartialInput.Backup.Unasked = command
-		return
+		return planner.Backup{Unasked: command}
 	case len(command) > 0:
-		w.PartialInput.Backup.Ended, err = w.runBackupCommand(ctx, command)
+		backup.Ended, err = w.runBackupCommand(ctx, command)
 	case w.Profile.Snapshots != nil:
-		w.PartialInput.Backup.Ended, err = w.recordedBackupTime(observed)
-	case w.PartialInput.ReadOnly:
-		return
+		backup.Ended, err = w.recordedBackupTime(in.Observed)
+	case in.ReadOnly:
+		return backup
 	default:
-		w.PartialInput.Backup.Ended, err = w.queryLatestBackupTime(ctx, observed)
+		backup.Ended, err = w.queryLatestBackupTime(ctx, in.Observed)
 		if isForbidden(err) && !w.AllowPrograms { // the user who plans may have fewer permissions than the one who applies
-			w.PartialInput.Backup.Forbidden = true
-			return
+			return planner.Backup{Forbidden: true}
 		}
 	}
-	w.PartialInput.Backup.Asked = true
-	if err != nil {
-		w.PartialInput.Backup.Problem = err.Error()
+	if backup.Asked = true; err != nil {
+		backup.Problem = err.Error()
 	}
+	return backup
 }
 
 // recordedBackupTime returns the time of the latest qualifying `quorate backup create`, or the zero time if there is none.

@@ -1,8 +1,10 @@
 package session
 
 import (
+	"cmp"
 	"context"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -11,9 +13,9 @@ import (
 // the regions.
 func (w *Clusters) EffectiveReplicationRules(ctx context.Context, observed []planner.Observation) []regions.ReplicationRule {
 	in := w.PlanInput(observed)
-	if hook := planner.PlacementQuery(in); hook != nil {
-		placement, _ := w.database().Placement(ctx, in, *hook)
-		in.Placing = &placement
+	if planner.PlacementQuery(in) != nil {
+		in = w.CollectEvidence(ctx, observed, evidence.Placement)
+		in.Placing = cmp.Or(in.Placing, &regions.RangePlacement{Unknown: true})
 	}
 	return planner.EffectiveReplicationRules(in)
 }

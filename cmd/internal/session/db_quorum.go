@@ -11,12 +11,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// queryQuorumIfNeeded checks for quorum on every replica that may be running, if too few replicas are ready and some are missing.
-func (w *Clusters) queryQuorumIfNeeded(ctx context.Context, in planner.Input) []answers.QuorumStatus {
-	running := planner.ReplicasToQueryForQuorum(in)
-	if len(running) == 0 || in.ReadOnly {
-		return nil
-	}
+// queryQuorum checks for quorum on every replica that may be running.
+func (w *Clusters) queryQuorum(ctx context.Context, in planner.Input, running []regions.ReplicaID) []answers.QuorumStatus {
 	cancelNotice := (&noticePrinter{out: w.Narration}).printFuncIfSlow(func() string {
 		return fmt.Sprintf("too few replicas are ready; querying %d replicas to check whether the database has quorum", len(running))
 	})

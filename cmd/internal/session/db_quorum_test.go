@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -120,12 +121,12 @@ func TestQuorumIsQueriedOnEveryRunningReplica(t *testing.T) {
 	t.Parallel()
 	const none = "ERROR: query execution canceled due to statement timeout\nSQLSTATE: 57014"
 	w, observed := newClustersForServer(t, newFakeExecServer(t, map[string]string{"bank-0": none, "bank-2": ""})), oneSurvivingCluster()
-	got := w.queryQuorumIfNeeded(t.Context(), w.PlanInput(observed))
+	got := w.CollectEvidence(t.Context(), observed, evidence.Quorum).Quorum
 	assert.Equal(t, len(got), 3)
 	assert.DeepEqual(t, got[0], answers.QuorumStatus{Replica: observed[0].State.Pods[0].ID})
 	assert.Assert(t, !got[1].Serves && got[1].Problem != "" && !strings.Contains(got[1].Problem, "--execute"), "%+v", got[1])
 	assert.Assert(t, got[2].Serves, "%+v", got[2])
 
 	w.PartialInput.ReadOnly = true
-	assert.Equal(t, len(w.queryQuorumIfNeeded(t.Context(), w.PlanInput(observed))), 0, "a read-only plan ran commands")
+	assert.Equal(t, len(w.CollectEvidence(t.Context(), observed, evidence.Quorum).Quorum), 0, "a read-only plan ran commands")
 }

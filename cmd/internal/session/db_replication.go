@@ -5,7 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -17,6 +19,7 @@ import (
 type replicationCache struct {
 	mu        sync.Mutex
 	rules     []regions.ReplicationRule
+	result    evidence.Result
 	queriedAt time.Time // the time of the first attempt, successful or not
 }
 
@@ -35,14 +38,24 @@ const dbQueryTimeout = dbclient.PlanningTimeout
 // EnableVoterQuery makes every observation query the database's replication factor.
 func EnableVoterQuery(w *Clusters) { w.alwaysQueryVoters = true }
 
-// ReplicationRules returns the replication rules that the database reported, if any.
-func (w *Clusters) ReplicationRules() []regions.ReplicationRule {
+// withCachedReplicationRules adds the result of the query that ran while the clusters were observed, if it did.
+func (w *Clusters) withCachedReplicationRules(in planner.Input) planner.Input {
 	w.replicationCache.mu.Lock()
 	defer w.replicationCache.mu.Unlock()
-	return w.replicationCache.rules
+	if in.Replication = w.replicationCache.rules; w.replicationCache.result.Status != evidence.NotQueried {
+		in.Evidence = in.Evidence.With(evidence.Replication, w.replicationCache.result)
+	}
+	return in
 }
 
-// queryReplicationRules queries one replica of a cluster. On failure, the topology's voter count applies.
+// store keeps the first rules that a cluster reports. The caller must hold the mutex.
+func (r *replicationCache) store(rules []regions.ReplicationRule, err error) {
+	if r.rules == nil {
+		r.rules, r.result = rules, collector.Classify(err, isForbidden)
+	}
+}
+
+// queryReplicationRules queries one replica of a cluster, while the other clusters are still being read.
 func (w *Clusters) queryReplicationRules(ctx context.Context, state regions.ClusterState) {
 	pod, found := w.database().ReadyPod(state)
 	if answers.VoterCountHook(w.Profile.Hooks) == nil || !found || !regions.DatabaseHasData(w.Topology, []regions.ClusterState{state}) {
@@ -59,15 +72,14 @@ func (w *Clusters) queryReplicationRules(ctx context.Context, state regions.Clus
 		w.replicationCache.rules, w.replicationCache.queriedAt = nil, now
 	}
 	if w.stragglers == nil {
-		w.replicationCache.rules = w.database().ReplicationRules(ctx, pod, hooks)
+		w.replicationCache.store(w.database().ReplicationRules(ctx, pod, hooks))
 		return
 	}
 	// A status lets the other clusters query too, because a hung replica is recognised by comparison with its peers.
 	w.replicationCache.mu.Unlock()
-	rules := w.database().ReplicationRules(ctx, pod, hooks)
-	if w.replicationCache.mu.Lock(); w.replicationCache.rules == nil {
-		w.replicationCache.rules = rules
-	}
+	rules, err := w.database().ReplicationRules(ctx, pod, hooks)
+	w.replicationCache.mu.Lock()
+	w.replicationCache.store(rules, err)
 }
 
 // hooksForCluster returns the commands that the replicas of one cluster can run. It avoids PlanInput, which reads the overlays, because

@@ -3,9 +3,10 @@ package session
 import (
 	"context"
 	"fmt"
-	"slices"
 
+	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/planner"
@@ -19,35 +20,16 @@ func (w *Clusters) reportingClient() dbclient.Client {
 	return client
 }
 
-// statesToReport returns the reachable clusters of an installed database. It omits a context that points to the wrong cluster, where
-// another deployment would look like a split brain.
-func statesToReport(in planner.Input) []regions.ClusterState {
-	states := planner.ReachableStates(in.Observed)
-	if in.ReadOnly || !regions.DatabaseHasData(in.Topology, states) {
-		return nil
-	}
-	wrong := lists.Map(in.WrongClusters(), func(r planner.Refusal) string { return r.Cluster })
-	return lists.Filter(states, func(s regions.ClusterState) bool { return !slices.Contains(wrong, s.Cluster) })
-}
-
 // QueryReportsForStatus returns what the running replicas report about themselves. Without a cheap local query, it returns nil if enough
 // pods are ready and all clusters report the recorded database ID.
 func (w *Clusters) QueryReportsForStatus(ctx context.Context, observed []planner.Observation) []regions.ReplicaReport {
 	in := w.PlanInput(observed)
-	profile, states := in.EffectiveProfile(), statesToReport(in)
+	profile, states := in.EffectiveProfile(), collector.StatesToReport(in)
 	if profile.Hooks.OwnStatus == nil &&
 		quorum.Assess(quorum.Input{Topology: w.Topology, States: states, Replication: in.Replication}).Verdict == quorum.Presumed {
-		return w.reportingClient().ReportsIfIdentitiesDiffer(ctx, profile, states)
+		return w.CollectEvidence(ctx, observed, evidence.Identities).Reports
 	}
 	return w.reportingClient().ReplicaReports(ctx, profile, states)
-}
-
-// CheckForSplitBrain queries the replicas, and adds a refusal to the plan if they form separate databases.
-func (w *Clusters) CheckForSplitBrain(ctx context.Context, observed []planner.Observation, plan *planner.Plan) {
-	in := w.PlanInput(observed)
-	in.Reports = w.reportingClient().ReportsIfIdentitiesDiffer(ctx, in.EffectiveProfile(), statesToReport(in))
-	in.QueriesSkippedIn = w.profileGuard.deniedClusters()
-	planner.AddQuorumFindings(plan, in)
 }
 
 // CheckHealthGivenReports is CheckDatabaseHealth, unless the reports show that a member of a single quorum group is unavailable. The

@@ -72,16 +72,8 @@ func isolationForFault(fault planner.Fault, blockedCIDRs []string) kube.Isolatio
 	}
 }
 
-// PrepareDrill gathers a drill's preconditions: the latest backup, the database's configuration, the free space on the remaining volumes,
-// and the traffic that NetworkPolicies allow.
+// PrepareDrill adds the NetworkPolicies that would defeat the drill's network partition.
 func (w *Clusters) PrepareDrill(ctx context.Context, d planner.Drill, observed []planner.Observation) (planner.Drill, error) {
-	w.checkBackupForDrill(ctx, d, observed)
-	if d.Fault == planner.FaultFullRestart {
-		w.readNamedConfigMaps(ctx, planner.RunningConfigMaps(w.PlanInput(observed)))
-	}
-	if d.KeepsReplicasDown() {
-		w.QueryDiskHeadroom(ctx, observed)
-	}
 	var err error
 	d.Openings, err = w.findNetworkPolicyLeaks(ctx, d, observed)
 	return d, err

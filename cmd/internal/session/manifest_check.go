@@ -1,13 +1,11 @@
 package session
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"strings"
-	"sync"
 
 	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/kustomize"
@@ -134,39 +132,4 @@ func (d *Deployment) findMisdirectedPatches(c regions.Cluster, overlay kustomize
 		}
 	}
 	return out
-}
-
-// readConfigMaps reads the ConfigMaps that configure the database and are not in the overlays. If one may not be read, the plan treats
-// its settings as unknown.
-func (w *Clusters) readConfigMaps(ctx context.Context, observed []planner.Observation) {
-	w.readNamedConfigMaps(ctx, planner.ConfigMapsToRead(w.PlanInput(observed)))
-}
-
-func (w *Clusters) readNamedConfigMaps(ctx context.Context, byCluster map[string][]string) {
-	found := map[string][]map[string]any{}
-	var group sync.WaitGroup
-	var mu sync.Mutex
-	for cluster, names := range byCluster {
-		group.Go(func() {
-			c, scope := w.clientAndScope(cluster)
-			for _, name := range names {
-				read, err := c.ReadConfigMap(ctx, scope.Namespace, name)
-				if err != nil || !read.Exists {
-					w.Log.DebugContext(ctx, "could not read ConfigMap", "cluster", cluster, "name", name, "err", err)
-					continue
-				}
-				data := map[string]any{}
-				for key, value := range read.Data {
-					data[key] = value
-				}
-				mu.Lock()
-				found[cluster] = append(found[cluster], map[string]any{
-					"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": name}, "data": data,
-				})
-				mu.Unlock()
-			}
-		})
-	}
-	group.Wait()
-	w.PartialInput.ConfigMaps = found
 }

@@ -118,7 +118,10 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	if compare && !w.PartialInput.ReadOnly {
 		w.EnableSecretReads() // the plan may be applied
 	}
-	if !compare {
+	if compare {
+		w.comparesOverlays = true
+		w.forgetEvidence()
+	} else {
 		w.stragglers.reset()
 		w.sizePrefetches.Clear()
 	}
@@ -137,15 +140,8 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	if planner.SetTrustAnnotation(planner.WithoutRemovedClusters(w.PlanInput(out))) {
 		return w.Observe(ctx, compare) // the pod templates include the number of CA changes, which is known only now
 	}
-	out = w.queryForMembershipChanges(ctx, out)
-	w.queryForPlan(ctx, out)
 	w.checkUserProvidedSecrets(ctx, out)
-	w.readConfigMaps(ctx, out)
-	w.checkBackupIfRequired(ctx, out)
-	w.QueryStorageCapabilities(ctx, out)
-	if w.PartialInput.Prechecks = nil; planner.NeedsPrecheck(w.PlanInput(out)) {
-		w.runPrechecks(ctx, out, planner.Build)
-	}
+	w.keepEvidence(w.collector().ForApply(ctx, w.PlanInput(out)), out)
 	return out, nil
 }
 
@@ -218,9 +214,17 @@ func (w *Clusters) shouldQueryVoters(cluster string, compare bool) bool {
 
 // ObserveCluster observes one cluster.
 func (w *Clusters) ObserveCluster(ctx context.Context, name string, compare bool) planner.Observation {
-	if w.Timeout > 0 {
+	timeout := w.Timeout
+	if retry, was := w.wasUnreachable[name]; retry {
+		timeout = lostClusterTimeout
+	} else if was {
+		return planner.Observation{
+			Cluster: name, Unreachable: "it was unreachable when the run started", State: regions.ClusterState{Cluster: name},
+		}
+	}
+	if timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, w.Timeout)
+		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	ctx, cancel := context.WithCancel(ctx)

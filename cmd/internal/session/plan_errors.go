@@ -91,7 +91,11 @@ func CheckPlanRunnable(plan *planner.Plan) error {
 // the topology after the run.
 func DeferredStepsError(plan *planner.Plan) error {
 	unreachable, terminating := plan.UnreachableClusters(), plan.ClustersWithTerminatingNamespace()
+	unknown := slices.IndexFunc(plan.Unknown, func(u planner.UnknownResult) bool { return u.Defers })
 	switch {
+	case unknown >= 0:
+		u := plan.Unknown[unknown]
+		return failure.WithHint(failure.UnreachableClusters(errors.New("some steps were deferred, because "+u.String())), u.Hint())
 	case len(plan.Held) == 0 && (len(unreachable)+len(terminating) == 0 || slices.ContainsFunc(plan.Steps, completesRequest)):
 		return nil
 	case len(unreachable) == 0 && len(terminating) > 0:

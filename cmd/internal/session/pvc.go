@@ -2,38 +2,26 @@ package session
 
 import (
 	"context"
-	"slices"
-	"sync"
 
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
 
-// CheckVolumePermissions finds the clusters in which the user may not retain volumes under new PVC names. A failed check does not count
-// as a denial, so it never makes a plan leave PVCs in place.
-func (w *Clusters) CheckVolumePermissions(ctx context.Context, clusters []string) {
-	denied := make([]string, len(clusters))
-	var group sync.WaitGroup
-	for i, name := range clusters {
-		cluster, known := w.Topology.ClusterByName(name)
-		if !known {
-			continue
-		}
-		group.Go(func() {
-			target := access.TargetCluster{Deployment: w.Topology.Metadata.Name, Namespace: cluster.Namespace}
-			missing, err := w.ByName[name].MissingPermissions(ctx, append(access.PermissionsOf(access.Requirements(access.Volumes,
-				target)), access.LockPermission(target)))
-			if err != nil {
-				w.Log.DebugContext(ctx, "could not check permissions on volumes", "cluster", name, "err", err)
-			}
-			if access.LacksVolumePermissions(target, missing) {
-				denied[i] = name
-			}
-		})
+// deniesVolumeAccess reports whether the user may not retain volumes under new PVC names. A failed check counts as permitted, because the
+// dry runs of the plan's writes test that too.
+func (w *Clusters) deniesVolumeAccess(ctx context.Context, name string) bool {
+	cluster, known := w.Topology.ClusterByName(name)
+	if !known {
+		return false
 	}
-	group.Wait()
-	w.PartialInput.VolumesDenied = slices.DeleteFunc(denied, func(name string) bool { return name == "" })
+	target := access.TargetCluster{Deployment: w.Topology.Metadata.Name, Namespace: cluster.Namespace}
+	missing, err := w.ByName[name].MissingPermissions(ctx, append(access.PermissionsOf(access.Requirements(access.Volumes, target)),
+		access.LockPermission(target)))
+	if err != nil {
+		w.Log.DebugContext(ctx, "could not check permissions on volumes", "cluster", name, "err", err)
+	}
+	return access.LacksVolumePermissions(target, missing)
 }
 
 var (

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -92,7 +93,7 @@ func (w *Clusters) replaceTopology(t *regions.Topology) {
 // requeryReplicationRules discards the cached rules, which may come from the database of a tombstoned cluster.
 func (w *Clusters) requeryReplicationRules(ctx context.Context, observed []planner.Observation, compare bool) {
 	w.replicationCache.mu.Lock()
-	w.replicationCache.rules, w.replicationCache.queriedAt = nil, time.Time{}
+	w.replicationCache.rules, w.replicationCache.result, w.replicationCache.queriedAt = nil, evidence.Result{}, time.Time{}
 	w.replicationCache.mu.Unlock()
 	for _, state := range planner.ReachableStates(observed) {
 		if w.shouldQueryVoters(state.Cluster, compare) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -41,7 +42,7 @@ func (s *Session) ObserveForRecovery(ctx context.Context, file TopologyFile, sel
 		return nil, nil, nil, err
 	}
 	w.IsMaintenance = len(regions.ClustersBeingRemoved(w.Topology)) > 0 // the file does not describe the result
-	w.PartialInput.Reports = w.database().ReplicaReports(ctx, w.PlanInput(observed).EffectiveProfile(), planner.ReachableStates(observed))
+	w.keepEvidence(w.CollectEvidence(ctx, observed, evidence.Reports), observed)
 	return w, observed, lost, context.Cause(ctx)
 }
 
@@ -55,6 +56,8 @@ func (s *Session) BuildRemainingDeployment(file TopologyFile, selection LostClus
 
 // observeRemainingClusters diffs the clusters against their overlays, but skips the queries of an apply, which need a quorum.
 func (w *Clusters) observeRemainingClusters(ctx context.Context) ([]planner.Observation, error) {
+	w.comparesOverlays = true
+	w.forgetEvidence()
 	observed, err := w.observeAllClusters(ctx, true)
 	if err != nil {
 		return nil, err
@@ -64,9 +67,24 @@ func (w *Clusters) observeRemainingClusters(ctx context.Context) ([]planner.Obse
 		return w.observeRemainingClusters(ctx) // as in Observe
 	}
 	w.checkUserProvidedSecrets(ctx, observed)
-	w.readConfigMaps(ctx, observed)
-	w.FindRetainedVolumes(ctx, observed)
+	w.keepEvidence(w.CollectEvidence(ctx, observed, evidence.ConfigMaps, evidence.RetainedVolumes), observed)
 	return observed, nil
+}
+
+// observeAgainForRecovery repeats ObserveForRecovery with the same lost clusters.
+func (w *Clusters) observeAgainForRecovery(ctx context.Context) ([]planner.Observation, error) {
+	lost := slices.Clone(w.removedClusters.known)
+	if err := w.setRemovedClusters(nil); err != nil {
+		return nil, err
+	}
+	remaining, err := w.observeRemainingClusters(ctx)
+	if err == nil {
+		err = w.setRemovedClusters(lost)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return w.observeRemovedClusters(ctx, remaining)
 }
 
 func (l LostClusterSelection) selects(cluster, region string) bool {

@@ -78,7 +78,7 @@ func (s *Session) ObserveForRollback(ctx context.Context, current *Clusters, tar
 		w.PartialInput = planner.Input{
 			Again: true, ReadOnly: w.PartialInput.ReadOnly, ExpectNodes: w.PartialInput.ExpectNodes, Rebuilt: w.PartialInput.Rebuilt,
 			LeaveClaims: w.PartialInput.LeaveClaims, AllowRemoval: w.PartialInput.AllowRemoval,
-			PromptsForRemoval:    w.PartialInput.PromptsForRemoval,
+			AssumeSafe: w.PartialInput.AssumeSafe, PromptsForRemoval: w.PartialInput.PromptsForRemoval,
 			SkipDataVolumeChecks: w.PartialInput.SkipDataVolumeChecks, AllowVotingChange: w.PartialInput.AllowVotingChange,
 		}
 	})
@@ -100,7 +100,7 @@ func (s *Session) SuggestRollback(ctx context.Context, w *Clusters, observed []p
 	}
 	defer rollback.CloseTunnels()
 	rollback.PartialInput.ReadOnly, rollback.PartialInput.PromptsForRemoval = false, true
-	if plan := planner.Build(rollback.database().QueryVersionAndSpace(ctx, rollback.PlanInput(reobserved))); len(plan.Refusals) > 0 ||
+	if plan := planner.Build(rollback.withVersionAndSizes(ctx, reobserved)); len(plan.Refusals) > 0 ||
 		plan.Empty() {
 		return nil
 	}

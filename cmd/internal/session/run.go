@@ -36,6 +36,7 @@ func (s *Session) RunPlan(
 	ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan, newListener func(banner string) RunListener,
 ) (err error) {
 	w.profileGuard.allowForRun(plan)
+	checks := evidencePort{w, observed, w.removedClusters.rediscover}
 	defer w.removedClusters.freeze()()
 	defer w.Drill.startProbes(ctx, plan, &newListener)()
 	ctx, stop, done := s.withGracefulInterrupt(ctx)
@@ -77,6 +78,7 @@ func (s *Session) RunPlan(
 	}),
 		s.newNotifier(plan.Deployment, run, tsigKeyEnvVars(w.Topology)...)
 	ports.Journal, ports.Emit = journal.New(file, run, s.Now), func(e rollout.Event) { listener.Event(e); notifications.handleEvent(e) }
+	ports.Planner, ports.ConfigMaps = checks, checks
 	work := rollout.RunConfig{
 		Run: run, By: record, TopologyText: text, Changes: planner.IntendedChanges(w.PlanInput(observed), plan),
 		Topology: w.Topology, Profile: w.PlanInput(observed).EffectiveProfile(), Desired: w.Desired,

@@ -22,11 +22,11 @@ func TestBackupCommandRunsOnlyWhenAllowed(t *testing.T) {
 	subprocess.WriteShellScript(t, filepath.Join(dir, "last"), "echo 1772420400")
 	w := &Clusters{Deployment: &Deployment{File: filepath.Join(dir, "topology.yaml"), Topology: &regions.Topology{}}}
 	w.Topology.Spec.Rollout.BackupCommand = []string{"./last"}
-	w.findLatestBackup(t.Context(), nil)
+	w.PartialInput.Backup = w.findLatestBackup(t.Context(), planner.Input{})
 	assert.DeepEqual(t, w.PartialInput.Backup, planner.Backup{Unasked: []string{"./last"}})
 	w.PartialInput.Backup = planner.Backup{}
 	w.AllowPrograms = true
-	w.findLatestBackup(t.Context(), nil)
+	w.PartialInput.Backup = w.findLatestBackup(t.Context(), planner.Input{})
 	assert.DeepEqual(t, w.PartialInput.Backup, planner.Backup{Asked: true, Ended: time.Unix(1772420400, 0)})
 }
 

@@ -54,7 +54,7 @@ func (r *runState) hasFailedHealthCheck() bool { return r.health != nil && r.hea
 // DescribeUnknownTolerance returns the text that replaces the fault tolerance if h.Unsure is set.
 func DescribeUnknownTolerance(h *rollout.Health) string {
 	if h.HealthCheckFailed {
-		return "unknown, because the last database health check did not pass"
+		return "unknown, because the last health check or safety check did not pass"
 	}
 	return "unknown until the database reports that all data is fully replicated"
 }

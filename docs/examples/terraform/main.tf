@@ -50,6 +50,19 @@ variable "allow_removal" {
   }
 }
 
+variable "assume_safe" {
+  description = "Safety checks to skip if their queries fail. An unsafe result still stops the rollout. Set it for a single run."
+  type        = list(string)
+  default     = []
+  nullable    = false
+
+  # The names become part of a shell command.
+  validation {
+    condition     = alltrue([for name in var.assume_safe : can(regex("^[a-z][a-z-]*$", name))])
+    error_message = "Each entry must be the name of a safety check, such as quorum."
+  }
+}
+
 variable "report" {
   description = "Path of a report that each rollout writes: .html, .json, or .xml for JUnit. By default, no report is written."
   type        = string
@@ -73,7 +86,11 @@ data "external" "desired" {
 locals {
   desired = data.external.desired.result
 
-  apply_flags = concat(formatlist("--allow-removal %s", var.allow_removal), var.report == "" ? [] : ["--report \"$REPORT\""])
+  apply_flags = concat(
+    formatlist("--allow-removal %s", var.allow_removal),
+    formatlist("--assume-safe %s", var.assume_safe),
+    var.report == "" ? [] : ["--report \"$REPORT\""],
+  )
 }
 
 # Represents the installed deployment. Never rename it or give it replacement triggers: replacing it runs quorate destroy.

@@ -1,0 +1,108 @@
+package planner
+
+import (
+	"slices"
+
+	"quorate.dev/quorate/regions"
+)
+
+// effects is a set of things that a step does. Safety checks attach to effects, and effects follow from Traits, so a new step kind or
+// operation gets its checks without naming them.
+type effects uint32
+
+const (
+	effectTakesDown            effects = 1 << iota // stops or restarts replicas, or may cut them off
+	effectPlannedOutage                            // takes replicas down on purpose, up to a whole region
+	effectStartsPods                               // creates a pod that runs the database
+	effectChangesTemplate                          // moves a replica to another pod template
+	effectRemovesMember                            // removes a member, or commits the run to that
+	effectGivesUpVolume                            // deletes a volume, or takes it from its replica
+	effectIrreversible                             // cannot be undone
+	effectFinalizes                                // raises the data version
+	effectAppliesTopology                          // applies an overlay
+	effectResizesVolume                            // expands a PVC, or changes the size of new ones
+	effectRecreatesStatefulSet                     // deletes a StatefulSet whose pods keep running
+	effectDeletesObjects                           // deletes objects
+	effectReleasesPartition                        // lets the StatefulSet controller restart pods, or ends that
+	effectNeedsBackup                              // rollout.requireBackup applies
+	effectBeginsRecovery                           // starts to continue without lost clusters, or to replace all data
+	effectCleansUp                                 // cleans up a tombstoned cluster, or drops its tombstone
+	everyPlan                                      // matches every step, and a plan without steps
+)
+
+func (s Step) effects() effects {
+	t, p := s.Traits(), s.Payload
+	var out effects
+	for _, e := range [...]struct {
+		effect effects
+		has    bool
+	}{
+		{effectTakesDown, s.Disruptive() || t.Replicas == EffectRestarts || t.Replicas == EffectStops || t.Reroutes},
+		{effectPlannedOutage, t.Calm && s.Disruptive()},
+		{effectStartsPods, t.Replicas == EffectRestarts || t.Replicas == EffectAdds},
+		{effectChangesTemplate, t.Renews && t.Replicas == EffectRestarts},
+		{effectRemovesMember, removesMember(s) || t.PreparesRemoval || s.StopsOnPause()},
+		{effectGivesUpVolume, t.KeepsDisks || t.Destroys || t.MovesVolumes},
+		{effectIrreversible, t.Final != ""},
+		{effectFinalizes, t.News == regions.ChangeFinalized},
+		{effectAppliesTopology, t.Overlay},
+		{effectResizesVolume, t.Resizes},
+		{effectRecreatesStatefulSet, t.Orphans},
+		{effectDeletesObjects, t.DeletesObjects},
+		{effectReleasesPartition, p.Release || p.TakeBack},
+		{effectNeedsBackup, t.Backup},
+		{effectBeginsRecovery, p.Phase == regions.RestoreSwitching},
+		{effectCleansUp, p.isCleanUp()},
+	} {
+		if e.has {
+			out |= e.effect
+		}
+	}
+	return out
+}
+
+// IsCheckedAgainByReplanning reports whether the step starts a change that cannot be undone while the database serves. The engine builds
+// the plan again before it, so that all checks are repeated.
+func (p *Plan) IsCheckedAgainByReplanning(s Step) bool {
+	begins := s.StopsOnPause() || s.Traits().PreparesRemoval || s.effects()&effectFinalizes != 0
+	return begins && p.Recovery == nil && !s.Payload.Stopped
+}
+
+// IsRecheckedUnderLock reports whether the engine builds the plan again once it holds the lock. A first installation endangers no data,
+// and its steps stop if the database was initialised meanwhile.
+func (p *Plan) IsRecheckedUnderLock() bool {
+	return p.Request != nil && (p.Promise.InForce || p.Destroys || p.Discards || p.Recovery != nil)
+}
+
+// stepToCheck returns the step that s commits the run to. Once a region is marked as evacuated, no plan restarts its replicas, so the
+// mark has the checks of the step that stops them.
+func (p *Plan) stepToCheck(s Step) Step {
+	if s.Traits().News != regions.ChangeEvacuated {
+		return s
+	}
+	if at := slices.IndexFunc(p.Steps, func(next Step) bool { return slices.Contains(next.Needs, s.ID) }); at >= 0 {
+		return p.Steps[at]
+	}
+	return s
+}
+
+// restoresService reports whether the database may need the step in order to answer queries, or whether the step finishes a change that
+// cannot be abandoned. Unknown evidence never defers such a step.
+func (ps *planState) restoresService(s Step) bool {
+	t, targets := s.Traits(), s.Payload.Targets
+	isChanging := func(id regions.ReplicaID) bool {
+		p := ps.findPool(id)
+		return p != nil && p.pendingMembershipChange(id.Ordinal) != nil
+	}
+	switch {
+	case ps.restoring || t.BringsBack || s.Payload.Missing || s.Payload.Together && t.Replicas == EffectAdds || len(s.Payload.Leavers) > 0:
+		return true
+	case (t.Counts || t.Removes || t.PreparesRemoval || s.Payload.Replaces) && slices.ContainsFunc(targets, isChanging):
+		return true
+	}
+	repairs := t.Replicas == EffectRestarts || s.Payload.Replaces || t.Whole && len(targets) > 0 || t.Resizes
+	return repairs && len(targets) > 0 && !slices.ContainsFunc(targets, func(id regions.ReplicaID) bool {
+		p := ps.findPool(id)
+		return p == nil || id.Ordinal >= p.members || p.isReady(id.Ordinal)
+	})
+}

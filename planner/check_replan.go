@@ -1,0 +1,176 @@
+package planner
+
+import (
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// CodePlanChanged is the refusal code of a run whose plan no longer fits the clusters.
+const CodePlanChanged = "plan-changed"
+
+// Replan builds the plan for the same request from a new observation. A cluster that the plan skipped as unreachable is still skipped,
+// unless it is being removed or was declared lost, because that relies on its staying away. The plan must have a Request.
+func Replan(p *Plan, in Input) *Plan {
+	in.Observed = slices.Clone(in.Observed)
+	for i, o := range in.Observed {
+		if p.SkipsAsUnreachable(o.Cluster) {
+			in.Observed[i] = Observation{
+				Cluster: o.Cluster, Unreachable: reasonNotContacted, State: regions.ClusterState{Cluster: o.Cluster},
+			}
+		}
+	}
+	return p.Request.build(in)
+}
+
+// SkipsAsUnreachable reports whether the run treats a cluster as unreachable even if it returns.
+func (p *Plan) SkipsAsUnreachable(cluster string) bool {
+	return slices.Contains(p.UnreachableClusters(), cluster)
+}
+
+// CompareWithApproved returns why a run must not continue with the approved plan, given a fresh one from Replan. Before the first step,
+// the fresh plan must also have the same disruptive and irreversible steps. Later it describes only the remainder, and the lock has kept
+// other runs out.
+func CompareWithApproved(approved, fresh *Plan, beforeFirstStep bool) CheckResult {
+	result := CheckResult{Refusals: fresh.Refusals, Unknown: lists.Filter(fresh.Unknown, func(u UnknownResult) bool {
+		return u.Defers && slices.ContainsFunc(fresh.Held, func(h DeferredStep) bool {
+			return h.Check == u.Check && approved.findStep(h.Step) != nil
+		})
+	})}
+	if len(result.Refusals)+len(result.Unknown) > 0 {
+		return result
+	}
+	changes := approved.describeDeferrals(fresh)
+	if beforeFirstStep {
+		changes = slices.Concat(changes, approved.describeOtherSteps(fresh), approved.describeOtherConfirmations(fresh),
+			approved.describeOtherTemplates(fresh))
+	}
+	if len(changes) > 0 {
+		result.Refusals = []Refusal{{
+			Code: CodePlanChanged, Hint: "re-run the command, and review the new plan",
+			Message: "the deployment has changed since the plan was built: " +
+				regions.SafeLine(strings.Join(changes[:min(3, len(changes))], "; ")),
+		}}
+	}
+	return result
+}
+
+func (p *Plan) findStep(id string) *Step {
+	if at := slices.IndexFunc(p.Steps, func(s Step) bool { return s.ID == id }); at >= 0 {
+		return &p.Steps[at]
+	}
+	return nil
+}
+
+func (p *Plan) describeDeferrals(fresh *Plan) (out []string) {
+	for _, region := range lists.Difference(fresh.EvacuatedRegions(), p.EvacuatedRegions()) {
+		out = append(out, "region "+region+" is now evacuated")
+	}
+	for _, region := range lists.Difference(p.EvacuatedRegions(), fresh.EvacuatedRegions()) {
+		out = append(out, "region "+region+" is no longer evacuated")
+	}
+	for _, h := range fresh.Held {
+		if s := p.findStep(h.Step); s != nil && s.needsApproval() {
+			out = append(out, "step \""+s.Summary+"\" would now be deferred, because "+h.Reason)
+		}
+	}
+	return out
+}
+
+// needsApproval reports whether the step may run only if the approved plan showed it.
+func (s Step) needsApproval() bool {
+	return s.effects()&(effectTakesDown|effectRemovesMember|effectGivesUpVolume|effectIrreversible) != 0
+}
+
+// describeOtherSteps ignores new repairs, because the guard waits for the replicas that are down. It also ignores steps that another
+// run has completed, which the engine skips, except for a replacement, which it would repeat.
+func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
+	for _, s := range fresh.Steps {
+		was := p.findStep(s.ID)
+		switch {
+		case !s.needsApproval():
+		case was == nil && s.Traits().Final == "" && s.Disruptive() && len(lists.Difference(s.Disrupts, fresh.Down)) == 0:
+		case was == nil:
+			out = append(out, "it now also needs the step \""+s.Summary+"\"")
+		case !was.covers(s):
+			out = append(out, "step \""+was.Summary+"\" would now affect other replicas or data")
+		case was.Exposure != nil && s.Exposure != nil && was.Exposure.HasQuorum() && !s.Exposure.HasQuorum() && s.Traits().Calm:
+			out = append(out, "step \""+was.Summary+"\" would now cause an outage")
+		}
+	}
+	for _, s := range p.Steps {
+		isDeferred := slices.ContainsFunc(fresh.Held, func(h DeferredStep) bool { return h.Step == s.ID })
+		if s.Payload.Replaces && s.StopsOnPause() && fresh.findStep(s.ID) == nil && !isDeferred {
+			out = append(out, "step \""+s.Summary+"\" is no longer needed")
+		}
+	}
+	return out
+}
+
+// covers reports whether approving s also approves a later version of the same step.
+func (s Step) covers(now Step) bool {
+	isApprovedVolume := func(v VolumeToDelete) bool {
+		return slices.ContainsFunc(s.Payload.Discards, func(was VolumeToDelete) bool { return was.UID == v.UID && was.Volume == v.Volume })
+	}
+	return len(lists.Difference(now.Disrupts, s.Disrupts))+len(lists.Difference(now.Payload.Targets, s.Payload.Targets)) == 0 &&
+		len(lists.Filter(now.Payload.Discards, isApprovedVolume)) == len(now.Payload.Discards) && now.Payload.Version == s.Payload.Version
+}
+
+// describeOtherConfirmations lists what the user would now be prompted for, or what the command would do before the run.
+func (p *Plan) describeOtherConfirmations(fresh *Plan) (out []string) {
+	if fresh.Removal != nil && p.Removal != nil {
+		for _, cluster := range lists.Difference(fresh.Removal.Unconfirmed, p.Removal.Unconfirmed) {
+			out = append(out, "scale-in protection now applies to "+cluster)
+		}
+	}
+	for _, l := range fresh.Leavers {
+		if slices.ContainsFunc(p.Leavers, func(was RemovedClusterView) bool { return was.Name == l.Name && was.Untouched != "" }) &&
+			l.Untouched == "" {
+			out = append(out, "cluster "+l.Name+" is reachable again")
+		}
+	}
+	if was, now := p.Recovery, fresh.Recovery; was != nil && now != nil {
+		for _, cluster := range lists.Difference(now.Unfenced, was.Unfenced) {
+			out = append(out, "cluster "+cluster+" can no longer be fenced")
+		}
+		if none := (regions.ReplicaID{}); now.Serving != none && was.Serving == none {
+			out = append(out, now.Serving.String()+" has a quorum again, and its data is not saved")
+		}
+		if was.ReplacesData != now.ReplacesData || !was.Overwrites && now.Overwrites {
+			out = append(out, "the data to replace is no longer the same")
+		}
+	}
+	return out
+}
+
+// describeOtherTemplates lists the pod templates that the run would overwrite, although the approved plan showed other values.
+func (p *Plan) describeOtherTemplates(fresh *Plan) (out []string) {
+	approved := &SavedPlan{Plan: p}
+	for _, change := range fresh.Objects {
+		was := approved.findObjectChange(change.Cluster, change.Object)
+		if !change.Object.IsBuiltinKind("StatefulSet") || change.Action != ActionUpdate || was == nil || was.Action != ActionUpdate {
+			continue
+		}
+		for _, f := range change.Fields {
+			if text := describeFieldDrift(was, f); text != "" && isPathPrefix("spec.template", f.Path) {
+				out = append(out, change.Cluster+": "+change.Object.String()+" "+text)
+			}
+		}
+	}
+	return out
+}
+
+// irreversibleDrift returns the irreversible steps that are not in the saved plan, such as a finalization whose time has come.
+func (s *SavedPlan) irreversibleDrift(fresh *Plan) []Drift {
+	var out []Drift
+	for _, step := range fresh.Steps {
+		if step.Traits().Final != "" && s.findStep(step.ID) == nil {
+			out = append(out, Drift{
+				"irreversible", step.Cluster, "step \"" + step.Summary + "\" cannot be undone, and is not in the saved plan",
+			})
+		}
+	}
+	return out
+}
