@@ -18,22 +18,19 @@ type judgedVoters struct {
 	firstJudged *databaseMember
 	rules       []judge.Rule // a buffer
 	// hasData is set when the run that initialised the database ends. Until then, voters move at once.
-	hasData bool
-	// hasRegionalData is set if some data has a home region although it need not survive a region failure.
-	hasRegionalData bool
+	hasData       bool
+	memberChanges int // counts the changes to judged
 }
 
 // timeUntilStoreDead is the default of CockroachDB's server.time_until_store_dead.
 const timeUntilStoreDead = 5 * time.Minute
 
-// rangeRules returns the rules of a database with the quorum model ranges. Data that must survive a region failure keeps a minority of its
-// voters in its home region, and other data with a home region keeps all of them there (cockroachlabs.com, "Multi-Region Survival Goals").
+// rangeRules returns the rules of a database with the quorum model ranges. Data that must survive a region failure may keep a minority of
+// its voters in a home region (cockroachlabs.com, "Multi-Region Survival Goals").
 func (d *databaseState) rangeRules(voters, systemVoters int) judge.Config {
 	user := judge.Rule{Voters: voters, System: systemVoters == 0}
 	if d.sim.topology.Spec.Survive.Failure == regions.FailureRegion {
 		user.InHomeRegion = (voters - 1) / 2
-	} else if d.hasRegionalData {
-		user.InHomeRegion = voters
 	}
 	if d.rules = append(d.rules[:0], user); systemVoters > 0 {
 		d.rules = append(d.rules, judge.Rule{Voters: systemVoters, System: true})
@@ -51,33 +48,33 @@ func (f *Simulator) currentVoters() *judge.Database {
 	if len(d.members) < len(d.judged) || len(d.judged) > 0 && d.members[0] != d.firstJudged { // it was bootstrapped again
 		d.judgedVoters = judgedVoters{}
 	}
-	d.judged = d.judged[:0]
-	for _, e := range d.members {
+	disrupted := false
+	for i, e := range d.members {
 		m := d.replicaStatuses[e.replica]
-		live := m != nil && m.up && m.member == e && !d.partitioned[e.replica] && !f.network.isCutOff(e.replica)
-		if e.wasLive && !live {
+		now := judge.Member{
+			Region: f.clusters[e.replica.Cluster].region, Zone: e.zone, Leaving: e.decommissioning || e.draining,
+			Live:      m != nil && m.up && m.member == e && !d.partitioned[e.replica] && !f.network.isCutOff(e.replica),
+			NonVoting: e.removed || !f.fakeDB.isVoting(e),
+		}
+		if i == len(d.judged) {
+			d.judged, d.firstJudged, disrupted = append(d.judged, judge.Member{}), d.members[0], true
+		}
+		before := d.judged[i]
+		if before == now {
+			continue
+		}
+		if before.Live && !now.Live {
 			e.wentDownAt = f.now()
 		}
-		e.wasLive, d.firstJudged = live, d.members[0]
-		d.judged = append(d.judged, judge.Member{
-			Region: f.clusters[e.replica.Cluster].region, Zone: e.zone, Live: live, Leaving: e.decommissioning || e.draining,
-			NonVoting: e.removed || !f.fakeDB.isVoting(e),
-		})
+		disrupted = disrupted || before.Live && !now.Live || before.Leaving != now.Leaving || before.NonVoting != now.NonVoting
+		d.judged[i], e.wasLive = now, now.Live
+		d.memberChanges++
+	}
+	if disrupted && d.hasData && f.onDisruption != nil {
+		f.onDisruption()
 	}
 	d.judge.Update(f.now(), d.judged, f.fakeDB.replication())
 	return &d.judge
-}
-
-// changeRulesRetroactively changes how the database replicates its data, as if it had always done so.
-func (f *Simulator) changeRulesRetroactively(change func()) {
-	f.mutateLocked(func() {
-		f.currentVoters()
-		hasData := f.database.hasData
-		change()
-		f.database.hasData = false
-		f.currentVoters()
-		f.database.hasData = hasData
-	})
 }
 
 func (f *Simulator) hasQuorumModel() bool { return f.topology.Spec.Survive.Model != regions.ModelNone }
@@ -85,29 +82,15 @@ func (f *Simulator) hasQuorumModel() bool { return f.topology.Spec.Survive.Model
 // hasQuorum reports whether every range has a quorum. It is always true for a database without a quorum model.
 func (f *Simulator) hasQuorum() bool { return !f.hasQuorumModel() || f.currentVoters().Margin() >= 0 }
 
-// toleratesLossIf reports whether the database keeps its quorum if any one such failure domain fails while the given members are down.
-func (f *Simulator) toleratesLossIf(failure regions.Failure, isDown func(member int) bool) bool {
-	domain := judge.Node
+func domainOf(failure regions.Failure) judge.Domain {
 	switch failure {
 	case regions.FailureRegion:
-		domain = judge.Region
+		return judge.Region
 	case regions.FailureZone:
-		domain = judge.Zone
-	case regions.FailureNode, regions.FailureNone:
+		return judge.Zone
+	default:
+		return judge.Node
 	}
-	return f.hasQuorumModel() && f.currentVoters().ToleratesLoss(domain, isDown)
-}
-
-// actualFaultTolerance returns the judge's verdict in the type that plans use.
-func (f *Simulator) actualFaultTolerance() regions.FaultTolerance {
-	out := regions.FaultTolerance{Survives: map[regions.Failure]bool{}, Conditional: f.topology.IsSurvivalConditional()}
-	for _, failure := range regions.FailureKinds() {
-		out.Survives[failure] = f.toleratesLossIf(failure, func(i int) bool { return !f.database.members[i].wasLive })
-	}
-	if f.hasQuorumModel() {
-		out.Slack = f.currentVoters().Margin()
-	}
-	return out
 }
 
 // holdsVoters reports whether any range has a voter on a replica.

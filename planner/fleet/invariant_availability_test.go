@@ -173,3 +173,18 @@ func TestJudgeChecksGoalWhileUpdating(t *testing.T) {
 		})
 	}
 }
+
+// Two of six members are a minority of a single group, but a majority of some range with three voters.
+func TestJudgeUsesDeclaredQuorumModel(t *testing.T) {
+	t.Parallel()
+	for model, available := range map[regions.Model]bool{regions.ModelQuorumGroup: true, regions.ModelRanges: false} {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			w := declaredTopology("self-joining").withReplicas(2, 2, 2)
+			f.mustApply(w.withEdit(func(t *regions.Topology) { t.Spec.Survive.Model, t.Spec.Survive.Voters = model, 3 }), "install")
+			f.scaleByHand("east", 1)
+			f.assertQuorum(true)
+			f.scaleByHand("west", 1)
+			f.assertQuorum(available)
+		})
+	}
+}

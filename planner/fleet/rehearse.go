@@ -17,6 +17,9 @@ type FailureScenario struct {
 	Loss Failure
 	Step string        // the step during which it happens; empty for steady state
 	Away time.Duration // how long a region, zone or node stays down
+	// Offset is the time from the start of the step to the failure (see RunTrace.Offsets). If it is zero, the failure happens as soon as
+	// the step has taken a replica down, or at the start of a step that takes none down.
+	Offset time.Duration
 	// Usual is how long the plan takes without a failure.
 	Usual time.Duration
 	// Replaces is the replica that the plan replaces, or zero for the plan of an apply.
@@ -34,6 +37,8 @@ type ScenarioOutcome struct {
 	Whole    time.Duration           `json:"whole_ns"`  // from the failure until the deployment matched the topology
 	Late     time.Duration           `json:"late_ns"`   // the delay that the failure added
 	Stuck    string                  `json:"stuck,omitempty"`
+	// NoQuorumModel is set if the topology has no quorum model, so that Exposure and Outage say nothing about availability.
+	NoQuorumModel bool `json:"no_quorum_model,omitempty"`
 }
 
 // CompareSeverity orders outcomes, worst first: those that never converge, then by downtime, quorum margin and delay.
@@ -73,8 +78,8 @@ func (f *Simulator) RunWithFailure(ctx context.Context, in planner.Input, plan *
 	emit func(rollout.Event),
 ) (ScenarioOutcome, error) {
 	p := &rehearsal{Simulator: f, FailureScenario: t, in: in, emit: emit, began: f.now()}
-	f.mutateLocked(func() { f.opts.leaseTTL = defaultLeaseTTL })             // later runs must be able to acquire the lock
-	f.changeRulesRetroactively(func() { f.database.hasRegionalData = true }) // the worst that the survival goal allows
+	f.mutateLocked(func() { f.opts.leaseTTL = defaultLeaseTTL }) // later runs must be able to acquire the lock
+	f.mutateLocked(f.assumeWorstPlacement)
 	var err error
 	if t.Step == "" {
 		f.mutateLocked(p.triggerFailure)
@@ -93,16 +98,25 @@ func (f *Simulator) RunWithFailure(ctx context.Context, in planner.Input, plan *
 // handleEvent forwards an event, and schedules the failure when its step starts.
 func (p *rehearsal) handleEvent(r *simulatedRun, e rollout.Event) {
 	p.emit(e)
-	if e.Step != p.Step || !p.failedAt.IsZero() || e.Type != rollout.EventStepStart && e.Type != rollout.EventStepSkip {
+	if e.Step != p.Step || !p.failedAt.IsZero() {
 		return
 	}
-	p.failedAt = p.now()
-	delay := time.Duration(0)
-	if step := r.steps[e.Step]; step.Disruptive() {
-		delay = p.opts.startTime // the step's replica is down by then
+	takesDown := slices.ContainsFunc(r.steps[e.Step].Disrupts, func(id regions.ReplicaID) bool {
+		member := p.database.members.byReplica(id)
+		return member != nil && member.wasLive
+	})
+	switch {
+	case e.Type == rollout.EventStepStart && p.Offset == 0 && takesDown:
+		p.onDisruption = func() { p.scheduleFailure(r) }
+	case startsStep(e), endsStep(e):
+		p.scheduleFailure(r)
 	}
-	p.recoversAt = p.failedAt.Add(delay + time.Millisecond) // a run that finishes earlier must be repeated
-	p.runAfter(delay, func() {
+}
+
+func (p *rehearsal) scheduleFailure(r *simulatedRun) {
+	p.failedAt, p.onDisruption = p.now(), nil
+	p.recoversAt = p.failedAt.Add(p.Offset + time.Millisecond) // a run that finishes earlier must be repeated
+	p.runAfter(p.Offset, func() {
 		p.triggerFailure()
 		if p.Loss.Part == DomainRunner {
 			_ = r.crashProcess()
@@ -182,10 +196,10 @@ func (p *rehearsal) buildOutcome(stuck string) ScenarioOutcome {
 	}
 	out := ScenarioOutcome{
 		Loss: p.Loss, Step: p.Step, Runs: p.runs, Whole: recovered.Sub(p.failedAt), Late: max(0, recovered.Sub(p.began)-p.Usual),
-		Stuck: stuck,
+		Stuck: stuck, NoQuorumModel: !p.hasQuorumModel(),
 	}
 	if p.availability != nil {
-		out.Exposure, out.Outage = &p.availability.worstTolerance, p.totalDowntime()
+		out.Exposure, out.Outage = new(p.availability.worstTolerance), p.totalDowntime()
 	}
 	return out
 }

@@ -9,7 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"gotest.tools/v3/assert"
+
 	"quorate.dev/quorate/internal/sampling"
+	"quorate.dev/quorate/internal/survival"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -90,7 +93,7 @@ func matchDisruptiveStepIn(cluster string) func(planner.Step) bool {
 func TestRegionOutageDuringReplicaRestart(t *testing.T) {
 	t.Parallel()
 	o := rehearseFailure(t, etcdTopology(etcdImageV1), etcdTopology(etcdImageV2), matchDisruptiveStepIn("west"), "r-east")
-	if o.Outage <= 0 || o.Outage > testAssumptions.Restart || o.Runs == 0 || o.Stuck != "" || o.Whole < 10*time.Minute {
+	if o.Outage.Round(time.Second) != testAssumptions.Restart || o.Runs == 0 || o.Stuck != "" || o.Whole < 10*time.Minute {
 		t.Errorf("unexpected outcome %+v", o)
 	}
 }
@@ -202,5 +205,133 @@ func TestCompareOutcomeSeverity(t *testing.T) {
 		if worstFirst[i].CompareSeverity(worstFirst[i+1]) >= 0 || worstFirst[i+1].CompareSeverity(worstFirst[i]) <= 0 {
 			t.Errorf("%+v is not worse than %+v", worstFirst[i], worstFirst[i+1])
 		}
+	}
+}
+
+// slowRestartRehearsal returns a simulator in which a restart takes three minutes, with the plan that changes one topology to another.
+func slowRestartRehearsal(t *testing.T, before, after testTopology) (*Simulator, planner.Input, *planner.Plan) {
+	t.Helper()
+	f := New(before.buildTopology(t), Assumptions{Start: testAssumptions.Start, Restart: 3 * time.Minute})
+	in, plan := observeAndPlan(t, f, before)
+	assert.NilError(t, f.RunSetup(t.Context(), in, plan))
+	in, plan = observeAndPlan(t, f, after)
+	return f, in, plan
+}
+
+func TestOutageCoversWholeRestart(t *testing.T) {
+	t.Parallel()
+	for cluster, lost := range map[string]string{"west": "r-east", "east": "node:west/bank-0", "north": "east/bank-0"} {
+		f, in, plan := slowRestartRehearsal(t, etcdTopology(etcdImageV1), etcdTopology(etcdImageV2))
+		o, err := f.RunWithFailure(t.Context(), in, plan, FailureScenario{
+			Loss: mustValue(ParseFailure(in.Topology, lost)), Step: plan.Steps[findStepIndex(plan, matchDisruptiveStepIn(cluster))].ID,
+			Away: 10 * time.Minute,
+		}, func(rollout.Event) {})
+		assert.Check(t, err == nil && o.Outage.Round(time.Second) == 3*time.Minute, "%s: %+v, %v", lost, o, err)
+	}
+}
+
+// No moment of a step is worse than the worst of the offsets that its trace lists.
+func TestTracedOffsetsIncludeWorstMoment(t *testing.T) {
+	t.Parallel()
+	isSoak := func(s planner.Step) bool { return s.Traits().Soaks }
+	adds := func(s planner.Step) bool { return s.Traits().Counts }
+	three, five, upgraded := threeMemberEtcd(), threeMemberEtcd().withReplicas(2, 2, 1), etcdTopology(etcdImageV2)
+	for name, c := range map[string]struct {
+		before, after testTopology
+		at            func(planner.Step) bool
+		loss          string
+	}{
+		"region during a restart":  {etcdTopology(etcdImageV1), upgraded, matchDisruptiveStepIn("north"), "r-east"},
+		"replica during a restart": {etcdTopology(etcdImageV1), upgraded, matchDisruptiveStepIn("west"), "east/bank-0"},
+		"runner during a soak":     {etcdTopology(etcdImageV1), upgraded, isSoak, "quorate"},
+		"region during a join":     {three, five, adds, "r-west"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f, in, plan := slowRestartRehearsal(t, c.before, c.after)
+			trace, err := f.TraceRun(t.Context(), in, plan, func(rollout.Event) {})
+			assert.NilError(t, err)
+			step := plan.Steps[findStepIndex(plan, c.at)].ID
+			worstOf := func(offsets []time.Duration) (outage, late time.Duration) {
+				for _, offset := range offsets {
+					f, in, plan := slowRestartRehearsal(t, c.before, c.after)
+					o, err := f.RunWithFailure(t.Context(), in, plan, FailureScenario{
+						Loss: mustValue(ParseFailure(in.Topology, c.loss)), Step: step, Offset: offset,
+						Away: 5 * time.Minute, Usual: trace.Took,
+					}, func(rollout.Event) {})
+					assert.Assert(t, err == nil && len(f.Violations()) == 0, "at %s: %v, %v", offset, err, f.Violations())
+					outage, late = max(outage, o.Outage), max(late, o.Late)
+				}
+				return outage, late
+			}
+			var sweep []time.Duration
+			for i, n := 0, sampling.Size(t, 2, 40); i < n; i++ {
+				sweep = append(sweep, slices.Max(trace.Offsets[step])*time.Duration(2*i+1)/time.Duration(2*n))
+			}
+			reported, reportedLate := worstOf(trace.Offsets[step])
+			outage, late := worstOf(sweep)
+			assert.Check(t, outage+late > 0 && outage <= reported, "reported %s, found %s", reported, outage)
+			assert.Check(t, c.loss != "quorate" || late <= reportedLate, "reported a delay of %s, found %s", reportedLate, late)
+		})
+	}
+}
+
+// steadyStateOutcome installs a topology, and loses region r-east for a minute.
+func steadyStateOutcome(t *testing.T, w testTopology, prepare func(*Simulator, planner.Input)) ScenarioOutcome {
+	t.Helper()
+	f, in, plan := slowRestartRehearsal(t, w, w)
+	prepare(f, in)
+	scenario := FailureScenario{Loss: mustValue(ParseFailure(in.Topology, "r-east")), Away: time.Minute}
+	o, err := f.RunWithFailure(t.Context(), in, plan, scenario, func(rollout.Event) {})
+	assert.Assert(t, err == nil && o.Stuck == "" && o.Exposure != nil && len(f.Violations()) == 0, "%+v: %v, %v", o, err, f.Violations())
+	return o
+}
+
+func TestRehearsalCountsDataThatIsNotSimulated(t *testing.T) {
+	t.Parallel()
+	constrained := func(count int) regions.ReplicationRule {
+		return regions.ReplicationRule{Of: "DATABASE home", Voters: 5, Constraints: &survival.PlacementConstraints{
+			Sets: [][]survival.Constraint{{{Count: count, Terms: []survival.ConstraintTerm{{Region: "r-east"}}}}},
+		}}
+	}
+	for name, c := range map[string]struct {
+		goal   regions.Failure
+		saved  []regions.ReplicationRule
+		margin int
+	}{
+		"as declared":           {regions.FailureRegion, nil, 0},
+		"a weaker goal":         {regions.FailureZone, nil, -1},
+		"data in one region":    {regions.FailureRegion, []regions.ReplicationRule{{Of: "DATABASE home", Voters: 3, OneRegion: true}}, -2},
+		"two voters at home":    {regions.FailureRegion, []regions.ReplicationRule{constrained(2)}, 0},
+		"three voters at home":  {regions.FailureRegion, []regions.ReplicationRule{constrained(3)}, -1},
+		"a single default copy": {regions.FailureRegion, []regions.ReplicationRule{{Of: "RANGE default", Voters: 1}}, -1},
+	} {
+		w := cockroachTopology(imageV1).withEdit(func(t *regions.Topology) {
+			t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating = c.goal, regions.FailureNone
+		})
+		o := steadyStateOutcome(t, w, func(f *Simulator, in planner.Input) {
+			AssumeSavedReplication(f, in, &planner.Plan{Promise: planner.SurvivalGoal{Replication: c.saved}})
+		})
+		assert.Check(t, o.Exposure.Slack == c.margin && o.Outage > 0 == (c.margin < 0), "%s: %+v", name, o)
+	}
+}
+
+func TestFailureDuringOutageIsMeasured(t *testing.T) {
+	t.Parallel()
+	o := steadyStateOutcome(t, etcdTopology(etcdImageV1), func(f *Simulator, in planner.Input) {
+		f.mutateLocked(func() {
+			f.injectFailure(mustValue(ParseFailure(in.Topology, "west/bank-0")))
+			f.injectFailure(mustValue(ParseFailure(in.Topology, "north/bank-0")))
+		})
+	})
+	assert.Assert(t, o.Outage >= 3*time.Minute && o.Exposure.Slack == -2, "%+v", o)
+}
+
+func TestOutcomeWithoutQuorumModel(t *testing.T) {
+	t.Parallel()
+	for model, unknown := range map[regions.Model]bool{regions.ModelNone: true, regions.ModelQuorumGroup: false} {
+		w := etcdTopology(etcdImageV1)
+		o := steadyStateOutcome(t, w, func(_ *Simulator, in planner.Input) { in.Topology.Spec.Survive.Model = model })
+		assert.Equal(t, o.NoQuorumModel, unknown)
 	}
 }

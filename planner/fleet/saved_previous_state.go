@@ -1,11 +1,13 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/judge"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -113,6 +115,39 @@ func withDummyChange(object map[string]any) map[string]any {
 	}
 	at["quorate.dev/former"] = "true"
 	return out
+}
+
+// AssumeSavedReplication gives the simulated database the replication rules that the real one reported when a plan was saved. It
+// simulates only their voter counts, and how many voters they keep in one region, which it assumes to be any.
+func AssumeSavedReplication(f *Simulator, in planner.Input, saved *planner.Plan) {
+	f.mutateLocked(func() {
+		db, hasDefaultRule := f.fakeDB.(*fakeCockroachDB)
+		for _, rule := range saved.Promise.Replication {
+			if !hasDefaultRule || rule.Of != in.Profile.Hooks.Replication.Default || votersInOneRegion(rule) > 0 {
+				f.assumed.rules = append(f.assumed.rules, judge.Rule{Voters: rule.Voters, InHomeRegion: votersInOneRegion(rule)})
+				continue
+			}
+			// The plan may change the default rule, so the database must really have it. Without data, its voters move at once.
+			hasData := db.hasData
+			db.voters, db.hasData = rule.Voters, false
+			f.currentVoters()
+			db.hasData = hasData
+		}
+	})
+}
+
+// votersInOneRegion returns the most voters that a rule's constraints may keep in one region.
+func votersInOneRegion(rule regions.ReplicationRule) (most int) {
+	if rule.OneRegion {
+		return rule.Voters
+	}
+	if rule.Constraints == nil {
+		return 0
+	}
+	for _, constraint := range slices.Concat(rule.Constraints.Sets...) {
+		most = max(most, cmp.Or(constraint.Count, rule.Voters))
+	}
+	return most
 }
 
 // ClusterUIDs returns the UIDs that the clusters had when a plan was saved.

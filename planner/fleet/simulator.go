@@ -43,6 +43,8 @@ type Simulator struct {
 	ca            certificates.Authorities // the CAs that issued the clusters' certificates
 	lostCA        string                   // the CA that the replicas trust, if no cluster has its key any more
 	availability  *availabilityTracker     // nil until a measurement starts
+	assumed       assumedData
+	onDisruption  func() // if set, called with the mutex held when a member stops, joins or leaves
 
 	loadBalancerCount int // how many addresses the controllers have assigned
 

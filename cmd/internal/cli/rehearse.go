@@ -50,8 +50,8 @@ func (o rehearseOptions) validate(cmd *cobra.Command, args []string) error {
 func (o rehearseOptions) validateFailureFlags(cmd *cobra.Command) error {
 	switch {
 	case cmd.Flags().Changed("lose") && o.lose == "":
-		return errors.New("--lose is empty: specify a region, an availability zone, a replica, or \"quorate\" (the machine that runs " +
-			"quorate)")
+		return errors.New("--lose is empty: specify a region, an availability zone, a replica, a replica's node, or \"quorate\" (the " +
+			"machine that runs quorate)")
 	case o.lose != "" && o.everyLoss:
 		return errors.New("--lose and --every-loss cannot be used together")
 	case cmd.Flags().Changed("outage-duration") && o.lose == "" && !o.everyLoss:
@@ -84,8 +84,9 @@ func rehearseCommand(a *app) *cobra.Command {
 			"topology. The regions in --lost are unreachable and never return.\n\n" +
 			"--lose injects a simulated failure, and re-runs the command until the deployment has recovered. LOSS is the name of a " +
 			"region or availability zone, a replica (use1/bank-0), a replica's node (node:use1/bank-0), or the machine that runs " +
-			"quorate (quorate). STEP is the ID or number of a plan step; by default, the failure occurs at the worst possible step. " +
-			"--every-loss simulates each failure at each step, and shows the worst case for each failure.",
+			"quorate (quorate). STEP is the ID or number of a plan step; by default, it is the worst possible step. The failure occurs " +
+			"at the worst moment of that step. --every-loss simulates each of these failures at each step, and shows the worst case " +
+			"for each failure.",
 		Example: "  # Simulate a new installation\n  quorate rehearse\n\n  # Simulate an upgrade or a scaling change before merging it\n" +
 			"  git show main:topology.yaml > before.yaml\n  quorate rehearse --from before.yaml\n\n" +
 			"  # Simulate the same change with an outage of region eu at the worst step\n" +
@@ -149,11 +150,11 @@ func (a rehearseCmd) rehearse(ctx context.Context, o rehearseOptions, planFile s
 		return a.rehearseFailures(ctx, scenario, plan, o)
 	}
 	printer := a.newRehearsalPrinter(sim, plan, o)
-	err = sim.Run(ctx, in, plan, "rehearsal", printer.Event)
+	trace, err := sim.TraceRun(ctx, in, plan, printer.Event)
 	if ctx.Err() != nil { // the state of an interrupted simulation is meaningless
 		return simulationAbortedError(ctx)
 	}
-	printer.End(err)
+	printer.End(trace, err)
 	return errors.Join(err, invariantViolationError(sim))
 }
 

@@ -3,69 +3,49 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// distinctFailures drops failures that affect the same replicas as a larger one: the only zone of a region, and the node of a zone's only
-// replica.
-func distinctFailures(losses []fleet.Failure) []fleet.Failure {
-	seen := map[string]bool{}
-	return slices.DeleteFunc(losses, func(l fleet.Failure) bool {
-		key := fmt.Sprint(l.Part == fleet.DomainReplica, l.Replicas, l.Clusters)
-		known := seen[key]
-		seen[key] = true
-		return known
-	})
+// haveSameEffect reports whether one simulation covers both failures, such as a region and its only zone, or a zone and its only node.
+func haveSameEffect(a, b fleet.Failure) bool {
+	return (a.Part == fleet.DomainReplica) == (b.Part == fleet.DomainReplica) &&
+		(a.Part == fleet.DomainRunner) == (b.Part == fleet.DomainRunner) &&
+		slices.Equal(a.Replicas, b.Replicas) && slices.Equal(a.Clusters, b.Clusters)
 }
 
-// baselineTimeline is the timing of a plan when no failure is injected.
-type baselineTimeline struct {
-	duration   time.Duration
-	stepStarts map[string]time.Time // by step ID
-}
-
-func simulateBaseline(ctx context.Context, s rehearsalScenario) (baselineTimeline, error) {
-	c := baselineTimeline{stepStarts: map[string]time.Time{}}
+// simulateBaseline runs the plan without a failure.
+func simulateBaseline(ctx context.Context, s rehearsalScenario) (fleet.RunTrace, error) {
 	sim, in, plan, err := s.newSimulation(ctx)
 	if err != nil || plan.Empty() {
-		return c, err
+		return fleet.RunTrace{}, err
 	}
-	began := sim.Now()
-	err = sim.Run(ctx, in, plan, "rehearsal", func(e rollout.Event) {
-		if e.Type == rollout.EventStepStart || e.Type == rollout.EventStepSkip {
-			c.stepStarts[e.Step] = e.Time
-		}
-	})
-	c.duration = sim.Now().Sub(began)
+	baseline, err := sim.TraceRun(ctx, in, plan, func(rollout.Event) {})
 	if ctx.Err() != nil {
-		return c, simulationAbortedError(ctx)
+		return baseline, simulationAbortedError(ctx)
 	}
-	return c, errors.Join(err, invariantViolationError(sim))
+	return baseline, errors.Join(err, invariantViolationError(sim))
 }
 
-// minStepDuration is shorter than any restart.
-const minStepDuration = time.Second
-
-// failureScenariosPerStep returns one trial of a failure for each step, or a single trial if the plan is empty. It skips non-disruptive
-// steps shorter than minStepDuration, which are equivalent to the next step.
-func (c baselineTimeline) failureScenariosPerStep(plan *planner.Plan, trial fleet.FailureScenario) []fleet.FailureScenario {
+// failureTimings returns the trials that find the worst case of a failure: those of trial.Step if it is set, and otherwise those of all
+// steps. It then skips a brief step that changes no member, which is equivalent to the start of the next step.
+func failureTimings(baseline fleet.RunTrace, plan *planner.Plan, trial fleet.FailureScenario) []fleet.FailureScenario {
 	if plan.Empty() {
 		return []fleet.FailureScenario{trial}
 	}
 	var out []fleet.FailureScenario
 	for i, step := range plan.Steps {
-		last := i == len(plan.Steps)-1
-		if !last && !step.Disruptive() && c.stepStarts[plan.Steps[i+1].ID].Sub(c.stepStarts[step.ID]).Abs() < minStepDuration {
+		offsets := baseline.Offsets[step.ID]
+		if step.ID != trial.Step && (trial.Step != "" || len(offsets) == 1 && i < len(plan.Steps)-1) {
 			continue
 		}
-		trial.Step = step.ID
-		out = append(out, trial)
+		for _, offset := range offsets {
+			out = append(out, trial)
+			out[len(out)-1].Step, out[len(out)-1].Offset = step.ID, offset
+		}
 	}
 	return out
 }

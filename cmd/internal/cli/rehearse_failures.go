@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
@@ -27,7 +28,7 @@ func (a rehearseCmd) rehearseFailures(ctx context.Context, s rehearsalScenario, 
 	if err != nil {
 		return err
 	}
-	trial := fleet.FailureScenario{Away: o.outageDuration, Usual: baseline.duration, Replaces: s.replace}
+	trial := fleet.FailureScenario{Away: o.outageDuration, Usual: baseline.Took, Replaces: s.replace}
 	name, step, atStep := strings.Cut(o.lose, "@")
 	loss, err := fleet.ParseFailure(s.topologyWithAllReplicas(), name)
 	if err == nil && atStep {
@@ -37,12 +38,13 @@ func (a rehearseCmd) rehearseFailures(ctx context.Context, s rehearsalScenario, 
 		return failure.InvalidInput(fmt.Errorf("--lose %s: %w", o.lose, err))
 	}
 	trial.Loss = loss
-	if !atStep && !plan.Empty() {
-		worst, err := findWorstOutcomes(ctx, s, baseline.failureScenariosPerStep(plan, trial))
+	trials := failureTimings(baseline, plan, trial)
+	if trial = trials[0]; len(trials) > 1 {
+		outcomes, err := simulateFailures(ctx, s, trials)
 		if err != nil {
 			return err
 		}
-		trial.Step = worst[0].Step
+		trial = trials[slices.Index(lists.Map(outcomes, worstOf(outcomes).CompareSeverity), 0)]
 	}
 	return a.rehearseOneFailure(ctx, s, trial, o)
 }
@@ -74,17 +76,24 @@ func (a rehearseCmd) rehearseEveryFailure(ctx context.Context, s rehearsalScenar
 	if err != nil {
 		return err
 	}
+	losses := fleet.PossibleFailures(s.topologyWithAllReplicas())
 	var trials []fleet.FailureScenario
-	for _, loss := range distinctFailures(fleet.PossibleFailures(s.topologyWithAllReplicas())) {
-		trials = append(trials, baseline.failureScenariosPerStep(plan, fleet.FailureScenario{
-			Loss: loss, Away: o.outageDuration,
-			Usual: baseline.duration, Replaces: s.replace,
-		})...)
+	for i, loss := range losses {
+		if !slices.ContainsFunc(losses[:i], func(larger fleet.Failure) bool { return haveSameEffect(larger, loss) }) {
+			trials = append(trials, failureTimings(baseline, plan, fleet.FailureScenario{
+				Loss: loss, Away: o.outageDuration, Usual: baseline.Took, Replaces: s.replace,
+			})...)
+		}
 	}
-	outcomes, err := findWorstOutcomes(ctx, s, trials)
+	all, err := simulateFailures(ctx, s, trials)
 	if err != nil {
 		return err
 	}
+	outcomes := lists.Map(losses, func(loss fleet.Failure) fleet.ScenarioOutcome {
+		worst := worstOf(lists.Filter(all, func(o fleet.ScenarioOutcome) bool { return haveSameEffect(o.Loss, loss) }))
+		worst.Loss = loss
+		return worst
+	})
 	slices.SortStableFunc(outcomes, fleet.ScenarioOutcome.CompareSeverity)
 	terms := view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle()}
 	view.WriteSimulationAssumptions(terms, s.assumptions())
@@ -92,9 +101,8 @@ func (a rehearseCmd) rehearseEveryFailure(ctx context.Context, s rehearsalScenar
 	return stuckRolloutError(outcomes...)
 }
 
-// findWorstOutcomes runs the trials in parallel, and returns the worst outcome of each failure. Trials of the same failure must be
-// adjacent.
-func findWorstOutcomes(ctx context.Context, s rehearsalScenario, trials []fleet.FailureScenario) ([]fleet.ScenarioOutcome, error) {
+// simulateFailures runs the trials in parallel.
+func simulateFailures(ctx context.Context, s rehearsalScenario, trials []fleet.FailureScenario) ([]fleet.ScenarioOutcome, error) {
 	outcomes := make([]fleet.ScenarioOutcome, len(trials))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
@@ -104,20 +112,12 @@ func findWorstOutcomes(ctx context.Context, s rehearsalScenario, trials []fleet.
 			return err
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	var worst []fleet.ScenarioOutcome
-	for _, o := range outcomes {
-		last := len(worst) - 1
-		switch {
-		case last < 0 || worst[last].Loss.String() != o.Loss.String():
-			worst = append(worst, o)
-		case o.CompareSeverity(worst[last]) < 0:
-			worst[last] = o
-		}
-	}
-	return worst, nil
+	return outcomes, group.Wait()
+}
+
+// worstOf returns the first of the most severe outcomes.
+func worstOf(outcomes []fleet.ScenarioOutcome) fleet.ScenarioOutcome {
+	return slices.MinFunc(outcomes, fleet.ScenarioOutcome.CompareSeverity)
 }
 
 // simulateFailure runs one trial without printing anything.

@@ -47,6 +47,7 @@ func (s rehearsalScenario) newSimulation(ctx context.Context) (*fleet.Simulator,
 		return sim, in, clearSimulatedClusterInfo(plan), nil
 	}
 	if s.saved != nil && s.initial != nil {
+		fleet.AssumeSavedReplication(sim, s.desired, s.saved)
 		fleet.LoseClusters(ctx, sim, s.saved.UntouchedRemovedClusters())
 	}
 	in := sim.Observe(s.desired)

@@ -21,7 +21,9 @@ func WriteSimulatedFailure(out io.Writer, style Style, o fleet.ScenarioOutcome) 
 // WriteSimulatedRun prints the simulated duration of a plan and any loss of quorum.
 func WriteSimulatedRun(out io.Writer, style Style, c fleet.RunTiming) {
 	text := "the database keeps quorum throughout"
-	if c.Outage > 0 {
+	if c.NoQuorumModel {
+		text = "its effect on availability is unknown, because " + noQuorumModel
+	} else if c.Outage > 0 {
 		text = "the database loses quorum for " + FormatDuration(c.Outage)
 	}
 	style.writeWrapped(out, "Simulated result: the run takes "+FormatDuration(c.Took)+", and "+text+".", 0)

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -46,14 +48,38 @@ func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Durat
 			t.Style.writeNote(t.Out, "every result is conditional: the simulation assumes that the replicas form one database, which the "+
 				"profile cannot verify")
 		}
-		if p := plan.Promise; p.Guaranteed != nil {
-			steady, updating := describeGuaranteedTolerance(p.Failure, p.WhileUpdating, p.Guaranteed)
-			t.Style.writeNote(t.Out, fmt.Sprintf("the result may be too optimistic: the simulation spreads the replicas evenly, and the "+
-				"manifests do not enforce an even spread. In steady state, database %s %s. During a rollout, it %s", plan.Deployment,
-				steady, updating))
-		}
+		writeOptimismNotes(t, plan)
 	}
 	return r
+}
+
+// writeOptimismNotes names the respects in which the real deployment may tolerate less than the simulated one.
+func writeOptimismNotes(t OutputOptions, plan *planner.Plan) {
+	if p := plan.Promise; p.Guaranteed != nil {
+		steady, updating := describeGuaranteedTolerance(p.Failure, p.WhileUpdating, p.Guaranteed)
+		t.Style.writeNote(t.Out, fmt.Sprintf("the result may be too optimistic: the simulation spreads the replicas evenly, and the "+
+			"manifests do not enforce an even spread. In steady state, database %s %s. During a rollout, it %s", plan.Deployment,
+			steady, updating))
+	}
+	for _, rule := range plan.Promise.Replication {
+		if rule.Constraints != nil {
+			t.Style.writeNote(t.Out, "the result may be inaccurate: of the placement constraints of "+regions.SafeValue(rule.Target())+
+				", the simulation uses only the number of voters in one region")
+		}
+	}
+}
+
+// weakestOf returns the fault tolerance that both guarantee. A nil argument is ignored.
+func weakestOf(a, b *regions.FaultTolerance) *regions.FaultTolerance {
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
+	}
+	out := *a
+	if !b.LargestTolerated().Covers(a.LargestTolerated()) {
+		out = *b
+	}
+	out.Slack = min(a.Slack, b.Slack)
+	return &out
 }
 
 // Event shows one event.
@@ -82,9 +108,7 @@ func (r *RehearsalPrinter) printStepDone(e rollout.Event) {
 	p := ProgressPrinter{style: r.style}
 	line := p.formatEvent(e)
 	if tolerance := step.Exposure; tolerance != nil && (step.Disruptive() || step.Traits().Counts) && r.goalApplies {
-		if r.lowestTolerance == nil || tolerance.Slack < r.lowestTolerance.Slack {
-			r.lowestTolerance = tolerance
-		}
+		r.lowestTolerance = weakestOf(r.lowestTolerance, tolerance)
 		if step.Disruptive() {
 			line += r.style.colourise(ansiYellow, "; during this step the database "+tolerance.String())
 		} else {
@@ -99,8 +123,9 @@ func (r *RehearsalPrinter) printLine(e rollout.Event, line string) {
 		progressHangingIndent)
 }
 
-// End prints the run's duration, its soak time, and the lowest and final fault tolerance.
-func (r *RehearsalPrinter) End(err error) {
+// End prints the run's duration, its soak time, and the lowest and final fault tolerance. Where the plan and the simulator
+// disagree, it prints the weaker result.
+func (r *RehearsalPrinter) End(trace fleet.RunTrace, err error) {
 	var stopped *rollout.StoppedError
 	switch {
 	case r.json, err != nil && !errors.As(err, &stopped):
@@ -120,10 +145,10 @@ func (r *RehearsalPrinter) End(err error) {
 	r.style.writeWrapped(r.out, text+".", progressHangingIndent)
 	var rows [][]string
 	if r.lowestTolerance != nil {
-		rows = append(rows, []string{"Lowest fault tolerance:", r.lowestTolerance.String()})
+		rows = append(rows, []string{"Lowest fault tolerance:", weakestOf(r.lowestTolerance, trace.Lowest).String()})
 	}
 	if r.state.health != nil && !r.state.health.Unsure {
-		rows = append(rows, []string{"Final fault tolerance:", r.state.health.Exposure.String()})
+		rows = append(rows, []string{"Final fault tolerance:", weakestOf(&r.state.health.Exposure, trace.Final).String()})
 	}
 	r.style.writeIndentedTable(r.out, rows)
 }

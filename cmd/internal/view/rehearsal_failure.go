@@ -70,11 +70,15 @@ func describeFailureTiming(plan *planner.Plan, o fleet.ScenarioOutcome) string {
 	return fmt.Sprintf("at step %d/%d (%s)", at+1, len(plan.Steps), plan.Steps[at].Summary)
 }
 
+const noQuorumModel = "the topology has no quorum model (survive.model)"
+
 // DescribeAvailability reports whether the database kept quorum.
 func DescribeAvailability(o fleet.ScenarioOutcome) string {
 	switch {
 	case o.Exposure == nil:
 		return "The database was not initialised yet."
+	case o.NoQuorumModel:
+		return "The effect on availability is unknown, because " + noQuorumModel + "."
 	case o.Outage > 0:
 		return fmt.Sprintf("The database lost quorum for %s.", FormatDuration(o.Outage))
 	case o.Exposure.Conditional:
@@ -103,11 +107,11 @@ func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []fleet
 	t.Style.writeWrapped(t.Out, fmt.Sprintf("Simulated %s. Worst case for each failure, most severe first:",
 		pluralise(trials, "failure scenario", "failure scenarios")), 0)
 	rows := [][]string{{"FAILURE", "QUORUM LOSS", "DELAY", "WORST TIMING"}}
-	for i, o := range outcomes {
+	for _, o := range outcomes {
 		alike := slices.DeleteFunc(slices.Clone(outcomes), func(other fleet.ScenarioOutcome) bool { return other.Loss.Part != o.Loss.Part })
 		what := o.Loss.Title()
 		if len(alike) > 1 && !slices.ContainsFunc(alike, func(other fleet.ScenarioOutcome) bool { return rendersDifferently(o, other) }) {
-			if i > 0 && outcomes[i-1].Loss.Part == o.Loss.Part {
+			if o.Loss.Name != alike[0].Loss.Name {
 				continue
 			}
 			what = fmt.Sprintf("any %s (of %d)", o.Loss.Part, len(alike))
@@ -118,6 +122,7 @@ func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []fleet
 	if plan.Promise.Conditional {
 		t.Style.writeNote(t.Out, "these results hold only "+survival.MembershipCondition+", which the profile cannot verify")
 	}
+	writeOptimismNotes(t, plan)
 }
 
 func rendersDifferently(a, b fleet.ScenarioOutcome) bool {
@@ -130,6 +135,8 @@ func (s Style) describeQuorumLoss(o fleet.ScenarioOutcome) string {
 	switch {
 	case o.Exposure == nil:
 		return "not initialised"
+	case o.NoQuorumModel:
+		return "unknown"
 	case o.Outage > 0:
 		return s.colourise(ansiRed, FormatDuration(o.Outage))
 	}

@@ -2,12 +2,18 @@ package view
 
 import (
 	"bytes"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
+	"gotest.tools/v3/assert"
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
 )
 
 func TestRehearsalOfOneCluster(t *testing.T) {
@@ -15,4 +21,47 @@ func TestRehearsalOfOneCluster(t *testing.T) {
 	NewRehearsalPrinter(OutputOptions{Out: &out}, &planner.Plan{Deployment: "bank", Clusters: make([]planner.ClusterView, 1)},
 		30*time.Second)
 	golden.Assert(t, out.String(), "rehearsal-of-one-cluster.golden")
+}
+
+// The summary shows the weakest failure and the lowest margin of any step, and of the simulator's own measurement.
+func TestRehearsalSummaryShowsWeakestTolerance(t *testing.T) {
+	tolerance := func(margin, kinds int) *regions.FaultTolerance {
+		out := &regions.FaultTolerance{Slack: margin, Survives: map[regions.Failure]bool{}}
+		for _, failure := range regions.FailureKinds()[:kinds] {
+			out.Survives[failure] = true
+		}
+		return out
+	}
+	plan := &planner.Plan{Promise: planner.SurvivalGoal{InForce: true}}
+	for i, exposure := range []*regions.FaultTolerance{tolerance(2, 3), tolerance(2, 1)} {
+		plan.Steps = append(plan.Steps, planner.Step{
+			ID: strconv.Itoa(i), Kind: planner.KindRestart, Disrupts: make([]regions.ReplicaID, 1), Exposure: exposure,
+		})
+	}
+	var out bytes.Buffer
+	p := NewRehearsalPrinter(OutputOptions{Out: &out}, plan, time.Second)
+	for _, step := range plan.Steps {
+		p.Event(rollout.Event{Type: rollout.EventStepDone, Step: step.ID})
+	}
+	p.Event(rollout.Event{Type: rollout.EventHealth, Health: &rollout.Health{Exposure: *tolerance(3, 3)}})
+	out.Reset()
+	p.End(fleet.RunTrace{Lowest: tolerance(1, 2), Final: tolerance(3, 2)}, nil)
+	assert.Check(t, strings.Contains(out.String(), tolerance(1, 1).String()), &out)
+	assert.Check(t, strings.Contains(out.String(), tolerance(3, 2).String()), &out)
+}
+
+func TestFailureScenariosWithoutQuorumModel(t *testing.T) {
+	var outcomes []fleet.ScenarioOutcome
+	for _, name := range []string{"a", "b"} {
+		for _, part := range []fleet.FailureDomain{fleet.DomainZone, fleet.DomainNode} {
+			outcomes = append(outcomes, fleet.ScenarioOutcome{
+				Loss: fleet.Failure{Part: part, Name: name}, Exposure: &regions.FaultTolerance{}, NoQuorumModel: true,
+			})
+		}
+	}
+	var out bytes.Buffer
+	WriteFailureScenarios(OutputOptions{Out: &out}, &planner.Plan{}, outcomes, len(outcomes))
+	WriteSimulatedFailure(&out, Style{}, outcomes[0])
+	WriteSimulatedRun(&out, Style{}, fleet.RunTiming{Took: time.Minute, NoQuorumModel: true})
+	golden.Assert(t, out.String(), "rehearsal-without-quorum-model.golden")
 }
