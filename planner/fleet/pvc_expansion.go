@@ -55,10 +55,10 @@ func (p expansionPort) checkSequentialExpansion(next *fakePVC, remounts bool) {
 	}
 }
 
-// wasMounted reports whether the PVC's pod has mounted it, and is not merely scheduled.
+// wasMounted reports whether the PVC's pod has mounted it, and is neither merely scheduled nor terminating.
 func (pvc *fakePVC) wasMounted(c *fakeCluster) bool {
 	p := c.pods[pvc.replica.Pod()]
-	return p != nil && p.volumesMounted
+	return p != nil && p.volumesMounted && !p.terminating
 }
 
 // Orphan deletes a StatefulSet with preconditions, and leaves its pods running.
