@@ -135,8 +135,8 @@ func (p *Plan) describeOtherConfirmations(fresh *Plan) (out []string) {
 		for _, cluster := range lists.Difference(now.Unfenced, was.Unfenced) {
 			out = append(out, "cluster "+cluster+" can no longer be fenced")
 		}
-		if none := (regions.ReplicaID{}); now.Serving != none && was.Serving == none {
-			out = append(out, now.Serving.String()+" has a quorum again, and its data is not saved")
+		if now.Serving != (regions.ReplicaID{}) && now.Serving != was.Serving {
+			out = append(out, now.Serving.String()+" now has the most recent data of the other side, and no snapshot of it is saved")
 		}
 		if was.ReplacesData != now.ReplacesData || !was.Overwrites && now.Overwrites {
 			out = append(out, "the data to replace is no longer the same")

@@ -174,7 +174,7 @@ func recoverRequest(lost ...string) planner.RecoveryRequest {
 
 // keepRequest chooses the side that the lost clusters are not on.
 func keepRequest(lost ...string) planner.RecoveryRequest {
-	return planner.RecoveryRequest{Operation: planner.OperationRecover, Lost: lost, ChoosesSide: true}
+	return planner.RecoveryRequest{Operation: planner.OperationRecover, Lost: lost, ChoosesSide: true, RequireSnapshot: true}
 }
 
 func confirmUnfenced(request planner.RecoveryRequest) planner.RecoveryRequest {
