@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -93,7 +94,7 @@ func CheckSurvival(f SurvivalFacts) SurvivalCheck {
 	}
 	preconditions := f.tolerancePreconditions()
 	applies := func(r checkRule) bool { return r.applies }
-	out.ToleranceKnown = !slices.ContainsFunc(preconditions, applies)
+	out.ToleranceKnown = !slices.ContainsFunc(preconditions, applies) && f.Missing != evidence.Replication
 	rules := slices.Concat(preconditions, f.toleranceRules(), f.evidenceRules())
 	if at := slices.IndexFunc(rules, applies); at >= 0 {
 		out.Result, out.Reason, out.Message = rules[at].result, rules[at].reason, rules[at].message
@@ -122,12 +123,17 @@ func (f SurvivalFacts) meetsGoal(t regions.FaultTolerance) bool {
 	return t.HasQuorum() && (goal == regions.FailureNone || t.Survives[goal])
 }
 
+const placementUnknown = "the database could not be queried for the placement of its ranges"
+
 // toleranceRules compare the fault tolerance with the goal.
 func (f SurvivalFacts) toleranceRules() []checkRule {
 	isPlacementUnknown := slices.ContainsFunc(f.Replication, func(r regions.ReplicationRule) bool {
 		return r.Placing != nil && r.Placing.Unknown
 	})
 	shortfall := "the database " + f.Optimistic.String()
+	if f.Missing != "" {
+		shortfall = "the database at best " + f.Optimistic.String()
+	}
 	if len(f.Unreachable) > 0 {
 		shortfall += ", even if the replicas in the unreachable clusters are running"
 	}
@@ -136,10 +142,10 @@ func (f SurvivalFacts) toleranceRules() []checkRule {
 		{f.NoSpace, GoalNotMet, "no-space", "the database has reached its storage quota and rejects writes"},
 		{
 			isPlacementUnknown && !f.HasDownReplicas && !f.HasEvacuation && !f.meetsGoal(f.Optimistic),
-			GoalUnknown, "placement-unknown", "the database could not be queried for the placement of its ranges",
+			GoalUnknown, "placement-unknown", placementUnknown,
 		},
 		{!f.meetsGoal(f.Optimistic), GoalNotMet, f.shortfallReason(), shortfall},
-		{!f.meetsGoal(f.Observed), GoalUnknown, "unreachable", f.describeUnreachable()},
+		{!f.meetsGoal(f.Observed) && (f.Missing == "" || f.HasUnplannedOutage), GoalUnknown, "unreachable", f.describeUnreachable()},
 	}
 }
 
@@ -148,6 +154,8 @@ func (f SurvivalFacts) evidenceRules() []checkRule {
 	allReady := !f.HasDownReplicas && !f.HasUnplannedOutage && !f.HasEvacuation
 	return []checkRule{
 		{f.Quorum.Verdict == quorum.Unknown, GoalUnknown, "quorum-unknown", "no replica confirms a quorum"},
+		{f.Missing == evidence.Replication, GoalUnknown, "replication-unknown", "the query for the database's replication rules failed"},
+		{f.Missing == evidence.Placement && f.currentGoal() == regions.FailureRegion, GoalUnknown, "placement-unknown", placementUnknown},
 		// Pods can stay ready without a quorum.
 		{
 			f.HasHealthCheck && f.HealthUnchecked && !f.ReadinessOnly, GoalUnknown, "database-not-queried",

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/planner"
@@ -30,6 +31,8 @@ type ToleranceInput struct {
 	Expected []regions.ReplicaID
 	// CertificateUrgent is set if a certificate is about to expire or has expired, which can explain why queries fail.
 	CertificateUrgent bool
+	// Evidence says which queries failed. Where a query is forbidden or unsupported, the topology stands in for its result.
+	Evidence evidence.Log
 }
 
 // Tolerance is a deployment's current quorum and fault tolerance.
@@ -42,6 +45,9 @@ type Tolerance struct {
 	Confirmed *regions.FaultTolerance
 	// NotServing has the replicas whose pods are ready although they do not serve. All tolerances count them as down.
 	NotServing map[regions.ReplicaID]MemberState
+	// Missing is the failed query on which the fault tolerance depends, or "". Observed then claims nothing that needs its result, and
+	// Optimistic assumes the best one.
+	Missing evidence.Kind
 }
 
 // AssessTolerance computes the fault tolerance from pod readiness, corrected by what the replicas report about themselves.
@@ -58,17 +64,53 @@ func AssessTolerance(in ToleranceInput) Tolerance {
 			t.NotServing[report.Replica], down = state, append(down, report.Replica)
 		}
 	}
-	members := in.membership(t.Quorum)
+	members, hasConfirmedVoters := in.membership(t.Quorum)
 	t.Observed = members.FaultTolerance(down...)
 	if len(unqueried) > 0 {
 		t.Confirmed = new(members.FaultTolerance(slices.Concat(down, unqueried)...))
 	}
 	maps.DeleteFunc(members.Down, func(id regions.ReplicaID, _ bool) bool { return slices.Contains(in.Unobserved, id.Cluster) })
 	t.Optimistic = members.FaultTolerance(down...)
-	if t.Quorum.Verdict == quorum.SplitBrain {
+	switch {
+	case t.Quorum.Verdict == quorum.SplitBrain:
 		t.Observed = regions.Layout{Model: regions.ModelNone}.FaultTolerance(nil)
+	case t.Quorum.Verdict == "" || t.Quorum.Verdict == quorum.Lost: // such a database cannot respond
+	case in.Evidence[evidence.Replication].Status == evidence.Failed && !hasConfirmedVoters:
+		t.Missing, t.Optimistic = evidence.Replication, bestTolerance(members, down)
+		t.Observed = withoutFailures(t.Observed, regions.FailureKinds()...)
+		t.Observed.Slack = min(t.Observed.Slack, 0)
+	case in.Evidence[evidence.Placement].Status == evidence.Failed && t.Optimistic.Survives[regions.FailureRegion]:
+		t.Missing, t.Observed = evidence.Placement, withoutFailures(t.Observed, regions.FailureRegion)
 	}
 	return t
+}
+
+func withoutFailures(t regions.FaultTolerance, failures ...regions.Failure) regions.FaultTolerance {
+	t.Survives = maps.Clone(t.Survives)
+	for _, failure := range failures {
+		t.Survives[failure] = false
+	}
+	return t
+}
+
+// maxPlausibleVoters limits the replication factors that bestTolerance tries, unless survive.voters is higher.
+const maxPlausibleVoters = 9
+
+// bestTolerance returns an upper bound of the fault tolerance under any replication factor.
+func bestTolerance(members regions.Membership, down []regions.ReplicaID) regions.FaultTolerance {
+	best := withoutFailures(members.FaultTolerance(down...))
+	if members.Layout.Model != regions.ModelRanges {
+		return best
+	}
+	for voters := 3; voters <= min(len(members.Layout.Members), maxPlausibleVoters); voters += 2 {
+		members.Layout.Replication = []regions.ReplicationRule{{Voters: voters}}
+		t := members.FaultTolerance(down...)
+		best.Slack = max(best.Slack, t.Slack)
+		for failure, survives := range t.Survives {
+			best.Survives[failure] = best.Survives[failure] || survives
+		}
+	}
+	return best
 }
 
 // AssessQuorum returns no verdict for a database that does not exist yet, or that may not need a quorum.
@@ -103,17 +145,19 @@ func (in ToleranceInput) memberStateOf(a quorum.Assessment, r regions.ReplicaRep
 }
 
 // membership has only the voters in the member list, if a single quorum group has a quorum and each of its voters is a known replica.
-func (in ToleranceInput) membership(a quorum.Assessment) regions.Membership {
-	members := regions.ObservedMembership(in.Topology, in.States, regions.SurplusCountsAsMember).WithPendingChanges(in.States, nil)
+func (in ToleranceInput) membership(a quorum.Assessment) (members regions.Membership, confirmed bool) {
+	members = regions.ObservedMembership(in.Topology, in.States, regions.SurplusCountsAsMember).WithPendingChanges(in.States, nil)
 	members.Layout.Replication = regions.DistinctRules(in.Replication)
 	if a.Verdict != quorum.Held || in.Topology.Spec.Survive.Model != regions.ModelQuorumGroup {
-		return members
+		return members, false
 	}
-	if voters := a.Groups[0].Voters(); len(voters) > 0 && !slices.Contains(voters, regions.ReplicaID{}) {
-		members.Layout.Replication = []regions.ReplicationRule{{Voters: len(voters)}}
-		members.Layout.Members = lists.Filter(members.Layout.Members, func(m regions.Member) bool { return slices.Contains(voters, m.ID) })
+	voters := a.Groups[0].Voters()
+	if len(voters) == 0 || slices.Contains(voters, regions.ReplicaID{}) {
+		return members, false
 	}
-	return members
+	members.Layout.Replication = []regions.ReplicationRule{{Voters: len(voters)}}
+	members.Layout.Members = lists.Filter(members.Layout.Members, func(m regions.Member) bool { return slices.Contains(voters, m.ID) })
+	return members, true
 }
 
 // FindSeparateDatabases returns the tombstoned clusters whose replicas have a quorum without any current replica. Clients may be writing

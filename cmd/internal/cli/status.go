@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 type statusCmd struct{ *app }
@@ -103,12 +102,9 @@ func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, obser
 	waitForTombstones := w.ProbeTombstonedClusters(ctx)
 	usage := make(chan *diskusage.Report, 1)
 	go func(observed []planner.Observation) { usage <- w.QueryDiskUsage(ctx, observed) }(observed)
-	reported := make(chan []regions.ReplicaReport, 1)
-	go func(observed []planner.Observation) { reported <- w.QueryReportsForStatus(ctx, observed) }(observed)
-	if in := w.PlanInput(observed); planner.NeedsMemberList(in) || planner.CanDetectCorruption(in) {
-		observed = w.QueryMembers(ctx, observed)
-	}
-	status := view.NewStatus(w.Topology, observed, a.now(), w.EffectiveReplicationRules(ctx, observed)...)
+	collected := w.CollectStatusEvidence(ctx, observed)
+	in := collected.Input
+	status := view.NewStatus(w.Topology, in.Observed, a.now(), planner.EffectiveReplicationRules(in)...)
 	if mismatchErr != nil {
 		status.WrongClusterError = mismatchErr.Error()
 	}
@@ -116,17 +112,15 @@ func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, obser
 	if file := a.settings.GetString("file"); filepath.Base(file) != defaultTopologyFile {
 		status.File = file
 	}
-	reports := <-reported
 	status.CanRebuild, status.HasHealthCheck = w.Profile.Snapshots != nil, w.Profile.Hooks.Gate != nil
-	status.AddReplicaReports(reports)
-	unhealthy, checked := w.CheckHealthGivenReports(ctx, observed, reports)
-	status.ProfileNotApprovedIn = w.ClustersWithoutProfileApproval(observed)
-	status.HealthProblems, status.HealthUnchecked = unhealthy, !checked || len(status.ProfileNotApprovedIn) > 0
-	status.Corruption = planner.FindCorruption(w.PlanInput(observed))
+	status.AddEvidence(in.Reports, in.Evidence)
+	status.ProfileNotApprovedIn = w.ClustersWithoutProfileApproval(in.Observed)
+	status.HealthProblems = collected.HealthProblems
+	status.HealthUnchecked = collected.IsHealthUnchecked() || len(status.ProfileNotApprovedIn) > 0
+	status.Corruption = planner.FindCorruption(in)
 	status.CompareVolumes(w.Desired)
 	status.DiskUsage = <-usage
-	in := w.PlanInput(observed)
-	in.Reports, in.Tombstoned = reports, waitForTombstones()
+	in.Tombstoned = waitForTombstones()
 	status.AddTombstones(in)
 	status.HasRunExited = func(run string) bool { return a.session.HasLocalRunExited(w.Topology.Metadata.Name, run) }
 	return status

@@ -22,6 +22,8 @@ type etcdAPIServer struct {
 	voters   string // such as abc
 	noLeader bool
 	denyExec bool
+	// runCommand, if set, replaces etcdctl.
+	runCommand func(argv []string) (stdout string, succeeded bool)
 }
 
 func (e etcdAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -88,6 +90,9 @@ func (e etcdAPIServer) serveEtcdctl(w http.ResponseWriter, r *http.Request) {
 
 // runEtcdctl fails every command that contacts the other members, as if one of them were dead.
 func (e etcdAPIServer) runEtcdctl(argv []string) (stdout string, succeeded bool) {
+	if e.runCommand != nil {
+		return e.runCommand(argv)
+	}
 	header, leader := fmt.Sprintf(`"header":{"cluster_id":7,"member_id":%d}`, e.name[0]), e.voters[0]
 	if e.noLeader {
 		leader = 0

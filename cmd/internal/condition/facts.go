@@ -23,6 +23,10 @@ type Facts struct {
 
 	SurvivalGoal, WhileUpdating regions.Failure
 	FaultTolerance              regions.FaultTolerance // counts replicas in unreachable clusters as down
+	// ToleranceUnknown means that FaultTolerance claims nothing, because the query for the replication rules failed.
+	ToleranceUnknown bool
+	// UnplacedRanges describes the ranges that depend on one region, if the database reports any.
+	UnplacedRanges string
 	// BestCaseTolerance is the fault tolerance if the replicas in unreachable clusters are still running.
 	BestCaseTolerance regions.FaultTolerance
 	// ReplicationRule is the database's replication rule, if it determines the fault tolerance.

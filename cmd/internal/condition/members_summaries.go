@@ -26,7 +26,7 @@ func describeNeedsReplacement(f Facts) (summary, next string) {
 	if more := len(f.NeedReplacement) - 1; more > 0 {
 		text += fmt.Sprintf("; %d more of the replicas may need replacement", more)
 	}
-	return text + "; the database " + formatFaultTolerance(f.FaultTolerance), first.Next
+	return text + "; the database " + f.formatFaultTolerance(), first.Next
 }
 
 func describeMemberListProblem(f Facts) (summary, next string) {

@@ -61,7 +61,7 @@ func describeUnreachableClusters(f Facts) (summary, next string) {
 		return text, apiServerCheckHint(f)
 	case f.FaultTolerance.HasQuorum():
 		text += fmt.Sprintf("; with %s counted as down, the database %s", formatReplicaCount(possessive, n),
-			formatFaultTolerance(f.FaultTolerance))
+			f.formatFaultTolerance())
 	case f.Quorum.Verdict == quorum.Held:
 		text += ", but the database has a quorum and is serving"
 	}
@@ -72,14 +72,14 @@ func describeUnreachableClusters(f Facts) (summary, next string) {
 }
 
 func describeReplicasDown(f Facts) (summary, next string) {
-	return f.formatDownReplicas() + "; the database " + formatFaultTolerance(f.FaultTolerance), f.recoveryHint()
+	return f.formatDownReplicas() + "; the database " + f.formatFaultTolerance(), f.recoveryHint()
 }
 
 func describeEvacuatedRegion(f Facts) (summary, next string) {
 	e := f.Evacuated[0]
 	text := fmt.Sprintf("region %s was evacuated at %s", e.Region, FormatTime(e.Since, f.Now))
 	if f.Initialised {
-		text += "; the database " + formatFaultTolerance(f.FaultTolerance)
+		text += "; the database " + f.formatFaultTolerance()
 	}
 	return text, "run `quorate region restore " + e.Region + "` to start its replicas again"
 }
@@ -103,13 +103,13 @@ func describeOutdated(f Facts) (summary, next string) {
 }
 
 func describeChecksSkipped(f Facts) (summary, next string) {
-	return f.formatReadyCount() + "; " + formatFaultTolerance(f.FaultTolerance) + "; " + f.SkippedChecks, ""
+	return f.formatReadyCount() + "; " + f.formatFaultTolerance() + "; " + f.SkippedChecks, ""
 }
 
 func describeHealthy(f Facts) (summary, next string) {
 	text := f.formatReadyCount()
 	if f.FaultTolerance.LargestTolerated() != regions.FailureNone {
-		text += "; " + formatFaultTolerance(f.FaultTolerance)
+		text += "; " + f.formatFaultTolerance()
 	}
 	return text, ""
 }
@@ -119,7 +119,11 @@ func (f Facts) formatReadyCount() string {
 }
 
 // formatFaultTolerance returns a verb phrase for the largest failure that the database tolerates.
-func formatFaultTolerance(e regions.FaultTolerance) string {
+func (f Facts) formatFaultTolerance() string {
+	if f.ToleranceUnknown {
+		return "has an unknown fault tolerance"
+	}
+	e := f.FaultTolerance
 	if strongest := e.LargestTolerated(); strongest != regions.FailureNone {
 		return "tolerates the loss of one " + string(strongest) + e.Condition()
 	}
@@ -146,6 +150,9 @@ func (f Facts) formatDegradationCauses() string {
 	}
 	if len(out) > 0 {
 		return strings.Join(out, ", and ")
+	}
+	if f.UnplacedRanges != "" {
+		return "all replicas are ready, but the database has " + f.UnplacedRanges
 	}
 	text := "all replicas are ready, but they are spread over too few nodes, zones or regions"
 	if f.ReplicationRule != "" {

@@ -30,7 +30,7 @@ func (w *Clusters) findLatestBackup(ctx context.Context, in planner.Input) (back
 	case in.ReadOnly:
 		return backup
 	default:
-		backup.Ended, err = w.queryLatestBackupTime(ctx, in.Observed)
+		backup.Ended, err = w.collector().DatabaseBackupTime(ctx, in)
 		if isForbidden(err) && !w.AllowPrograms { // the user who plans may have fewer permissions than the one who applies
 			return planner.Backup{Forbidden: true}
 		}
@@ -58,20 +58,6 @@ func isForbidden(err error) bool {
 	forbidden = forbidden || errors.Is(err, regions.ErrProfileNotApproved) || errors.Is(err, errQueriesDisabled)
 	return forbidden || err != nil && strings.Contains(err.Error(), "unable to upgrade connection") &&
 		strings.Contains(err.Error(), "is forbidden: ")
-}
-
-// queryLatestBackupTime returns when the database's latest backup finished, or the zero time if there is none.
-func (w *Clusters) queryLatestBackupTime(ctx context.Context, observed []planner.Observation) (time.Time, error) {
-	hook := w.PlanInput(observed).EffectiveProfile().Hooks.Backup
-	if hook == nil {
-		return time.Time{}, errors.New("the database profile has no command to find the latest backup. Set rollout.backupCommand in the " +
-			"topology")
-	}
-	stdout, err := w.database().QueryAny(ctx, w.PlanInput(observed), *hook)
-	if err != nil {
-		return time.Time{}, fmt.Errorf("cannot query the database: %w", err)
-	}
-	return answers.ReadBackupTime(*hook, stdout)
 }
 
 // runBackupCommand runs rollout.backupCommand in the topology file's directory and parses its last line of output.

@@ -47,7 +47,7 @@ func (w *Clusters) CloseConnections() {
 // QueryBackupTime returns when the latest backup finished according to the database, or the zero time if there is none. It returns nil if
 // the query fails. It never runs rollout.backupCommand.
 func (w *Clusters) QueryBackupTime(ctx context.Context, observed []planner.Observation) *time.Time {
-	finished, err := w.queryLatestBackupTime(ctx, observed)
+	finished, err := w.collector().DatabaseBackupTime(ctx, w.PlanInput(observed))
 	if err != nil {
 		w.Log.DebugContext(ctx, "could not query the database's latest backup", "err", err)
 		return nil

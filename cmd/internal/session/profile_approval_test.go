@@ -156,8 +156,8 @@ func TestProfileCommandsRunOnlyWhereTheDigestIsRecorded(t *testing.T) {
 	}
 	state.Record.Database.Installed = "run"
 	observed := []planner.Observation{{Cluster: "outdated", State: state}}
-	problems, checked := g.CheckDatabaseHealth(t.Context(), observed)
-	assert.Assert(t, !checked && len(problems) == 0, problems)
+	status := g.CollectStatusEvidence(t.Context(), observed)
+	assert.Assert(t, status.IsHealthUnchecked() && len(status.HealthProblems) == 0, status.HealthProblems)
 	assert.DeepEqual(t, g.ClustersWithoutProfileApproval(observed), []string{"outdated"})
 
 	plan := &planner.Plan{Profile: &planner.ProfileView{ApproveIn: []string{"empty"}}, Refusals: []planner.Refusal{{}}}

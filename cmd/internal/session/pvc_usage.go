@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
+	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -52,7 +53,7 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 	// The monitor does not, because it has no prefetched result to fall back on.
 	var ownUsage [][]answers.QuotaUsage
 	if w.stragglers != nil && len(states) < len(observed) {
-		ownUsage = w.databaseWithTimingGroup(sizeTimingGroup).OwnQuotaUsage(ctx, states, hooks)
+		ownUsage = collector.Collector{Database: w.databaseWithTimingGroup(sizeTimingGroup)}.OwnQuotaUsage(ctx, hooks, states)
 	}
 	for i, state := range states {
 		group.Go(func() {
@@ -122,29 +123,12 @@ func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.Clus
 }
 
 func readDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.Hooks, state regions.ClusterState) sizeReading {
-	out := sizeReading{State: state}
-	if err := queryDatabaseSizes(ctx, db, hooks, &out); err != nil {
+	sizes, err := collector.Collector{Database: db}.ClusterSizes(ctx, hooks, state)
+	out := sizeReading{State: state, Disks: sizes.Disks, Members: sizes.Quotas}
+	if err != nil {
 		out.DatabaseProblem = err.Error()
 	}
 	return out
-}
-
-// queryDatabaseSizes queries one cluster's replica for the database's disk and quota usage.
-func queryDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.Hooks, into *diskusage.ClusterObservation) error {
-	var disksErr, membersErr error
-	if spec := hooks.Stores; spec != nil {
-		disksErr = db.StorageUsage(ctx, into.State, spec.Show, func(stdout string) (err error) {
-			into.Disks, err = answers.ReadDisks(*spec, stdout)
-			return err
-		})
-	}
-	if spec := hooks.Space; spec != nil {
-		membersErr = db.StorageUsage(ctx, into.State, spec.Show, func(stdout string) (err error) {
-			into.Members, err = answers.ReadQuotaUsage(*spec, stdout)
-			return err
-		})
-	}
-	return errors.Join(disksErr, membersErr)
 }
 
 // queryKubelets queries each node that runs a replica once, and stops after the first permission error.

@@ -224,8 +224,9 @@ func (w *Clusters) ProbeTombstonedClusters(ctx context.Context) (wait func() []p
 }
 
 func (c tombstonedCluster) queryReplicas(ctx context.Context, o planner.Observation) []regions.ReplicaReport {
-	profile := c.PlanInput([]planner.Observation{o}).EffectiveProfile()
-	return c.reportingClient().ReplicaReports(ctx, profile, []regions.ClusterState{o.State})
+	queries := c.collector()
+	queries.Database.Timeout = c.stragglers.queryTimeout(0) // the commands of a report have their own timeouts
+	return queries.Collect(ctx, c.PlanInput([]planner.Observation{o}), nil, evidence.Reports).Reports
 }
 
 // hasCAKey reads only the Secret's metadata.

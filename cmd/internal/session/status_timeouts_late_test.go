@@ -33,7 +33,7 @@ func TestLateReplicaStillReportsItsOwnStatus(t *testing.T) {
 			group.Go(func() { w.queryReplicationRules(t.Context(), o.State) })
 		}
 		group.Wait()
-		reports := w.QueryReportsForStatus(t.Context(), observed)
+		reports := w.CollectStatusEvidence(t.Context(), observed).Reports
 		assert.Assert(t, reports[2].NoLeader, "%+v", reports[2])
 		assert.Assert(t, time.Since(start) <= statusBudget, "took %s", time.Since(start))
 	})

@@ -249,10 +249,8 @@ func TestStatusStopsWaitingOnlyForLateReplicas(t *testing.T) {
 				start := time.Now()
 				var group sync.WaitGroup
 				group.Go(func() { w.QueryDiskUsage(t.Context(), observed) })
-				group.Go(func() { w.QueryMembers(t.Context(), observed) })
-				reports := w.QueryReportsForStatus(t.Context(), observed)
+				reports := w.CollectStatusEvidence(t.Context(), observed).Reports
 				group.Wait()
-				w.CheckHealthGivenReports(t.Context(), observed, reports)
 				took := time.Since(start)
 				assert.Assert(t, test.atLeast <= took && took <= test.atMost, "took %s", took)
 				assert.Assert(t, reports[0].Serves && reports[1].Serves)
@@ -284,7 +282,7 @@ func TestStatusWaitsForAHungReplicaOnlyOnce(t *testing.T) {
 				synctest.Wait()
 			}
 			group.Wait()
-			w.CheckHealthGivenReports(t.Context(), observed, w.QueryReportsForStatus(t.Context(), observed))
+			w.CollectStatusEvidence(t.Context(), observed)
 			took := time.Since(start)
 			assert.Check(t, replicaMargin <= took && took <= test.limit, "%s: took %s of simulated time", name, took)
 		})
@@ -327,7 +325,7 @@ func TestQuotaUsageDoesNotWaitForTheMembersOfALostCluster(t *testing.T) {
 
 		// These fast responses must not shorten the timeout of the replica reports, which run the same command.
 		w.InterceptExec = fakeEtcd{latency: statusBudget}.exec
-		reports := w.QueryReportsForStatus(t.Context(), observed)
+		reports := w.CollectStatusEvidence(t.Context(), observed).Reports
 		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), 2, "%+v", reports)
 	})
 }
@@ -344,7 +342,7 @@ func TestUnusedSizePrefetchDoesNotAffectTheNextRefresh(t *testing.T) {
 		w.QueryDiskUsage(t.Context(), observed)
 		w.stragglers.reset()
 		sleepUnlessCancelled(t.Context(), 2*timeout)
-		reports := w.QueryReportsForStatus(t.Context(), observed)
+		reports := w.CollectStatusEvidence(t.Context(), observed).Reports
 		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), 2, "%+v", reports)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -27,6 +28,8 @@ type Status struct {
 	SurvivalGoal   regions.Failure        `json:"promise"`
 	WhileUpdating  regions.Failure        `json:"while_updating"`
 	FaultTolerance regions.FaultTolerance `json:"exposure"` // counting the replicas that are down now
+	// MissingEvidence names the failed query on which the fault tolerance depends. FaultTolerance is then only a lower bound.
+	MissingEvidence evidence.Kind `json:"missing_evidence,omitempty"`
 	// Check is set only by `quorate status --check`.
 	Check *safety.SurvivalCheck `json:"check,omitempty"`
 	// Conditional means that the survival goal is met only if the replicas form one database, which the profile cannot verify.
@@ -90,6 +93,7 @@ type Status struct {
 	databaseIDConflict error                  // set if the state ConfigMaps disagree on the database ID
 	podIPs             map[string][]string    // by the replica's DNS name
 	tolerance          safety.Tolerance
+	evidence           evidence.Log
 	tone               condition.Severity
 	activity           condition.Operation // of the active run, if any
 	summary            string              // the first part of Sentence

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -36,6 +37,12 @@ func (s *Status) collectFacts() condition.Facts {
 		BestCaseTolerance: s.tolerance.Optimistic, ReplicationRule: describeWeakestReplicationRule(s.Replication),
 		CanRollBack: s.Rollback != nil, PendingDataLoss: s.describeDataAtRisk(), SkippedChecks: s.describeSkippedChecks(),
 		NeedReplacement: membersSection{s}.replacementFacts(), MemberList: membersSection{s}.worstMemberListProblem(),
+	}
+	f.ToleranceUnknown = s.MissingEvidence == evidence.Replication
+	for _, rule := range s.Replication {
+		if rule.Placing != nil && !rule.Placing.Unknown {
+			f.UnplacedRanges = rule.Placing.String()
+		}
 	}
 	for _, c := range s.Clusters {
 		s.addClusterFacts(&f, c)

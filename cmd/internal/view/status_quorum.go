@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/internal/safety"
@@ -46,11 +47,10 @@ func describeMemberState(m safety.MemberState) (word, reason string) {
 // quorumSection is the part of a status about the database's quorum.
 type quorumSection struct{ *Status }
 
-// AddReplicaReports corrects a status that is based on pod readiness with what the replicas report about themselves.
-func (s *Status) AddReplicaReports(reports []regions.ReplicaReport) {
-	if len(reports) == 0 {
-		return
-	}
+// AddEvidence corrects a status that is based on pod readiness with what the replicas report about themselves, and with the queries that
+// failed.
+func (s *Status) AddEvidence(reports []regions.ReplicaReport, log evidence.Log) {
+	s.evidence = log
 	quorumSection{s}.assess(reports)
 	quorumSection{s}.markMemberStates(reports)
 	if s.tolerance.Quorum.Verdict == quorum.SplitBrain {
@@ -63,7 +63,7 @@ func (s quorumSection) quorumInput(reports []regions.ReplicaReport) quorum.Input
 }
 
 func (s quorumSection) assess(reports []regions.ReplicaReport) {
-	in := safety.ToleranceInput{Input: s.quorumInput(reports), CertificateUrgent: s.Certificates.isUrgent(s.Time)}
+	in := safety.ToleranceInput{Input: s.quorumInput(reports), CertificateUrgent: s.Certificates.isUrgent(s.Time), Evidence: s.evidence}
 	for _, c := range s.Clusters {
 		if !c.Reachable && c.Evacuation == nil {
 			in.Unobserved = append(in.Unobserved, c.Name)
@@ -75,7 +75,7 @@ func (s quorumSection) assess(reports []regions.ReplicaReport) {
 		}
 	})
 	s.tolerance = safety.AssessTolerance(in)
-	s.FaultTolerance = s.tolerance.Observed
+	s.FaultTolerance, s.MissingEvidence = s.tolerance.Observed, s.tolerance.Missing
 	s.setQuorum(s.tolerance.Quorum)
 }
 
@@ -164,12 +164,22 @@ func (s quorumSection) describeUncertainTolerance() string {
 		return splitBrainTolerance
 	case verdict == quorum.Unknown && s.State != condition.CertificateProblem:
 		return "unknown"
+	case s.MissingEvidence == evidence.Replication:
+		return "unknown, because " + s.describeMissingEvidence()
 	case verdict != quorum.Held || s.FaultTolerance.HasQuorum():
 		return ""
 	case s.hasUnreachableCluster():
 		return "unknown; the database is serving, but too few of its replicas are reachable"
 	}
 	return "none; the database is serving, but so few replicas are ready that some data may be unavailable"
+}
+
+// describeMissingEvidence returns "" unless the fault tolerance depends on a query that failed.
+func (s *Status) describeMissingEvidence() string {
+	if s.MissingEvidence == "" {
+		return ""
+	}
+	return "the query for " + s.MissingEvidence.Description() + " failed (" + regions.SafeLine(s.evidence[s.MissingEvidence].Cause) + ")"
 }
 
 func (s quorumSection) detailLines(style Style) []string {

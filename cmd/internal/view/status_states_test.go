@@ -156,7 +156,7 @@ func (s *statusFixture) buildStatus() *Status {
 	out.HealthProblems, out.DesiredDigest, out.CanRemoveMembers = s.healthProblems, s.desiredDigest, true
 	out.DiskUsage, out.Corruption = s.diskUsage, s.corrupt
 	out.CanRebuild = s.topology.UsesMemberList()
-	out.AddReplicaReports(in.Reports)
+	out.AddEvidence(in.Reports, nil)
 	out.AddTombstones(in)
 	out.CompareVolumes(s.desired)
 	if !s.skipDNSCheck {

@@ -109,6 +109,9 @@ func (p statusPage) describeFaultTolerance() string {
 	if rule := describeWeakestReplicationRule(p.Replication); rule != "" {
 		text += ", based on " + rule
 	}
+	if missing := p.describeMissingEvidence(); missing != "" {
+		text += "; unknown for the loss of a region, because " + missing
+	}
 	return text
 }
 

@@ -50,7 +50,7 @@ const (
 // tombstoneSection is the part of a status about tombstoned clusters.
 type tombstoneSection struct{ *Status }
 
-// AddTombstones adds the probed clusters of in.Tombstoned. Call it after AddReplicaReports, with the same reports in in.Reports.
+// AddTombstones adds the probed clusters of in.Tombstoned. Call it after AddEvidence, with the same reports in in.Reports.
 func (s *Status) AddTombstones(in planner.Input) {
 	s.keepCommand, s.tombstonesConflict = in.RecoverKeepCommand(), in.HasConflictingTombstones()
 	for _, c := range in.Tombstoned {

@@ -79,6 +79,9 @@ func (s *Status) firstOtherProblem(f condition.Facts) string {
 	if len(s.HealthProblems) > 0 {
 		return regions.SafeLine(s.HealthProblems[0])
 	}
+	if missing := s.describeMissingEvidence(); missing != "" {
+		return "the survival goal cannot be verified, because " + missing + "; re-run `quorate status` with a longer --timeout"
+	}
 	if text := s.describeDNSMismatches(); text != "" {
 		return text
 	}

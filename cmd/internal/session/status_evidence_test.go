@@ -23,7 +23,7 @@ func TestUnqueriedMemberIsAHealthProblem(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w, observed := newStatusClusters(t, "etcd", test.timeouts, threeServers{}), runningReplicas(test.ready)
 				w.InterceptExec = fakeEtcd{nodeHangs: true}.exec
-				problems, _ := w.CheckHealthGivenReports(t.Context(), observed, w.QueryReportsForStatus(t.Context(), observed))
+				problems := w.CollectStatusEvidence(t.Context(), observed).HealthProblems
 				assert.Equal(t, len(problems), test.problems)
 			})
 		})

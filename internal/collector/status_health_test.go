@@ -1,4 +1,4 @@
-package session
+package collector
 
 import (
 	"fmt"
@@ -7,7 +7,9 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
@@ -44,8 +46,11 @@ func fakeEtcdHealthResponses(endpoints, members string, exit int) []answers.Heal
 // A joining or leaving member is a health problem only if no run recorded the change.
 func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 	t.Parallel()
-	d, err := buildDeployment(t, etcdTopologyYAML)
+	topology, problems := regions.Parse([]byte(etcdTopologyYAML), "topology.yaml")
+	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
+	profile, err := kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
+	gate := *planner.Input{Topology: topology, Profile: profile}.EffectiveProfile().Hooks.Gate
 	const url = `"http://db-2.e1.db.example.com:2379"`
 	for name, c := range map[string]struct {
 		kind      regions.MembershipChangeKind
@@ -64,8 +69,7 @@ func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 			})
 		}
 		problems := func() []string {
-			return evaluateHealth(d.Topology, *d.OfflinePlanInput().EffectiveProfile().Hooks.Gate, d.Profile.SeedPort,
-				[]regions.ClusterState{state}, c.responses)
+			return evaluateHealth(topology, gate, profile.SeedPort, []regions.ClusterState{state}, c.responses)
 		}
 		assert.Check(t, len(problems()) > 0, name)
 		state.Record.SetMembershipChange(regions.MembershipChange{Replica: state.Pods[2].ID, Kind: c.kind})

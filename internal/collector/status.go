@@ -1,0 +1,146 @@
+package collector
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// StatusLimits has the timeouts in which a status differs from Collector.Database.
+type StatusLimits struct {
+	// Reports limits the commands of the replicas' reports. If it is zero, they have their own timeouts.
+	Reports time.Duration
+	// Placement limits all attempts of the placement query together, unless it is zero.
+	Placement time.Duration
+}
+
+// Status is the database's evidence for `quorate status` and `quorate monitor`.
+type Status struct {
+	// Input has the member list, the reports, the replication rules and the placement. Its Evidence includes evidence.Health.
+	planner.Input
+	HealthProblems []string
+}
+
+// IsHealthUnchecked reports whether the database has a health check that could not be run.
+func (s Status) IsHealthUnchecked() bool {
+	status := s.Evidence[evidence.Health].Status
+	return status == evidence.Failed || status == evidence.Forbidden
+}
+
+// ForStatus collects the evidence for a survival check. It does not retry, and does not repeat a query for the replication rules that ran
+// while the clusters were observed.
+func (c Collector) ForStatus(ctx context.Context, in planner.Input, limits StatusLimits) Status {
+	var kinds []evidence.Kind
+	if planner.NeedsMemberList(in) || planner.CanDetectCorruption(in) {
+		kinds = append(kinds, evidence.Members)
+	}
+	if in.Evidence[evidence.Replication].Status == evidence.NotQueried && slices.ContainsFunc(StatesToReport(in), c.hasReadyPod) {
+		kinds = append(kinds, evidence.Replication)
+	}
+	var out Status
+	var reported planner.Input
+	var kind evidence.Kind
+	c.runBoth(func() { out.Input = c.Collect(ctx, in, nil, kinds...) },
+		func() { reported, kind = c.collectStatusReports(ctx, in, limits) })
+	in = out.Input
+	in.Reports, in.Evidence = reported.Reports, in.Evidence.With(kind, reported.Evidence[kind])
+
+	var healthErr error
+	c.runBoth(func() { out.Input = c.collectStatusPlacement(ctx, in, limits) },
+		func() { out.HealthProblems, healthErr = c.checkHealthGivenReports(ctx, in) })
+	out.Evidence = out.Evidence.With(evidence.Health, c.classify(healthErr))
+	return out
+}
+
+func (c Collector) runBoth(first, second func()) {
+	c.Database.RunConcurrently(2, 0, func(i int) { []func(){first, second}[i]() })
+}
+
+func (c Collector) hasReadyPod(state regions.ClusterState) bool {
+	_, found := c.Database.ReadyPod(state)
+	return found
+}
+
+// collectStatusReports collects what the running replicas report about themselves, and returns the kind of evidence that it used. Without a
+// cheap local query, there are no reports if enough pods are ready and all clusters report the recorded database ID.
+func (c Collector) collectStatusReports(ctx context.Context, in planner.Input, limits StatusLimits) (planner.Input, evidence.Kind) {
+	states := StatesToReport(in)
+	if in.EffectiveProfile().Hooks.OwnStatus == nil &&
+		quorum.Assess(quorum.Input{Topology: in.Topology, States: states, Replication: in.Replication}).Verdict == quorum.Presumed {
+		return c.Collect(ctx, in, nil, evidence.Identities), evidence.Identities
+	}
+	c.Database.Timeout = limits.Reports
+	in.Reports = c.Database.ReplicaReports(ctx, in.EffectiveProfile(), states)
+	in.Evidence = in.Evidence.With(evidence.Reports, evidence.Result{Status: evidence.Known}) // each report says whether it succeeded
+	return in, evidence.Reports
+}
+
+// collectStatusPlacement leaves the placement unknown unless the database reports it. After a multi-region expansion, that counts against
+// the fault tolerance even if the query is forbidden.
+func (c Collector) collectStatusPlacement(ctx context.Context, in planner.Input, limits StatusLimits) planner.Input {
+	if planner.PlacementQuery(in) == nil {
+		return in
+	}
+	if limits.Placement > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = c.Database.Clock.WithTimeout(ctx, limits.Placement)
+		defer cancel()
+	}
+	if in = c.Collect(ctx, in, nil, evidence.Placement); in.Placing == nil {
+		in.Placing = &regions.RangePlacement{Unknown: true}
+	}
+	return in
+}
+
+// Sizes is the disk and quota usage that one cluster's replica reports.
+type Sizes struct {
+	Disks  []answers.Disk
+	Quotas []answers.QuotaUsage
+}
+
+// ClusterSizes queries one cluster's replica for the usage that the hooks can report. The result may be partial if there is an error.
+func (c Collector) ClusterSizes(ctx context.Context, hooks kustomize.Hooks, state regions.ClusterState) (Sizes, error) {
+	var out Sizes
+	var disksErr, quotasErr error
+	if spec := hooks.Stores; spec != nil {
+		disksErr = c.Database.StorageUsage(ctx, state, spec.Show, func(stdout string) (err error) {
+			out.Disks, err = answers.ReadDisks(*spec, stdout)
+			return err
+		})
+	}
+	if spec := hooks.Space; spec != nil {
+		quotasErr = c.Database.StorageUsage(ctx, state, spec.Show, func(stdout string) (err error) {
+			out.Quotas, err = answers.ReadQuotaUsage(*spec, stdout)
+			return err
+		})
+	}
+	return out, errors.Join(disksErr, quotasErr)
+}
+
+// OwnQuotaUsage queries each replica for its own quota usage, which does not wait for members in unreachable clusters.
+func (c Collector) OwnQuotaUsage(ctx context.Context, hooks kustomize.Hooks, states []regions.ClusterState) [][]answers.QuotaUsage {
+	return c.Database.OwnQuotaUsage(ctx, states, hooks)
+}
+
+// DatabaseBackupTime returns when the database's latest backup finished according to the database, or the zero time if there is none.
+func (c Collector) DatabaseBackupTime(ctx context.Context, in planner.Input) (time.Time, error) {
+	hook := in.EffectiveProfile().Hooks.Backup
+	if hook == nil {
+		return time.Time{}, errors.New("the database profile has no command to find the latest backup. Set rollout.backupCommand in the " +
+			"topology")
+	}
+	stdout, err := c.Database.QueryAny(ctx, in, *hook)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("cannot query the database: %w", err)
+	}
+	return answers.ReadBackupTime(*hook, stdout)
+}
