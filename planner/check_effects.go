@@ -30,8 +30,10 @@ const (
 	everyPlan                                      // matches every step, and a plan without steps
 )
 
-func (s Step) effects() effects {
-	t, p := s.Traits(), s.Payload
+func (s Step) effects() effects { return effectsOf(s, s.Traits()) }
+
+func effectsOf(s Step, t Traits) effects {
+	p := s.Payload
 	var out effects
 	for _, e := range [...]struct {
 		effect effects

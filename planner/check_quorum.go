@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
@@ -153,16 +154,24 @@ func refuseRemovalsBelowGoal(ps *planState, b *planBuilder, steps []Step) {
 		isTemporary := b.temporaryLayout || b.running != nil && slices.ContainsFunc(later, func(s Step) bool {
 			return s.Traits().Replicas == EffectAdds
 		})
-		after := &planBuilder{plan: b.plan, members: b.membersAt(s)}
-		layout, before := &after.members.Layout, len(after.members.Layout.Members)
-		layout.Members = slices.DeleteFunc(slices.Clone(layout.Members), func(m regions.Member) bool {
-			return slices.Contains(s.Payload.Targets, m.ID)
-		})
-		if layout.Model == regions.ModelQuorumGroup && len(layout.Members) < before { // the reported voter count includes the targets
-			layout.Replication = nil
+		removals := lists.Filter(later, removesMember)
+		refuseRemovalBelowSurvivalGoal(ps, b.withoutTargets(s, nil), s, !isTemporary && len(removals) == 0)
+		if b.running != nil && !isTemporary && len(removals) > 0 { // a run must not begin what it would have to leave half done
+			refuseRemovalBelowSurvivalGoal(ps, b.withoutTargets(s, removals), s, true)
 		}
-		refuseRemovalBelowSurvivalGoal(ps, after, s, !isTemporary && !slices.ContainsFunc(later, removesMember))
 	}
+}
+
+// withoutTargets returns a builder for the same plan, whose members are those that remain after a removal and some later ones.
+func (b *planBuilder) withoutTargets(s Step, later []Step) *planBuilder {
+	after := &planBuilder{plan: b.plan, members: b.membersAt(s)}
+	targets := lists.FlatMap(append(slices.Clip(later), s), func(s Step) []regions.ReplicaID { return s.Payload.Targets })
+	layout, before := &after.members.Layout, len(after.members.Layout.Members)
+	layout.Members = slices.DeleteFunc(slices.Clone(layout.Members), func(m regions.Member) bool { return slices.Contains(targets, m.ID) })
+	if layout.Model == regions.ModelQuorumGroup && len(layout.Members) < before { // the reported voter count includes the targets
+		layout.Replication = nil
+	}
+	return after
 }
 
 // noteUnverifiedTolerance warns if the plan's fault tolerance is assumed although the database should have reported it.

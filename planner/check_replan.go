@@ -84,13 +84,17 @@ func (s Step) needsApproval() bool {
 	return s.effects()&(effectTakesDown|effectRemovesMember|effectGivesUpVolume|effectIrreversible) != 0
 }
 
-// describeOtherSteps ignores new repairs, because the guard waits for the replicas that are down. It also ignores steps that another
-// run has completed, which the engine skips, except for a replacement, which it would repeat.
+// describeOtherSteps ignores steps that the user saw as deferred, and new repairs, because the guard waits for the replicas that are down.
+// It also ignores steps that another run has completed, which the engine skips, except for a replacement, which it would repeat.
 func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
+	addsReplica := func(s Step) bool { return s.Traits().Replicas == EffectAdds }
+	changesMembers := slices.ContainsFunc(p.Steps, func(s Step) bool { return addsReplica(s) || removesMember(s) })
 	for _, s := range fresh.Steps {
 		was := p.findStep(s.ID)
+		isNeededFirst := was == nil && addsReplica(s) && changesMembers
 		switch {
-		case !s.needsApproval():
+		case !s.needsApproval() && !isNeededFirst:
+		case was == nil && slices.ContainsFunc(p.Held, func(h DeferredStep) bool { return h.Step == s.ID }):
 		case was == nil && s.Traits().Final == "" && s.Disruptive() && len(lists.Difference(s.Disrupts, fresh.Down)) == 0:
 		case was == nil:
 			out = append(out, "it now also needs the step \""+s.Summary+"\"")

@@ -42,6 +42,10 @@ const (
 	checkQuota           = "data-quota"
 	checkUserSecrets     = "user-secrets"
 	checkPause           = "pause"
+	checkLostClusters    = "lost-clusters"
+	checkVolumeAtRisk    = "volume-at-risk"
+	checkCorruptionAlarm = "corruption-alarm"
+	checkGitOpsSuspended = "gitops-suspended"
 )
 
 // safetyChecks returns the table, in the order of evaluation. docs/reference/safety-checks.md describes every row.
@@ -118,7 +122,7 @@ func safetyChecks() []safetyCheck {
 			name: checkUserSecrets, effects: effectChangesTemplate, evaluate: ignoringSteps(checkUserCertificates, refuseMissingSecrets),
 			exemptions: []exemption{{isInstallation, "only an adopted database has Secrets that quorate does not manage"}},
 		},
-		{name: "gitops-suspended", effects: effectRecreatesStatefulSet, evaluate: refuseReconciledStatefulSets},
+		{name: checkGitOpsSuspended, effects: effectRecreatesStatefulSet, evaluate: refuseReconciledStatefulSets},
 		{
 			name: checkQuorum, effects: effectTakesDown, beforeStep: true, evidence: quorumEvidence, evaluate: refuseQuorumLoss,
 			waitsOn: []string{codeBreaksGoal, codeOutage}, exemptions: []exemption{destroy, recovery, cleanUp},
@@ -153,7 +157,7 @@ func safetyChecks() []safetyCheck {
 			evaluate: ignoringSteps(refuseFailedRemovalCheck), exemptions: []exemption{recovery},
 		},
 		{
-			name: "corruption-alarm", effects: effectRemovesMember, beforeStep: true, evidence: corruptionEvidence,
+			name: checkCorruptionAlarm, effects: effectRemovesMember, beforeStep: true, evidence: corruptionEvidence,
 			evaluate: refuseReplacementDuringCorruption, exemptions: []exemption{
 				{func(p *Plan, s Step) bool { return !s.Payload.Replaces }, "the alarm fails the health check before a scale-down"},
 			},
@@ -178,7 +182,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{
 			// The engine's guard repeats the rule (VolumeAtRiskReason) on the read that its write is based on.
-			name: "volume-at-risk", effects: everyPlan, evaluate: ignoringSteps(refuseVolumeLoss),
+			name: checkVolumeAtRisk, effects: everyPlan, evaluate: ignoringSteps(refuseVolumeLoss),
 			exemptions: []exemption{{isRecovery, "every PV is retained before a pod stops"}},
 		},
 		{
@@ -189,7 +193,7 @@ func safetyChecks() []safetyCheck {
 			name: "schedulability", effects: effectTakesDown, evaluate: ignoringSteps(checkSchedulability),
 		},
 		{
-			name: "lost-clusters", effects: effectBeginsRecovery, beforeStep: true, evidence: always(evidence.Reports),
+			name: checkLostClusters, effects: effectBeginsRecovery, beforeStep: true, evidence: always(evidence.Reports),
 			evaluate: refuseRecoveryWithQuorum, waitsOn: []string{codeQuorumUnknown}, exemptions: []exemption{{
 				func(p *Plan, _ Step) bool { return p.Recovery == nil || p.Recovery.Operation != OperationRecover },
 				"a restore or undo replaces data that the user has named, and fences every lost cluster that is reachable",

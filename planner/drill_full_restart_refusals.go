@@ -103,7 +103,9 @@ func replicaPVCRefusals(state regions.ClusterState, replicas []regions.ReplicaID
 	}
 	for _, id := range replicas {
 		if reason := VolumeAtRiskReason(state, id); reason != "" {
-			return refuse(codeVolumeAtRisk, reason)
+			refusals := refuse(codeVolumeAtRisk, reason)
+			refusals[0].Check = checkVolumeAtRisk
+			return refusals
 		}
 	}
 	for _, sts := range state.StatefulSets {

@@ -55,6 +55,16 @@ func (r replacement) safetyChecks() []func(*planBuilder) {
 	return []func(*planBuilder){
 		r.refuseUnsupportedReplacement, r.refuseStaticMembership, r.refuseIfPodCannotStart, r.refuseOtherMembershipChange,
 		r.refuseWithoutPVPermission, r.refuseWithoutIntactQuorum, r.refuseWithoutQuorum, r.refuseUnidentifiedMember,
+		r.refuseWhileReplicasAreMissing,
+	}
+}
+
+// refuseWhileReplicasAreMissing refuses to give up a healthy replica if the health check before that could only time out.
+func (r replacement) refuseWhileReplicasAreMissing(b *planBuilder) {
+	for _, p := range r.allPools() {
+		if r.recorded == nil && r.disruptsReplica() && p.liveReplicas() < p.members {
+			refuseIncompletePool(b, p)
+		}
 	}
 }
 

@@ -42,6 +42,7 @@ func (ps *planState) replicasWithVolumeAtRisk() []regions.ReplicaID {
 
 // deferIfVolumeAtRisk defers a step that restarts a replica whose volume is at risk, and reports whether it did.
 func (b *planBuilder) deferIfVolumeAtRisk(p *pool, step Step) bool {
+	defer b.attributeTo(checkVolumeAtRisk)()
 	for _, id := range step.Disrupts {
 		if reason := VolumeAtRiskReason(p.cluster.state, id); reason != "" {
 			b.deferStep(step, reason)

@@ -185,7 +185,7 @@ func refuseDuringCorruption(ps *planState, b *planBuilder, id regions.ReplicaID)
 	}
 	b.addRefusal(Refusal{
 		Code: "corruption-alarm", Cluster: id.Cluster, Message: fmt.Sprintf("%s cannot be replaced now: %s", id, c.Summary()),
-		Hint: c.Advice(),
+		Hint: c.Advice(), Check: checkCorruptionAlarm,
 	})
 	return true
 }

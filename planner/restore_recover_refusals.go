@@ -33,6 +33,7 @@ func refuseRecoveryWithQuorum(ps *planState, b *planBuilder, _ []Step) {
 
 // refuseServingLostClusters refuses if a replica of a lost cluster has a quorum, unless the user has chosen between two databases.
 func (r *recoveryPlanner) refuseServingLostClusters(ps *planState, b *planBuilder) {
+	defer b.attributeTo(checkLostClusters)()
 	survivors := lists.Filter(ps.survivorReports(), func(s regions.ReplicaReport) bool { return s.HasQuorum() && !s.Learner })
 	for _, report := range ps.Reports {
 		if !report.HasQuorum() || ps.findCluster(report.Replica.Cluster) != nil {
@@ -115,6 +116,7 @@ func quorumUnknownRefusal(id regions.ReplicaID, message string) Refusal {
 
 // refuseRebuildWithQuorum refuses if a survivor has a quorum, even one that serves no reads, or if that cannot be checked.
 func (r *recoveryPlanner) refuseRebuildWithQuorum(ps *planState, b *planBuilder) {
+	defer b.attributeTo(checkLostClusters)()
 	for _, report := range ps.survivorReports() {
 		switch {
 		case report.HasQuorum():

@@ -33,6 +33,7 @@ func checkGitOps(ps *planState, b *planBuilder, p *pool, step Step) bool {
 	if controller == "" {
 		return true
 	}
+	defer b.attributeTo(checkGitOpsSuspended)()
 	name := p.cluster.name + "/" + p.name
 	danger := fmt.Sprintf("%s manages StatefulSet %s, which this plan deletes and recreates. If %[1]s recreates it first, replicas are "+
 		"terminated without a quorum check", controller, name)

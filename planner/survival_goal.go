@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/regions"
 )
@@ -122,9 +123,13 @@ func (b *planBuilder) checkSurvivalGoal(s Step) bool {
 func (b *planBuilder) survivalGoalHint(e regions.FaultTolerance) string {
 	limiting, isLimited := b.members.Layout.WeakestRule()
 	weakest, found := b.members.Layout.Baseline().WeakestRule()
+	down := lists.Map(lists.Filter(b.plan.Down, func(id regions.ReplicaID) bool { return b.members.Down[id] }), regions.ReplicaID.String)
 	switch {
 	case isLimited && e.LimitedBy != "" && (e.IsLimitedBelow(b.plan.Promise.WhileUpdating) || !e.HasQuorum()):
 		return "restore any replicas that are down, lower rollout.maxUnavailable, or " + limitingRuleHint(b.members.Layout, limiting)
+	case len(down) > 0:
+		return "recover the replicas that are down first (" + strings.Join(down, ", ") + "): `quorate apply` starts them, or says " +
+			"what they need. Alternatively, lower survive.whileUpdating in the topology"
 	case !e.HasQuorum():
 		return "add replicas or regions, and wait for them to become ready before restarting this replica"
 	case found && weakest.Placing != nil:

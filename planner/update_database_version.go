@@ -19,6 +19,7 @@ type imageChange struct{ from, to string }
 func checkUpgradePath(ps *planState, b *planBuilder) {
 	rules, noted := ps.Profile.Upgrade, false
 	title := cmp.Or(ps.Profile.Running.Title, ps.Profile.Name)
+	noteUnknownTemplates(ps, b)
 	for _, u := range ps.imageChanges() {
 		from, to := kustomize.VersionOf(u.from), kustomize.VersionOf(u.to)
 		switch v := evaluateUpgradePath(rules.Path, from, to); {
@@ -94,4 +95,17 @@ func databaseContainer(template map[string]any, t *regions.Topology, p kustomize
 		}
 	}
 	return found
+}
+
+// noteUnknownTemplates warns if a pod's ControllerRevision has been deleted. No retry can bring it back, so it defers nothing.
+func noteUnknownTemplates(ps *planState, b *planBuilder) {
+	for _, p := range ps.allPools() {
+		for _, ordinal := range p.outdatedOrdinals() {
+			if len(p.live.Revisions) > 0 && p.replicaRevision(ordinal) != "" && p.templateOfReplica(ordinal) == nil {
+				b.addNote("the ControllerRevision of " + p.replicaID(ordinal).String() + " no longer exists, so its upgrade path " +
+					"and data directories were not checked. Compare the pod's image and volumes with the topology before you approve")
+				break
+			}
+		}
+	}
 }

@@ -25,10 +25,11 @@ func (f *Simulator) databaseClient(in planner.Input) dbclient.Client {
 			if !f.clusters[id.Cluster].pods[id.Pod()].canExec() {
 				return answers.Output{}, errors.New("container not running")
 			}
-			if err := f.queries.execError(argv); err != nil {
+			result := f.databaseOf(id).execCommand(id, argv)
+			if err := f.queries.filterResult(argv, &result); err != nil {
 				return answers.Output{}, err
 			}
-			out := f.databaseOf(id).execCommand(id, argv).Output()
+			out := result.Output()
 			if strings.HasPrefix(out.Stderr, unknownStatement) {
 				return out, fmt.Errorf("%w: %s", dbclient.ErrNotSimulated, out.Stderr)
 			}
@@ -77,19 +78,25 @@ func (f *Simulator) newCollector(in planner.Input) collector.Collector {
 	}
 }
 
-// queryFaults lets a test fail single queries, and supply the evidence that the simulator does not model.
+// queryFaults lets a test fail single queries, change their results, and supply the evidence that the simulator does not model.
 type queryFaults struct {
-	// exec returns the error of a command in a pod, or nil to run it. configMap does the same for a read of a ConfigMap.
-	exec         func(argv []string) error
-	configMap    error
+	// exec may change the output of a read-only command in a pod, or return an error instead.
+	exec      func(argv []string, result *rollout.ExecResult) error
+	configMap error // of every read of a ConfigMap
+	// editState changes every observation. It must not modify the state's slices and maps in place.
+	editState    func(*regions.ClusterState)
 	latestBackup func() planner.Backup
 }
 
-func (q queryFaults) execError(argv []string) error {
+func (q queryFaults) filterResult(argv []string, result *rollout.ExecResult) error {
 	if q.exec == nil {
 		return nil
 	}
-	return q.exec(argv)
+	err := q.exec(argv, result)
+	if err != nil {
+		*result = rollout.ExecResult{}
+	}
+	return err
 }
 
 func (f *Simulator) readConfigMap(cluster, name string) (map[string]string, error) {
@@ -124,6 +131,9 @@ func (r *simulatedRun) Replan(ctx context.Context, plan *planner.Plan) (*planner
 		return nil, errProcessCrashed
 	}
 	if request, isRecovery := plan.Request.(planner.RecoveryRequest); isRecovery {
+		if r.editReplannedInput != nil {
+			in = r.editReplannedInput(in)
+		}
 		_, fresh := PlanRecovery(ctx, f, in, r.recoveryRun.file, request)
 		return fresh, nil
 	}

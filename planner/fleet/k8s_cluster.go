@@ -191,7 +191,9 @@ func (c *fakeCluster) observedState() regions.ClusterState {
 		state.LoadBalancers = nil // not read
 	}
 	state.MarkRetainedInPlace()
-	c.findRetainedPVs(&state)
+	if c.findRetainedPVs(&state); c.sim.queries.editState != nil {
+		c.sim.queries.editState(&state)
+	}
 	return state
 }
 

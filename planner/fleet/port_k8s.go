@@ -117,14 +117,11 @@ func (p podsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string)
 		if !c.pods[id.Pod()].canExec() {
 			return fmt.Errorf("exec in %s: container not running", id)
 		}
-		if err := p.sim.queries.execError(argv); err != nil {
-			return err
-		}
 		if p.sim.isReloadCommand(argv) {
 			c.pods[id.Pod()].reloadCertificates("a certificate reload")
 		}
 		result = p.sim.databaseOf(id).execCommand(id, argv)
-		return nil
+		return p.sim.queries.filterResult(argv, &result)
 	}
 	if !p.sim.fakeDB.isMutatingCommand(argv) {
 		if err := p.sim.sleepUnlocked(ctx, p.randomLatency()); err != nil {

@@ -69,6 +69,10 @@ type testSimulator struct {
 	conditions *verifiedConditions // nil unless recordConditions was called
 	// takeOverLeases lets a re-run acquire the Leases of a run that is known to have crashed, without waiting for them to expire.
 	takeOverLeases bool
+	// assumeSafe is the value of --assume-safe for every plan.
+	assumeSafe []string
+	// endOutage, if set, brings back the regions that a scenario's setup has lost.
+	endOutage func()
 	// activeRuns tracks the runs that have not returned yet.
 	activeRuns sync.WaitGroup
 }
@@ -101,6 +105,7 @@ func (f *testSimulator) observeInput(w testTopology, id string) planner.Input {
 	f.t.Helper()
 	topology := w.buildTopology(f.t)
 	in := planner.Input{Topology: topology, Profile: w.profileFor(topology), Desired: desiredObjects(topology, f.opts)}
+	in.AssumeSafe = f.assumeSafe
 	in = f.Observe(in)
 	for until := in.Now.Add(planner.DeletionTimeout); len(planner.PendingDeletions(in)) > 0 && in.Now.Before(until); in = f.Observe(in) {
 		time.Sleep(time.Second)

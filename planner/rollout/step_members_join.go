@@ -64,10 +64,22 @@ func (j joinMemberStep) recordJoin(ctx context.Context, seen clusterSnapshot) er
 		return stalePlanError("cannot add " + id.String() + ": its StatefulSet still uses a static member list, and must be updated to " +
 			"dynamic membership first")
 	}
+	if err := j.requireLowerOrdinals(planner.FindStatefulSet(seen.states[id.Cluster], id.Pool)); err != nil {
+		return err // before the member is added, since it could never start
+	}
 	if err := j.journalIntent(ctx, j.step.Summary, seen); err != nil || j.step.Payload.Replaces {
 		return err
 	}
 	return j.recordMembershipChange(ctx, id, regions.MemberJoining, func(*regions.MembershipChange) {})
+}
+
+// requireLowerOrdinals fails if the StatefulSet, which may be nil, was scaled down since the plan was built.
+func (j joinMemberStep) requireLowerOrdinals(sts *regions.StatefulSetState) error {
+	if sts == nil || sts.Replicas >= *j.step.Payload.Replicas-1 {
+		return nil
+	}
+	return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
+		j.step.Cluster, sts.Name, sts.Replicas))
 }
 
 // addLearner registers the replica with the database, and keeps the member list open until it has started. An existing member with the
@@ -110,9 +122,8 @@ func memberWithoutVolumeError(id regions.ReplicaID, m regions.DatabaseMember) er
 // startPod scales the StatefulSet up. It deletes a pod that crashed on the closed member list, whose backoff could last minutes.
 func (j joinMemberStep) startPod(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState) error {
 	state, want := seen.states[j.step.Cluster], *j.step.Payload.Replicas
-	if sts.Replicas < want-1 {
-		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
-			j.step.Cluster, sts.Name, sts.Replicas))
+	if err := j.requireLowerOrdinals(sts); err != nil {
+		return err
 	}
 	if sts.Replicas < want {
 		return j.statefulSetClient().setReplicasAndPartition(ctx, j.run.observeAll(ctx, j.run.activeClusters()), sts, want,

@@ -41,7 +41,9 @@ func resolveDrillArg(cmd *cobra.Command, argument string) (string, error) {
 
 // flagsNotInDrillFile returns the flags that control how a drill is run. They are not part of its definition.
 func flagsNotInDrillFile() []string {
-	return []string{"auto-approve", "dry-run", "report", "notify-command", flagRunBackupCommand, flagSkipBackupCheck, "help"}
+	return []string{
+		"auto-approve", "dry-run", "report", "notify-command", flagRunBackupCommand, flagSkipBackupCheck, assumeSafeFlag, "help",
+	}
 }
 
 // parseDrillFile sets flags from the fields of a drill file, and returns the drill type. It reports all problems together.

@@ -147,8 +147,12 @@ func (r *RehearsalPrinter) End(trace fleet.RunTrace, err error) {
 	if r.lowestTolerance != nil {
 		rows = append(rows, []string{"Lowest fault tolerance:", weakestOf(r.lowestTolerance, trace.Lowest).String()})
 	}
-	if r.state.health != nil && !r.state.health.Unsure {
-		rows = append(rows, []string{"Final fault tolerance:", weakestOf(&r.state.health.Exposure, trace.Final).String()})
+	switch health := r.state.health; {
+	case health == nil:
+	case health.Unsure:
+		rows = append(rows, []string{"Final fault tolerance:", DescribeUnknownTolerance(health)})
+	default:
+		rows = append(rows, []string{"Final fault tolerance:", weakestOf(&health.Exposure, trace.Final).String()})
 	}
 	r.style.writeIndentedTable(r.out, rows)
 }

@@ -1,0 +1,202 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/regions"
+)
+
+// EvidenceLog records which of the query results in an Input are known, and why the others are not.
+type EvidenceLog = evidence.Log
+
+// UnknownResult is a safety check that could not be evaluated, because its evidence is not known.
+type UnknownResult struct {
+	Check    string          `json:"check"`
+	Evidence evidence.Kind   `json:"evidence"`
+	Status   evidence.Status `json:"status"` // failed | forbidden | unsupported
+	Cause    string          `json:"cause"`
+	// Defers is set if steps are deferred because of it. Otherwise it is a warning.
+	Defers bool `json:"defers,omitempty"`
+	// Assumed is set if the user has overridden it with --assume-safe.
+	Assumed bool `json:"assumed,omitempty"`
+}
+
+// String names the check and the cause.
+func (u UnknownResult) String() string {
+	return fmt.Sprintf("safety check %q could not read %s (%s)", u.Check, u.Evidence.Description(), regions.SafeLine(u.Cause))
+}
+
+// Hint returns the way forward.
+func (u UnknownResult) Hint() string {
+	fix := "fix that cause and re-run the command"
+	switch {
+	case u.Evidence == evidence.StateKeys:
+		fix = "copy the key from an intact cluster, or delete it, and re-run the command"
+	case u.Evidence.IsFromDatabase():
+		fix = "check the database with `quorate status`, " + fix
+	}
+	return fix + ". If you have verified that the step is safe, re-run the command with --assume-safe " + u.Check
+}
+
+// AssumableChecks returns the names of the checks that can defer a step, which Input.AssumeSafe accepts. The others refuse a plan if
+// their queries fail, and have their own ways forward.
+func AssumableChecks() []string {
+	return []string{
+		"capacity", checkCorruptionAlarm, checkQuota, checkDataVersion, "destructive-flags", checkQuorum, "removal-dry-run",
+		checkSplitBrain, checkStateKeys, "survival-goal", "voter-placement",
+	}
+}
+
+// unknownResults returns the evidence of a check that was queried for a step, but is not known. Evidence that was not queried at all is
+// left to the engine, so an Input that was filled without the collector plans as it always did.
+func (c safetyCheck) unknownResults(ps *planState, p *Plan, s Step) []UnknownResult {
+	var out []UnknownResult
+	for _, kind := range c.evidenceFor(ps, p, s) {
+		result := ps.Evidence[kind]
+		if kind == evidence.StateKeys {
+			result = ps.stateKeysResult()
+		}
+		if result.Status != evidence.Known && result.Status != evidence.NotQueried {
+			out = append(out, UnknownResult{
+				Check: c.name, Evidence: kind, Status: result.Status, Cause: result.Cause,
+				Assumed: result.Status == evidence.Failed && slices.Contains(ps.AssumeSafe, c.name),
+			})
+		}
+	}
+	return out
+}
+
+// deferUnknownSteps defers each step for which a query failed, and notes what was not checked. While an earlier step restores service,
+// the failure may be its symptom, so the decision is left to the engine.
+func deferUnknownSteps(ps *planState, b *planBuilder, checks []checkedSteps) {
+	var repairs map[string]bool
+	if ps.lacksEvidence() {
+		repairs = ps.repairSteps(b.plan)
+	}
+	for _, c := range checks {
+		if c.evidence == nil || !slices.Contains(AssumableChecks(), c.name) || !ps.lacksEvidence() {
+			continue
+		}
+		for _, s := range c.steps {
+			for _, u := range c.unknownResults(ps, b.plan, s) {
+				isRepeated := c.name != checkStateKeys && c.name != checkQuota // before the step, or by replanning
+				isLeftToEngine := len(repairs) > 0 && (isRepeated || repairs[s.ID] || s.Traits().Overlay)
+				if u.Defers = u.Status == evidence.Failed && !u.Assumed && !isLeftToEngine; u.Defers {
+					b.holdBack(s, DeferredStep{Reason: u.String(), Until: u.Evidence.Description() + " can be read", Check: u.Check})
+				}
+				b.addUnknown(u)
+			}
+		}
+	}
+	b.removeHeldSteps(ps)
+	noteUnverifiedTolerance(ps, b)
+	for _, u := range b.plan.Unknown {
+		b.addNote(u.describeForPlan())
+	}
+}
+
+// repairSteps returns the IDs of the steps that restore service. The steps that revert a drill do not count, because they need not run.
+func (ps *planState) repairSteps(p *Plan) map[string]bool {
+	ids := map[string]bool{}
+	for _, s := range p.Steps {
+		if s.effects()&effectPlannedOutage != 0 {
+			break
+		}
+		if ps.restoresService(s) {
+			ids[s.ID] = true
+		}
+	}
+	return ids
+}
+
+// lacksEvidence is a shortcut for the usual case, in which every query succeeded.
+func (ps *planState) lacksEvidence() bool {
+	for _, result := range ps.Evidence {
+		if result.Status != evidence.Known {
+			return true
+		}
+	}
+	return ps.stateKeysResult().Status != evidence.Known
+}
+
+func (b *planBuilder) addUnknown(u UnknownResult) {
+	at := slices.IndexFunc(b.plan.Unknown, func(o UnknownResult) bool { return o.Check == u.Check && o.Evidence == u.Evidence })
+	if at < 0 {
+		b.plan.Unknown = append(b.plan.Unknown, u)
+	} else if u.Defers {
+		b.plan.Unknown[at] = u
+	}
+}
+
+func (u UnknownResult) describeForPlan() string {
+	switch {
+	case u.Defers:
+		return u.String() + ", so the steps that depend on it are deferred. To run them, " + u.Hint()
+	case u.Assumed:
+		return u.String() + ". The steps run without this check, because you passed --assume-safe " + u.Check
+	case u.Status == evidence.Unsupported:
+		return u.String() + ". The steps run without this check"
+	}
+	return u.String() + ". The run repeats the check before it takes a healthy replica down"
+}
+
+// holdBack marks a step for removeHeldSteps. why needs no fields that describe the step.
+func (b *planBuilder) holdBack(s Step, why DeferredStep) {
+	if _, held := b.heldBack[s.ID]; !held {
+		b.heldBack[s.ID] = why
+	}
+}
+
+// removeHeldSteps defers the steps that a check held back, and all that depend on them. What remains is a run that stopped before those
+// steps, from which every command can resume. A removal is approved and recorded as a whole, and the preparations of a command other than
+// an apply serve no purpose alone, so such a plan keeps only the steps that restore service.
+func (b *planBuilder) removeHeldSteps(ps *planState) {
+	steps := b.plan.Steps
+	first := slices.IndexFunc(steps, func(s Step) bool { return b.heldBack[s.ID].Reason != "" })
+	if first < 0 {
+		return
+	}
+	isHeldRemoval := func(s Step) bool { return b.heldBack[s.ID].Reason != "" && s.effects()&effectRemovesMember != 0 }
+	cause := b.heldBack[steps[first].ID]
+	whole := !isApply(b.plan, Step{}) || b.plan.Removal != nil || slices.ContainsFunc(steps, isHeldRemoval) ||
+		cause.Check == checkStateKeys
+	needed := ps.repairSteps(b.plan)
+	for _, s := range slices.Backward(steps) {
+		if needed[s.ID] {
+			for _, id := range append(slices.Clone(s.Needs), s.ID) {
+				needed[id] = true
+			}
+		}
+	}
+	b.plan.Steps = []Step{}
+	for _, s := range steps {
+		why := b.heldBack[s.ID]
+		for _, need := range s.Needs {
+			why = cmp.Or(why, b.heldBack[need])
+		}
+		if whole && !needed[s.ID] {
+			why = cmp.Or(why, cause)
+		}
+		if why.Reason == "" {
+			b.plan.Steps = append(b.plan.Steps, s)
+			continue
+		}
+		b.heldBack[s.ID] = why
+		if why.Step, why.Cluster, why.Summary = s.ID, s.Cluster, s.Summary; !s.Traits().Serves {
+			b.plan.Held = append(b.plan.Held, why)
+		}
+	}
+	dropUnneededAuxiliarySteps(ps, b)
+	if whole {
+		b.plan.Removal = nil
+	}
+	b.plan.Objects = slices.DeleteFunc(b.plan.Objects, func(o ObjectChange) bool {
+		return !slices.ContainsFunc(b.plan.Steps, func(s Step) bool {
+			applies := s.Traits().Overlay && o.Action != ActionDelete
+			return s.Cluster == o.Cluster && (applies || slices.Contains(s.Payload.Objects, o.Object))
+		})
+	})
+}
