@@ -133,3 +133,30 @@ func TestMatchingIdentitiesCostOneCommandPerMember(t *testing.T) {
 	reports, _ = e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
 	assert.Equal(t, len(reports), 3)
 }
+
+func TestIdentitiesAreUnknownIfAServingClusterReportsNone(t *testing.T) {
+	t.Parallel()
+	e := newRecordedEtcd(t, "v3.6.16", "healthy", "healthy", "forbidden")
+	_, err := e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+	assert.ErrorContains(t, err, "c: ")
+
+	e.states[2].Pods[0].Ready = false
+	_, err = e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+	assert.NilError(t, err)
+}
+
+// etcdctl 3.5 has no serializable member list.
+func TestIdentitiesFallBackToTheClusterIDQuery(t *testing.T) {
+	t.Parallel()
+	e := newRecordedEtcd(t, "v3.6.16", "healthy", "healthy", "healthy")
+	exec := e.client.Exec
+	e.client.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+		if slices.Contains(argv, "--consistency=s") {
+			return answers.Output{ExitCode: 1, Stderr: "Error: unknown flag: --consistency"}, nil
+		}
+		return exec(ctx, id, argv)
+	}
+	reports, err := e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+	assert.NilError(t, err)
+	assert.Equal(t, len(reports), 0)
+}

@@ -40,3 +40,14 @@ func TestStateRoundTripsUpgradeAndRunControl(t *testing.T) {
 	assert.NilError(t, err)
 	assert.DeepEqual(t, without, previous)
 }
+
+// A key that a safety check reads must not pass for an empty one.
+func TestDamagedSafetyKeysAreReported(t *testing.T) {
+	t.Parallel()
+	r := stateStore{&connection{name: "use1"}}
+	for _, key := range []string{"clusters.json", "control.json", "evacuations.json", "scale-in.json", "tombstones.json", "upgrade.json"} {
+		record, err := r.decodeState(&corev1.ConfigMap{Data: map[string]string{key: `{"truncated`, "drills.json": "{"}})
+		assert.NilError(t, err)
+		assert.DeepEqual(t, record.Damaged, []string{key})
+	}
+}

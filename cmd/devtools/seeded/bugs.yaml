@@ -201,3 +201,23 @@
   was: "\tcase report.Corrupt:"
   is: "\tcase report.Corrupt && databaseID == \"\":"
   tests: [planner/fleet]
+- bug: a run does not repeat the safety checks under the lock
+  file: planner/rollout/guard_replan.go
+  was: "if b.run.Planner == nil || !b.run.plan.IsRecheckedUnderLock() {"
+  is: "if b.run.Planner == nil || beforeFirstStep {"
+  tests: [planner/fleet]
+- bug: a failed query defers no step
+  file: planner/check_unknown.go
+  was: "if u.Defers = u.Status == evidence.Failed && !u.Assumed && !isLeftToEngine; u.Defers {"
+  is: "if u.Defers = u.Status == evidence.Forbidden && !u.Assumed && !isLeftToEngine; u.Defers {"
+  tests: [planner/fleet]
+- bug: --assume-safe overrides every unknown result
+  file: planner/check_unknown.go
+  was: "slices.Contains(ps.AssumeSafe, c.name),"
+  is: "len(ps.AssumeSafe) > 0,"
+  tests: [planner/fleet]
+- bug: a step that uses no guard skips its safety checks
+  file: planner/rollout/guard_checks.go
+  was: "\tcase permit.settled || permit.checked:"
+  is: "\tcase permit.settled || !permit.healthy || permit.checked:"
+  tests: [planner/fleet]

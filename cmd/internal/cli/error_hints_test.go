@@ -12,10 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"gotest.tools/v3/assert"
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -136,5 +138,22 @@ func chdirToFixture(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// Exit code 12 promises that nothing was changed.
+func TestExitCodeOfARepeatedSafetyCheck(t *testing.T) {
+	t.Parallel()
+	unsafe, unknown := []planner.Refusal{{Code: "drill-outage"}}, []planner.UnknownResult{{Check: "quorum"}}
+	for _, k := range []struct {
+		err  rollout.CheckError
+		code int
+	}{
+		{rollout.CheckError{Refusals: unsafe, Unchanged: true}, ExitUnsafe},
+		{rollout.CheckError{Refusals: unsafe}, ExitError},
+		{rollout.CheckError{Unknown: unknown, Unchanged: true}, ExitUnreachable},
+		{rollout.CheckError{Unknown: unknown}, ExitUnreachable},
+	} {
+		assert.Equal(t, exitCode(&rollout.StoppedError{Err: fmt.Errorf("step: %w", &k.err)}), k.code, "%+v", k.err)
 	}
 }

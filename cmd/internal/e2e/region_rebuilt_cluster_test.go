@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -29,7 +30,7 @@ func TestRebuiltClustersRejoin(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) { s.TLS = "" })
 	d.mustApply()
 
-	d.expectExit(0, "region", "evacuate", "us-east1", "--auto-approve")
+	d.evacuateWhileAnotherEvacuationWaits()
 	h.rebuildCluster(t, "use1")
 	podEvents := podaudit.StartRecording(t, h.clients, d.settings.Name)
 	d.mustApply() // the other clusters still work
@@ -66,6 +67,20 @@ func TestRebuiltClustersRejoin(t *testing.T) {
 	d.expectEmptyPlan()
 	d.expectClusterUIDsRecorded()
 	d.expectExit(0, "certs", "check")
+}
+
+// evacuateWhileAnotherEvacuationWaits evacuates us-east1 while the prompt for europe-west1 is open. Both together would lose quorum.
+func (d *testDeployment) evacuateWhileAnotherEvacuationWaits() {
+	t := d.t
+	waiting := d.startOnTerminal("", "region", "evacuate", "europe-west1")
+	waiting.WaitForOutput(t, "", "'yes'")
+	d.expectExit(0, "region", "evacuate", "us-east1", "--auto-approve", "--assume-safe", "capacity")
+	assert.Assert(t, strings.Contains(d.expectExit(0, "history", "--output", "json").stdout, `"`+string(regions.ChangeAssumedSafe)+`"`))
+	pods := d.podUIDs()
+	waiting.SendInput(t, "yes\n")
+	assert.Equal(t, waiting.Wait(), 12, waiting.Output())
+	assert.DeepEqual(t, d.podUIDs(), pods)
+	assert.DeepEqual(t, d.planWithExitCode(0).EvacuatedRegions(), []string{"us-east1"})
 }
 
 // expectClusterUIDsRecorded checks that every state ConfigMap has the current UIDs of all clusters.

@@ -116,6 +116,7 @@ module "bank" {
   kubeconfig    = %q
   report        = %q
   allow_removal = ["use1", "euw1"]
+  assume_safe   = ["capacity", "quorum"]
   depends_on    = [terraform_data.topology]
 }
 `
