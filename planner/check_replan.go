@@ -88,7 +88,7 @@ func (s Step) needsApproval() bool {
 // It also ignores steps that another run has completed, which the engine skips, except for a replacement, which it would repeat.
 func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 	addsReplica := func(s Step) bool { return s.Traits().Replicas == EffectAdds }
-	changesMembers := slices.ContainsFunc(p.Steps, func(s Step) bool { return addsReplica(s) || removesMember(s) })
+	changesMembers := slices.ContainsFunc(p.Steps, func(s Step) bool { return addsReplica(s) && !s.Payload.Missing || removesMember(s) })
 	for _, s := range fresh.Steps {
 		was := p.findStep(s.ID)
 		isNeededFirst := was == nil && addsReplica(s) && changesMembers

@@ -72,7 +72,8 @@ func (c StepCheck) Evidence(in Input) []evidence.Kind {
 		kinds = append(kinds, check.evidenceFor(ps, c.Plan, check.steps[0])...)
 	}
 	return lists.Filter(lists.SortedUnique(kinds), func(k evidence.Kind) bool {
-		return !c.restoresService(ps) || !k.IsFromDatabase() || c.Plan.Recovery != nil
+		isNeededAnyway := c.Plan.Recovery != nil || k == evidence.Members && c.Step.Payload.Replaces
+		return !c.restoresService(ps) || !k.IsFromDatabase() || isNeededAnyway
 	})
 }
 

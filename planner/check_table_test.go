@@ -88,7 +88,7 @@ func TestReferenceListsEveryCheck(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/safety-checks.md")
 	assert.NilError(t, err)
 	var listed, assumable []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)`( \\\\\\*)? \\|").FindAllStringSubmatch(string(page), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z][a-z-]+)`( \\\\\\*)? \\|").FindAllStringSubmatch(string(page), -1) {
 		if listed = append(listed, row[1]); row[2] != "" {
 			assumable = append(assumable, row[1])
 		}
