@@ -91,18 +91,22 @@ func (p *Plan) stepToCheck(s Step) Step {
 // restoresService reports whether the database may need the step in order to answer queries, or whether the step finishes a change that
 // cannot be abandoned. Unknown evidence never defers such a step.
 func (ps *planState) restoresService(s Step) bool {
+	startsMissing := s.Traits().BringsBack || s.Payload.Missing || s.Payload.Together && s.Traits().Replicas == EffectAdds
+	return ps.restoring || startsMissing || len(s.Payload.Leavers) > 0 || ps.finishesMembershipChange(s) || ps.repairsDownReplicas(s)
+}
+
+func (ps *planState) finishesMembershipChange(s Step) bool {
+	t := s.Traits()
+	return (t.Counts || t.Removes || t.PreparesRemoval || s.Payload.Replaces) &&
+		slices.ContainsFunc(s.Payload.Targets, func(id regions.ReplicaID) bool {
+			p := ps.findPool(id)
+			return p != nil && p.pendingMembershipChange(id.Ordinal) != nil
+		})
+}
+
+func (ps *planState) repairsDownReplicas(s Step) bool {
 	t, targets := s.Traits(), s.Payload.Targets
-	isChanging := func(id regions.ReplicaID) bool {
-		p := ps.findPool(id)
-		return p != nil && p.pendingMembershipChange(id.Ordinal) != nil
-	}
-	switch {
-	case ps.restoring || t.BringsBack || s.Payload.Missing || s.Payload.Together && t.Replicas == EffectAdds || len(s.Payload.Leavers) > 0:
-		return true
-	case (t.Counts || t.Removes || t.PreparesRemoval || s.Payload.Replaces) && slices.ContainsFunc(targets, isChanging):
-		return true
-	}
-	repairs := t.Replicas == EffectRestarts || s.Payload.Replaces || t.Whole && len(targets) > 0 || t.Resizes
+	repairs := t.Replicas == EffectRestarts || s.Payload.Replaces || t.Whole || t.Resizes
 	return repairs && len(targets) > 0 && !slices.ContainsFunc(targets, func(id regions.ReplicaID) bool {
 		p := ps.findPool(id)
 		return p == nil || id.Ordinal >= p.members || p.isReady(id.Ordinal)

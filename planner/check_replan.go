@@ -84,33 +84,40 @@ func (s Step) needsApproval() bool {
 	return s.effects()&(effectTakesDown|effectRemovesMember|effectGivesUpVolume|effectIrreversible) != 0
 }
 
-// describeOtherSteps ignores steps that the user saw as deferred, and new repairs, because the guard waits for the replicas that are down.
-// It also ignores steps that another run has completed, which the engine skips, except for a replacement, which it would repeat.
+// describeOtherSteps ignores steps that another run has completed, which the engine skips, except for a replacement, which it would repeat.
 func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
-	addsReplica := func(s Step) bool { return s.Traits().Replicas == EffectAdds }
-	changesMembers := slices.ContainsFunc(p.Steps, func(s Step) bool { return addsReplica(s) && !s.Payload.Missing || removesMember(s) })
 	for _, s := range fresh.Steps {
-		was := p.findStep(s.ID)
-		isNeededFirst := was == nil && addsReplica(s) && changesMembers
-		switch {
-		case !s.needsApproval() && !isNeededFirst:
-		case was == nil && slices.ContainsFunc(p.Held, func(h DeferredStep) bool { return h.Step == s.ID }):
-		case was == nil && s.Traits().Final == "" && s.Disruptive() && len(lists.Difference(s.Disrupts, fresh.Down)) == 0:
-		case was == nil:
+		switch was := p.findStep(s.ID); {
+		case was == nil && p.cannotRunWithout(s, fresh):
 			out = append(out, "it now also needs the step \""+s.Summary+"\"")
+		case was == nil || !s.needsApproval():
 		case !was.covers(s):
 			out = append(out, "step \""+was.Summary+"\" would now affect other replicas or data")
-		case was.Exposure != nil && s.Exposure != nil && was.Exposure.HasQuorum() && !s.Exposure.HasQuorum() && s.Traits().Calm:
+		case was.keepsQuorum() && s.Exposure != nil && !s.keepsQuorum() && s.Traits().Calm:
 			out = append(out, "step \""+was.Summary+"\" would now cause an outage")
 		}
 	}
 	for _, s := range p.Steps {
-		isDeferred := slices.ContainsFunc(fresh.Held, func(h DeferredStep) bool { return h.Step == s.ID })
-		if s.Payload.Replaces && s.StopsOnPause() && fresh.findStep(s.ID) == nil && !isDeferred {
+		if s.Payload.Replaces && s.StopsOnPause() && fresh.findStep(s.ID) == nil && !fresh.defers(s) {
 			out = append(out, "step \""+s.Summary+"\" is no longer needed")
 		}
 	}
 	return out
+}
+
+func (s Step) keepsQuorum() bool { return s.Exposure != nil && s.Exposure.HasQuorum() }
+
+func (p *Plan) defers(s Step) bool {
+	return slices.ContainsFunc(p.Held, func(h DeferredStep) bool { return h.Step == s.ID })
+}
+
+// cannotRunWithout reports whether a step that only the fresh plan has makes p stale. A step that the user saw as deferred does not. Nor
+// does a new repair, because the guard waits for the replicas that are down.
+func (p *Plan) cannotRunWithout(s Step, fresh *Plan) bool {
+	changesMembers := func(s Step) bool { return s.Traits().Replicas == EffectAdds && !s.Payload.Missing || removesMember(s) }
+	isRepair := s.Traits().Final == "" && s.Disruptive() && len(lists.Difference(s.Disrupts, fresh.Down)) == 0
+	return !p.defers(s) && !isRepair &&
+		(s.needsApproval() || s.Traits().Replicas == EffectAdds && slices.ContainsFunc(p.Steps, changesMembers))
 }
 
 // covers reports whether approving s also approves a later version of the same step.
@@ -135,16 +142,21 @@ func (p *Plan) describeOtherConfirmations(fresh *Plan) (out []string) {
 			out = append(out, "cluster "+l.Name+" is reachable again")
 		}
 	}
-	if was, now := p.Recovery, fresh.Recovery; was != nil && now != nil {
-		for _, cluster := range lists.Difference(now.Unfenced, was.Unfenced) {
-			out = append(out, "cluster "+cluster+" can no longer be fenced")
-		}
-		if now.Serving != (regions.ReplicaID{}) && now.Serving != was.Serving {
-			out = append(out, now.Serving.String()+" now has the most recent data of the other side, and no snapshot of it is saved")
-		}
-		if was.ReplacesData != now.ReplacesData || !was.Overwrites && now.Overwrites {
-			out = append(out, "the data to replace is no longer the same")
-		}
+	if p.Recovery != nil && fresh.Recovery != nil {
+		out = append(out, describeOtherRecovery(p.Recovery, fresh.Recovery)...)
+	}
+	return out
+}
+
+func describeOtherRecovery(was, now *Recovery) (out []string) {
+	for _, cluster := range lists.Difference(now.Unfenced, was.Unfenced) {
+		out = append(out, "cluster "+cluster+" can no longer be fenced")
+	}
+	if now.Serving != (regions.ReplicaID{}) && now.Serving != was.Serving {
+		out = append(out, now.Serving.String()+" now has the most recent data of the other side, and no snapshot of it is saved")
+	}
+	if was.ReplacesData != now.ReplacesData || !was.Overwrites && now.Overwrites {
+		out = append(out, "the data to replace is no longer the same")
 	}
 	return out
 }

@@ -64,8 +64,10 @@ func safetyChecks() []safetyCheck {
 		{
 			name: "membership-change", effects: changesDatabase | effectReleasesPartition, precondition: true,
 			evaluate: ignoringSteps(refuseDuringMembershipChange), exemptions: []exemption{
-				{isApply, "an apply finishes or cancels the change"}, {isReplace, "a replacement may be what the change is waiting for"},
-				{isFinalize, "finalizing changes no member"}, replacesAllData, cleanUp, volumesDelete,
+				{isApply, "an apply finishes or cancels the change"},
+				{isReplace, "a replacement may be what the change is waiting for"},
+				{isFinalize, "finalizing changes no member"},
+				replacesAllData, cleanUp, volumesDelete,
 				{isDestroy, "volume-at-risk refuses a destroy while the change can still finish"},
 			},
 		},

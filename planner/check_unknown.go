@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -69,32 +70,32 @@ func (c safetyCheck) unknownResults(ps *planState, p *Plan, s Step) []UnknownRes
 	return out
 }
 
-// deferUnknownSteps defers each step for which a query failed, and notes what was not checked. While an earlier step restores service,
-// the failure may be its symptom, so the decision is left to the engine.
+// deferUnknownSteps defers each step for which a query failed, and notes what was not checked.
 func deferUnknownSteps(ps *planState, b *planBuilder, checks []checkedSteps) {
-	var repairs map[string]bool
 	if ps.lacksEvidence() {
-		repairs = ps.repairSteps(b.plan)
-	}
-	for _, c := range checks {
-		if c.evidence == nil || !slices.Contains(AssumableChecks(), c.name) || !ps.lacksEvidence() {
-			continue
-		}
-		for _, s := range c.steps {
-			for _, u := range c.unknownResults(ps, b.plan, s) {
-				isRepeated := c.name != checkStateKeys && c.name != checkQuota // before the step, or by replanning
-				isLeftToEngine := len(repairs) > 0 && (isRepeated || repairs[s.ID] || s.Traits().Overlay)
-				if u.Defers = u.Status == evidence.Failed && !u.Assumed && !isLeftToEngine; u.Defers {
-					b.holdBack(s, DeferredStep{Reason: u.String(), Until: u.Evidence.Description() + " can be read", Check: u.Check})
-				}
-				b.addUnknown(u)
-			}
+		repairs := ps.repairSteps(b.plan)
+		for _, c := range lists.Filter(checks, func(c checkedSteps) bool { return slices.Contains(AssumableChecks(), c.name) }) {
+			c.holdBackUnknownSteps(ps, b, repairs)
 		}
 	}
 	b.removeHeldSteps(ps)
 	noteUnverifiedTolerance(ps, b)
 	for _, u := range b.plan.Unknown {
 		b.addNote(u.describeForPlan())
+	}
+}
+
+// holdBackUnknownSteps leaves the decision to the engine if the plan restores service, because the failure may be a symptom of the outage.
+func (c checkedSteps) holdBackUnknownSteps(ps *planState, b *planBuilder, repairs map[string]bool) {
+	isRepeated := c.name != checkStateKeys && c.name != checkQuota // before the step, or by replanning
+	for _, s := range c.steps {
+		isLeftToEngine := len(repairs) > 0 && (isRepeated || repairs[s.ID] || s.Traits().Overlay)
+		for _, u := range c.unknownResults(ps, b.plan, s) {
+			if u.Defers = u.Status == evidence.Failed && !u.Assumed && !isLeftToEngine; u.Defers {
+				b.holdBack(s, DeferredStep{Reason: u.String(), Until: u.Evidence.Description() + " can be read", Check: u.Check})
+			}
+			b.addUnknown(u)
+		}
 	}
 }
 
@@ -163,14 +164,7 @@ func (b *planBuilder) removeHeldSteps(ps *planState) {
 	cause := b.heldBack[steps[first].ID]
 	whole := !isApply(b.plan, Step{}) || b.plan.Removal != nil || slices.ContainsFunc(steps, isHeldRemoval) ||
 		cause.Check == checkStateKeys
-	needed := ps.repairSteps(b.plan)
-	for _, s := range slices.Backward(steps) {
-		if needed[s.ID] {
-			for _, id := range append(slices.Clone(s.Needs), s.ID) {
-				needed[id] = true
-			}
-		}
-	}
+	needed := withDependencies(ps.repairSteps(b.plan), steps)
 	b.plan.Steps = []Step{}
 	for _, s := range steps {
 		why := b.heldBack[s.ID]
@@ -193,6 +187,21 @@ func (b *planBuilder) removeHeldSteps(ps *planState) {
 	if whole {
 		b.plan.Removal = nil
 	}
+	b.dropUnappliedObjects()
+}
+
+// withDependencies adds to a set of step IDs the steps that they depend on.
+func withDependencies(ids map[string]bool, steps []Step) map[string]bool {
+	for _, s := range slices.Backward(steps) {
+		for _, need := range s.Needs {
+			ids[need] = ids[need] || ids[s.ID]
+		}
+	}
+	return ids
+}
+
+// dropUnappliedObjects removes the object changes that no remaining step makes.
+func (b *planBuilder) dropUnappliedObjects() {
 	b.plan.Objects = slices.DeleteFunc(b.plan.Objects, func(o ObjectChange) bool {
 		return !slices.ContainsFunc(b.plan.Steps, func(s Step) bool {
 			applies := s.Traits().Overlay && o.Action != ActionDelete

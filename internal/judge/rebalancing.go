@@ -93,6 +93,11 @@ func (d *Database) step() {
 		d.target, d.movedFor, d.addAt = nil, 0, time.Time{}
 		return
 	}
+	d.moveTowards(target)
+}
+
+// moveTowards adds and moves the voters that are due.
+func (d *Database) moveTowards(target []rangeGroup) {
 	down := d.selectMembers(d.isDown)
 	hasQuorum := func(g rangeGroup) bool { return d.groupMargin(g, down) >= 0 }
 	if !d.HasSystemQuorum() {

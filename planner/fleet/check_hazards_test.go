@@ -137,7 +137,7 @@ func (s hazardScene) failQuery(kind evidence.Kind) bool {
 		return lists.Map(hooks, func(h *kustomize.Hook) kustomize.Hook { return *h })
 	}
 	var hooks []kustomize.Hook
-	switch kind { //nolint:exhaustive // see above
+	switch kind {
 	case evidence.Replication:
 		hooks = optional(answers.VoterCountHook(p.Hooks))
 	case evidence.Placement:

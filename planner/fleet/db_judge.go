@@ -42,20 +42,30 @@ func (d *databaseState) rangeRules(voters, systemVoters int) judge.Config {
 	return config
 }
 
+func (f *Simulator) judgedMember(e *databaseMember) judge.Member {
+	d := f.database
+	m := d.replicaStatuses[e.replica]
+	return judge.Member{
+		Region: f.clusters[e.replica.Cluster].region, Zone: e.zone, Leaving: e.decommissioning || e.draining,
+		Live:      m != nil && m.up && m.member == e && !d.partitioned[e.replica] && !f.network.isCutOff(e.replica),
+		NonVoting: e.removed || !f.fakeDB.isVoting(e),
+	}
+}
+
+func (f *Simulator) wasBootstrappedAgain() bool {
+	d := f.database
+	return len(d.members) < len(d.judged) || len(d.judged) > 0 && d.members[0] != d.firstJudged
+}
+
 // currentVoters returns the judge of the current database, after bringing it up to date.
 func (f *Simulator) currentVoters() *judge.Database {
 	d := f.database
-	if len(d.members) < len(d.judged) || len(d.judged) > 0 && d.members[0] != d.firstJudged { // it was bootstrapped again
+	if f.wasBootstrappedAgain() {
 		d.judgedVoters = judgedVoters{}
 	}
 	disrupted := false
 	for i, e := range d.members {
-		m := d.replicaStatuses[e.replica]
-		now := judge.Member{
-			Region: f.clusters[e.replica.Cluster].region, Zone: e.zone, Leaving: e.decommissioning || e.draining,
-			Live:      m != nil && m.up && m.member == e && !d.partitioned[e.replica] && !f.network.isCutOff(e.replica),
-			NonVoting: e.removed || !f.fakeDB.isVoting(e),
-		}
+		now := f.judgedMember(e)
 		if i == len(d.judged) {
 			d.judged, d.firstJudged, disrupted = append(d.judged, judge.Member{}), d.members[0], true
 		}
@@ -64,9 +74,9 @@ func (f *Simulator) currentVoters() *judge.Database {
 			continue
 		}
 		if before.Live && !now.Live {
-			e.wentDownAt = f.now()
+			e.wentDownAt, disrupted = f.now(), true
 		}
-		disrupted = disrupted || before.Live && !now.Live || before.Leaving != now.Leaving || before.NonVoting != now.NonVoting
+		disrupted = disrupted || before.Leaving != now.Leaving || before.NonVoting != now.NonVoting
 		d.judged[i], e.wasLive = now, now.Live
 		d.memberChanges++
 	}

@@ -176,7 +176,7 @@ func TestRunThatSetOutToRegainQuorumFailsWithoutIt(t *testing.T) {
 			in := planner.Input{Topology: w.buildTopology(t)}
 			f.injectFailure(nodeFailure(append(replicasInRegion(in, "r-east"), replicasInRegion(in, "r-west")...)...))
 		})
-		f.mustEndWithoutQuorum(c)
+		_, _ = f.mustEndWithoutQuorum(c)
 	})
 }
 

@@ -173,6 +173,13 @@ func (g disruptionGuard) prepareDisruption(ctx context.Context, fresh clusterSna
 	if !checksHealth && prepare == nil && !blocksEvictions && len(in.Evidence) == 0 {
 		return fresh, nil, nil
 	}
+	return g.confirmOnFinalRead(ctx, check, in, targets)
+}
+
+// confirmOnFinalRead reads the clusters once more, and evaluates the checks with the evidence that was just collected.
+func (g disruptionGuard) confirmOnFinalRead(ctx context.Context, check planner.StepCheck, in planner.Input, targets []regions.ReplicaID) (
+	_ clusterSnapshot, missing []string, err error,
+) {
 	fresh, final, missing := g.disruptionBlockers(ctx, targets)
 	if len(missing) > 0 {
 		return fresh, missing, nil

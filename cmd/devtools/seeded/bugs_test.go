@@ -1,7 +1,9 @@
 package seeded
 
 import (
+	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -76,22 +78,43 @@ func (b seededBug) assertCaughtByTests(t *testing.T) {
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {file: mutated}})
 	assert.NilError(t, err)
 	assert.NilError(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600))
-	args := []string{"test", "-overlay", filepath.Join(dir, "overlay.json"), "-count", "1", "-failfast", "-timeout", "5m"}
-	for _, p := range b.Tests {
-		args = append(args, "./"+p)
-	}
-	var out []byte
 	for _, sample := range []string{"quick", "wide"} { // the wide sample runs only if the quick one misses the bug
-		cmd := exec.CommandContext(t.Context(), "go", args...)
-		cmd.Dir, cmd.Env = repoRoot, append(os.Environ(), "QUORATE_SAMPLE="+sample, "QUORATE_SEEDS=", "QUORATE_BUGS=")
-		if out, err = cmd.CombinedOutput(); err != nil {
-			break
+		for _, p := range b.Tests {
+			binary := filepath.Join(dir, "mutated.test")
+			build := exec.CommandContext(t.Context(), "go", "test", "-overlay", filepath.Join(dir, "overlay.json"), "-c", "-o", binary)
+			build.Dir = filepath.Join(repoRoot, p)
+			out, err := build.CombinedOutput()
+			assert.NilError(t, err, "the code does not compile:\n%s", out)
+			if failure := firstFailure(t, binary, build.Dir, sample); failure != "" {
+				t.Log(failure)
+				return
+			}
 		}
 	}
-	switch {
-	case err == nil:
-		t.Errorf("no test in %s detects the bug", strings.Join(b.Tests, ", "))
-	case !bytes.Contains(out, []byte("--- FAIL")) && !bytes.Contains(out, []byte("panic: ")):
-		t.Errorf("the code does not compile, or the tests do not run:\n%s", out)
+	t.Errorf("no test in %s detects the bug", strings.Join(b.Tests, ", "))
+}
+
+// firstFailure runs a test binary until a test fails, and returns that line. -failfast would still finish all parallel tests.
+func firstFailure(t *testing.T, binary, dir, sample string) string {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	cmd := exec.CommandContext(ctx, binary, "-test.v", "-test.timeout", "15m")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "QUORATE_SAMPLE="+sample, "QUORATE_SEEDS=", "QUORATE_BUGS=")
+	out, err := cmd.StdoutPipe()
+	assert.NilError(t, err)
+	cmd.Stderr = cmd.Stdout
+	assert.NilError(t, cmd.Start())
+	for lines := bufio.NewReader(out); ; {
+		line, err := lines.ReadString('\n')
+		if line = strings.TrimSpace(line); strings.HasPrefix(line, "--- FAIL") || strings.HasPrefix(line, "panic: ") {
+			cancel()
+			_ = cmd.Wait()
+			return line
+		}
+		if err != nil {
+			assert.NilError(t, cmd.Wait(), "the tests do not run")
+			return ""
+		}
 	}
 }

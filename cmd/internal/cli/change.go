@@ -106,6 +106,10 @@ func (a *app) showAndRunPlan(ctx context.Context, c changeRequest) error {
 			return err
 		}
 	}
+	return a.runApprovedPlan(ctx, c, p)
+}
+
+func (a *app) runApprovedPlan(ctx context.Context, c changeRequest, p preparedPlan) (err error) {
 	if c.afterApproval != nil {
 		if err := c.afterApproval(); err != nil {
 			return err

@@ -48,7 +48,6 @@ func exitCode(err error) int {
 		locked              *kube.LeaseHeldError
 		lost                *kube.LeaseLost
 	)
-	check, isCheck := errors.AsType[*rollout.CheckError](err)
 	switch {
 	case err == nil:
 		return ExitOK
@@ -70,10 +69,8 @@ func exitCode(err error) int {
 		return ExitUnsafe
 	case errors.As(err, &stale):
 		return ExitStalePlan
-	case isCheck && len(check.Refusals) == 0:
-		return ExitUnreachable // like any other deferred step
-	case isCheck && check.Unchanged:
-		return ExitUnsafe
+	case checkExitCode(err) != ExitError:
+		return checkExitCode(err)
 	case hasErrorType[*gitsync.TimeoutError](err):
 		return ExitSyncTimeout
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, session.ErrInterrupted), errors.Is(err, errNotApproved),
@@ -81,6 +78,17 @@ func exitCode(err error) int {
 		return ExitAborted
 	case errors.As(err, &unreachableClusters), errors.As(err, &unreachable), errors.Is(err, rollout.ErrNoLockQuorum):
 		return ExitUnreachable
+	}
+	return ExitError
+}
+
+// checkExitCode returns the code for a run that a repeated safety check stopped, or else ExitError.
+func checkExitCode(err error) int {
+	switch check, isCheck := errors.AsType[*rollout.CheckError](err); {
+	case isCheck && len(check.Refusals) == 0:
+		return ExitUnreachable // like any other deferred step
+	case isCheck && check.Unchanged:
+		return ExitUnsafe
 	}
 	return ExitError
 }

@@ -227,6 +227,10 @@ func (w *Clusters) ObserveCluster(ctx context.Context, name string, compare bool
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+	return w.observeAndCompare(ctx, name, compare)
+}
+
+func (w *Clusters) observeAndCompare(ctx context.Context, name string, compare bool) planner.Observation {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	cluster := w.ByName[name]
