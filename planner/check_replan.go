@@ -84,7 +84,8 @@ func (s Step) needsApproval() bool {
 	return s.effects()&(effectTakesDown|effectRemovesMember|effectGivesUpVolume|effectIrreversible) != 0
 }
 
-// describeOtherSteps ignores steps that another run has completed, which the engine skips, except for a replacement, which it would repeat.
+// describeOtherSteps ignores steps that another run has completed, which the engine skips. It would repeat a replacement,
+// however, and wait in vain for a finalization whose upgrade was rolled back.
 func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 	for _, s := range fresh.Steps {
 		switch was := p.findStep(s.ID); {
@@ -98,7 +99,8 @@ func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 		}
 	}
 	for _, s := range p.Steps {
-		if s.Payload.Replaces && s.StopsOnPause() && fresh.findStep(s.ID) == nil && !fresh.defers(s) {
+		isOneOff := s.Payload.Replaces && s.StopsOnPause() || s.Payload.Asked && s.effects()&effectFinalizes != 0
+		if isOneOff && fresh.findStep(s.ID) == nil && !fresh.defers(s) {
 			out = append(out, "step \""+s.Summary+"\" is no longer needed")
 		}
 	}

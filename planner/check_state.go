@@ -44,3 +44,11 @@ func refuseWhilePaused(ps *planState, b *planBuilder, steps []Step) {
 		}
 	}
 }
+
+// mayBeEvacuated reports whether a pool that is scaled to zero may belong to an evacuated region, because that record is damaged.
+func (ps *planState) mayBeEvacuated() bool {
+	return len(ps.Returns) == 0 && !regions.AreIntactCopiesDecisive(ps.reachableStates(), "evacuations.json") &&
+		slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+			return p.live != nil && p.liveReplicas() == 0 && slices.Contains(p.cluster.state.Record.Damaged, "evacuations.json")
+		})
+}

@@ -27,8 +27,8 @@ type StepCheck struct {
 
 // CheckResult is the result of safety checks. It is safe if it has no refusals, and no unknown result that defers the step.
 type CheckResult struct {
-	Refusals []Refusal
-	Unknown  []UnknownResult
+	Refusals []Refusal       `json:"refusals,omitempty"`
+	Unknown  []UnknownResult `json:"unknown,omitempty"`
 }
 
 // Blocking returns the unknown results that keep the step from running.

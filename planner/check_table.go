@@ -41,6 +41,7 @@ const (
 	checkDataVersion     = "data-version"
 	checkQuota           = "data-quota"
 	checkUserSecrets     = "user-secrets"
+	checkManifestObjects = "manifests"
 	checkPause           = "pause"
 	checkLostClusters    = "lost-clusters"
 	checkVolumeAtRisk    = "volume-at-risk"
@@ -92,7 +93,7 @@ func safetyChecks() []safetyCheck {
 				refuseRolledBackTemplates, refuseChangedInitialMembers, checkReplicaIdentity, refuseUnsafeMemberChanges),
 		},
 		{
-			name: "manifests", effects: effectAppliesTopology, precondition: true,
+			name: checkManifestObjects, effects: effectAppliesTopology, precondition: true,
 			evaluate: ignoringSteps(refuseUnsafeManifests, checkManifests),
 		},
 		{name: "dns", effects: effectAppliesTopology, precondition: true, evaluate: ignoringSteps(refuseUnresolvableNames)},
@@ -203,7 +204,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{name: "tombstones", effects: effectCleansUp, precondition: true, evaluate: ignoringSteps(refuseUnsafeTombstoneChanges)},
 		{
-			name: checkStateKeys, effects: changesDatabase | effectAppliesTopology, evidence: always(evidence.StateKeys),
+			name: checkStateKeys, effects: changesDatabase | effectAppliesTopology | effectStartsPods, evidence: always(evidence.StateKeys),
 			exemptions: []exemption{destroy, recovery, volumesDelete},
 		},
 		{

@@ -27,7 +27,12 @@ type UnknownResult struct {
 
 // String names the check and the cause.
 func (u UnknownResult) String() string {
-	return fmt.Sprintf("safety check %q could not read %s (%s)", u.Check, u.Evidence.Description(), regions.SafeLine(u.Cause))
+	const head, tail = 70, 110 // an error of exec quotes the whole command before it gives the cause
+	cause := []rune(u.Cause)
+	if len(cause) > head+tail {
+		cause = slices.Concat(cause[:head], []rune(" … "), cause[len(cause)-tail:])
+	}
+	return fmt.Sprintf("safety check %q could not read %s (%s)", u.Check, u.Evidence.Description(), regions.SafeLine(string(cause)))
 }
 
 // Hint returns the way forward.
@@ -39,7 +44,17 @@ func (u UnknownResult) Hint() string {
 	case u.Evidence.IsFromDatabase():
 		fix = "check the database with `quorate status`, " + fix
 	}
+	if !slices.Contains(AssumableChecks(), u.Check) {
+		return fix
+	}
 	return fix + ". If you have verified that the step is safe, re-run the command with --assume-safe " + u.Check
+}
+
+// UnobservedResult returns the result of a plan that cannot be built again, because a cluster cannot be read or diffed.
+func UnobservedResult(cause string) CheckResult {
+	return CheckResult{Unknown: []UnknownResult{
+		{Check: checkManifestObjects, Evidence: evidence.Objects, Status: evidence.Failed, Cause: cause, Defers: true},
+	}}
 }
 
 // AssumableChecks returns the names of the checks that can defer a step, which Input.AssumeSafe accepts. The others refuse a plan if
@@ -80,14 +95,22 @@ func deferUnknownSteps(ps *planState, b *planBuilder, checks []checkedSteps) {
 	}
 	b.removeHeldSteps(ps)
 	noteUnverifiedTolerance(ps, b)
+	if damaged := ps.stateKeysResult(); damaged.Status == evidence.Failed { // even if no step depends on it
+		b.addUnknown(UnknownResult{Check: checkStateKeys, Evidence: evidence.StateKeys, Status: damaged.Status, Cause: damaged.Cause})
+	}
 	for _, u := range b.plan.Unknown {
-		b.addNote(u.describeForPlan())
+		if !ps.ReadOnly || u.Status != evidence.Forbidden { // a read-only plan cannot be applied, and says so
+			b.addNote(u.describeForPlan())
+		}
 	}
 }
 
 // holdBackUnknownSteps leaves the decision to the engine if the plan restores service, because the failure may be a symptom of the outage.
 func (c checkedSteps) holdBackUnknownSteps(ps *planState, b *planBuilder, repairs map[string]bool) {
 	isRepeated := c.name != checkStateKeys && c.name != checkQuota // before the step, or by replanning
+	if c.name == checkStateKeys && ps.mayBeEvacuated() && b.plan.Promise.Now.HasQuorum() {
+		repairs = nil
+	}
 	for _, s := range c.steps {
 		isLeftToEngine := len(repairs) > 0 && (isRepeated || repairs[s.ID] || s.Traits().Overlay)
 		for _, u := range c.unknownResults(ps, b.plan, s) {
@@ -140,6 +163,8 @@ func (u UnknownResult) describeForPlan() string {
 		return u.String() + ". The steps run without this check, because you passed --assume-safe " + u.Check
 	case u.Status == evidence.Unsupported:
 		return u.String() + ". The steps run without this check"
+	case u.Evidence == evidence.StateKeys:
+		return u.String() + ". Until you repair it, quorate only restores service. To repair it, " + u.Hint()
 	}
 	return u.String() + ". The run repeats the check before it takes a healthy replica down"
 }

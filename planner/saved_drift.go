@@ -288,7 +288,8 @@ func (s *SavedPlan) disruptionDrift(fresh *Plan, in Input) []Drift {
 func (s *SavedPlan) CountCompletedSteps(remaining *Plan) int {
 	n := 0
 	for _, step := range s.Steps {
-		if !slices.ContainsFunc(remaining.Steps, func(other Step) bool { return other.ID == step.ID }) {
+		mayBeDeferred := remaining.defers(step) || len(remaining.Held) > 0 && step.Traits().Serves // auxiliary steps are not listed
+		if remaining.findStep(step.ID) == nil && !mayBeDeferred {
 			n++
 		}
 	}

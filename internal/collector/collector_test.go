@@ -48,10 +48,12 @@ func TestEveryOutcomeOfAQueryHasItsOwnStatus(t *testing.T) {
 		"no ready pod": {kind: evidence.Replication, out: members, want: evidence.Failed, edit: func(in *planner.Input) {
 			in.Observed[0].State.Pods[0].Ready = false
 		}},
-		"denied":    {kind: evidence.Replication, err: errDenied, want: evidence.Forbidden},
-		"read-only": {kind: evidence.Replication, out: members, want: evidence.Forbidden, edit: func(in *planner.Input) { in.ReadOnly = true }},
-		"no hook":   {kind: evidence.Placement, want: evidence.Unsupported},
-		"no port":   {kind: evidence.Backup, want: evidence.Unsupported},
+		"denied": {kind: evidence.Replication, err: errDenied, want: evidence.Forbidden},
+		"read-only": {kind: evidence.Replication, out: members, want: evidence.Forbidden, edit: func(in *planner.Input) {
+			in.ReadOnly = true
+		}},
+		"no hook": {kind: evidence.Placement, want: evidence.Unsupported},
+		"no port": {kind: evidence.Backup, want: evidence.Unsupported},
 	} {
 		c, in := collectorWith(t, k.out, k.err)
 		if k.edit != nil {

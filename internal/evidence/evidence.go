@@ -25,6 +25,7 @@ const (
 
 // The kinds of evidence that Kubernetes or an external program supplies.
 const (
+	Objects           Kind = "objects" // the observation itself, which the caller makes
 	ConfigMaps        Kind = "configmaps"
 	StateKeys         Kind = "state-configmap"
 	Backup            Kind = "latest-backup"
@@ -37,7 +38,7 @@ const (
 // IsFromDatabase reports whether collecting the evidence runs a command in a replica, which needs pods/exec.
 func (k Kind) IsFromDatabase() bool {
 	switch k {
-	case ConfigMaps, StateKeys, Backup, WriteDryRuns, ExpansionDryRuns, VolumePermissions, RetainedVolumes:
+	case Objects, ConfigMaps, StateKeys, Backup, WriteDryRuns, ExpansionDryRuns, VolumePermissions, RetainedVolumes:
 		return false
 	default:
 		return true
@@ -52,7 +53,7 @@ func (k Kind) Description() string {
 		Members: "the database's member list", DataVersion: "the database's data version", DataSizes: "the members' data sizes",
 		DiskUsage: "the database's disk usage", RemovalDryRun: "the result of the database's dry run of the removal",
 		ConfigMaps: "the ConfigMaps that the database's pods use", StateKeys: "the state ConfigMaps",
-		Backup: "the time of the latest backup",
+		Backup: "the time of the latest backup", Objects: "the clusters' objects, or compare them with the topology",
 	}[k]; text != "" {
 		return text
 	}

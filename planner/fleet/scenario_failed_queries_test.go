@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -156,5 +157,50 @@ func TestFailedQueriesDoNotDeferRestoringService(t *testing.T) {
 		f.mustRun(c)
 		f.assertQuorum(true)
 		assert.Equal(t, f.podCounts(), [3]int{3, 3, 3})
+	})
+}
+
+// The cluster can be read, but its dry runs fail. Any other error could start an automatic rollback.
+func TestFailedComparisonUnderTheLockIsUnknown(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		c := f.prepareApply(installCockroach(f).withImage(imageV2), "upgrade")
+		hazardScene{preparedRun: c}.editInput(func(in *planner.Input) {
+			in.Observed = slices.Clone(in.Observed)
+			in.Observed[0].Unreachable = "the admission webhook timed out"
+		})
+		stopped, isCheck := errors.AsType[*rollout.CheckError](f.assertStopsHarmlessly(c))
+		assert.Assert(t, isCheck && stopped.Unchanged && len(stopped.Refusals) == 0)
+		assert.Equal(t, stopped.Unknown[0].Evidence, evidence.Objects)
+	})
+}
+
+func TestDamagedRecordDoesNotEndAnEvacuation(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		f.mustRun(f.prepareEvacuate(w, "r-north", "evacuate"))
+		f.mutateLocked(func() {
+			f.queries.editState = func(s *regions.ClusterState) {
+				s.Record.Evacuations, s.Record.Damaged = nil, []string{"evacuations.json"}
+			}
+		})
+		c := f.prepareApply(w, "apply")
+		f.assertDeferredBy(c, "state", evidence.StateKeys)
+		assert.NilError(t, c.executePlan())
+		assert.Equal(t, f.podCounts(), [3]int{3, 3, 0})
+		f.mustRun(f.prepareRestore(w, "r-north", "restore"))
+		assert.Equal(t, f.podCounts(), [3]int{3, 3, 3})
+	})
+}
+
+func TestDeferredStepsOfASavedPlanAreNotComplete(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f).withImage(imageV2)
+		c := f.prepareApply(w, "save")
+		blind := f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(w, "apply") })
+		f.assertDeferredBy(blind, "quorum", evidence.Replication)
+		assert.Equal(t, planner.Save(c.plan, c.input).CountCompletedSteps(blind.plan), 0)
 	})
 }

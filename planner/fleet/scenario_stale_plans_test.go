@@ -261,3 +261,15 @@ func TestStaleScaleUpAddsNoMember(t *testing.T) {
 		})
 	})
 }
+
+func TestFinalizeApprovedAfterRollbackIsRefused(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		old, next := f.upgradeWithoutFinalizing()
+		waiting := f.prepareWithEvidence(f.observeInput(next, "waiting"), "waiting", planner.BuildFinalize)
+		f.mustApply(old, "rollback")
+		waiting.input = f.observeInput(old, "waiting") // `quorate finalize` does not compare the clusters with the topology
+		assert.ErrorIs(t, f.assertStopsHarmlessly(waiting), rollout.ErrOutdated)
+		assert.Equal(t, waiting.events[len(waiting.events)-1].Checks.Refusals[0].Code, planner.CodePlanChanged)
+	})
+}

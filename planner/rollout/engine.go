@@ -133,7 +133,11 @@ func Run(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan)
 	if err != nil {
 		detail = err.Error()
 	}
-	x.emitEvent(Event{Type: EventRunEnd, Message: detail, Elapsed: x.Now().Sub(started), Total: len(plan.Steps)})
+	end := Event{Type: EventRunEnd, Message: detail, Elapsed: x.Now().Sub(started), Total: len(plan.Steps)}
+	if stopped, isCheck := errors.AsType[*CheckError](err); isCheck {
+		end.Checks = &planner.CheckResult{Refusals: stopped.Refusals, Unknown: stopped.Unknown}
+	}
+	x.emitEvent(end)
 	return errors.Join(err, x.Journal.Append(journal.Entry{Event: journal.RunEnded, Detail: detail}))
 }
 

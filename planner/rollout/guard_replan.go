@@ -3,7 +3,7 @@ package rollout
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
@@ -63,14 +63,18 @@ func (b stepBase) recheckPlan(ctx context.Context, beforeFirstStep bool) error {
 
 func (b stepBase) compareWithFreshPlan(ctx context.Context, beforeFirstStep bool) ([]string, error) {
 	fresh, err := b.run.Planner.Replan(ctx, b.run.plan)
+	if err != nil && ctx.Err() != nil {
+		return nil, err
+	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot repeat the safety checks: %w", err)
+		return b.retryOrStop(planner.UnobservedResult(err.Error()))
 	}
 	if lost := lists.Difference(fresh.UnreachableClusters(), b.run.plan.UnreachableClusters()); len(lost) > 0 {
 		if missing := b.run.observeAll(ctx, b.run.activeClusters()).describeUnreachable(b.run.activeClusters()); len(missing) > 0 {
 			return missing, nil
 		}
-		return lists.Map(lost, func(cluster string) string { return "cluster " + cluster + " to be readable" }), nil
+		at := slices.IndexFunc(fresh.Clusters, func(c planner.ClusterView) bool { return c.Name == lost[0] })
+		return b.retryOrStop(planner.UnobservedResult(lost[0] + ": " + fresh.Clusters[at].Error))
 	}
 	result := planner.CompareWithApproved(b.run.plan, fresh, beforeFirstStep)
 	if beforeFirstStep && len(result.Refusals) > 0 && !fresh.HasOnlyTransientRefusals() {

@@ -162,6 +162,9 @@ func encodeState(state regions.StateConfigMap, stored map[string]string) (map[st
 		data = map[string]string{}
 	}
 	for _, key := range stateKeys(&state) {
+		if slices.Contains(state.Damaged, key.name) && key.isEmpty() {
+			continue // dropping it would turn "unknown" into "not set"
+		}
 		if !key.alwaysWrite && key.isEmpty() {
 			if key.deleteWhenEmpty {
 				delete(data, key.name)

@@ -41,13 +41,17 @@ func TestStateRoundTripsUpgradeAndRunControl(t *testing.T) {
 	assert.DeepEqual(t, without, previous)
 }
 
-// A key that a safety check reads must not pass for an empty one.
+// A key that a safety check reads must not pass for an empty one, even after an unrelated write.
 func TestDamagedSafetyKeysAreReported(t *testing.T) {
 	t.Parallel()
 	r := stateStore{&connection{name: "use1"}}
 	for _, key := range []string{"clusters.json", "control.json", "evacuations.json", "scale-in.json", "tombstones.json", "upgrade.json"} {
-		record, err := r.decodeState(&corev1.ConfigMap{Data: map[string]string{key: `{"truncated`, "drills.json": "{"}})
+		stored := map[string]string{key: `{"truncated`, "drills.json": "{"}
+		record, err := r.decodeState(&corev1.ConfigMap{Data: stored})
 		assert.NilError(t, err)
 		assert.DeepEqual(t, record.Damaged, []string{key})
+		written, err := encodeState(record, stored)
+		assert.NilError(t, err)
+		assert.Equal(t, written[key], stored[key])
 	}
 }

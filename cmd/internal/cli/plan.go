@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -97,7 +98,9 @@ func (a planCmd) plan(ctx context.Context, o planCommandOptions) error {
 			return err
 		}
 		if session.CheckPlanRunnable(plan) == nil {
-			fmt.Fprintf(a.err, "plan saved; to apply it, run: %s\n", a.applySavedPlanHint(o.outFile, overrideFlags(saved.Basis)))
+			assumed := lists.Map(plan.AssumedSafe, func(check string) string { return "--" + assumeSafeFlag + " " + check })
+			command := a.applySavedPlanHint(o.outFile, append(overrideFlags(saved.Basis), assumed...))
+			fmt.Fprintf(a.err, "plan saved; to apply it, run: %s\n", command)
 		}
 	}
 	if err := cmp.Or(session.CheckPlanRunnable(plan), session.DeferredStepsError(plan)); err != nil {
