@@ -27,6 +27,8 @@ type RecoveryRequest struct {
 	SkipVolumes []regions.ReplicaID
 	// DatabaseID is the ID that the user accepts in place of the recorded one, if any.
 	DatabaseID string
+	// finishedID is the finished restore that the approved plan only verifies. The run's own lock hides the signs of that from a new plan.
+	finishedID string
 }
 
 // RecoveryOperation is the kind of a Recovery.

@@ -58,6 +58,10 @@ func (r *recoveryPlanner) findOrBeginRestore(ps *planState, b *planBuilder) *res
 	op.members = slices.SortedFunc(slices.Values(ps.desiredReplicas()), regions.ReplicaID.Compare)
 	if op.id = r.resumableRestore(ps, op.members); op.id == "" {
 		op.id = newRestoreID(ps, r.Snapshot)
+	} else if ps.wasKilledAfterRestore(op.id) {
+		request := r.RecoveryRequest
+		request.finishedID = op.id
+		b.plan.Request = request
 	}
 	recovery := b.plan.Recovery
 	if !slices.ContainsFunc(ps.clusters, func(s *targetCluster) bool { return op.recordIn(s) == nil || len(op.recordIn(s).Previous) > 0 }) {
@@ -75,7 +79,7 @@ func (r *recoveryPlanner) resumableRestore(ps *planState, members []regions.Repl
 			!slices.Equal(record.Members, members) || !isRestoreID(record.ID) || ps.isUndone(record.ID) {
 			continue
 		}
-		if record.IsUnfinished() || ps.wasKilledAfterRestore(record.ID) {
+		if record.IsUnfinished() || record.ID == r.finishedID || ps.wasKilledAfterRestore(record.ID) {
 			return record.ID
 		}
 	}

@@ -188,7 +188,7 @@
   tests: [planner/fleet]
 - bug: a resumed restore restores again, and discards the writes since the first attempt
   file: planner/restore_steps.go
-  was: "if record.IsUnfinished() || ps.wasKilledAfterRestore(record.ID) {"
+  was: "if record.IsUnfinished() || record.ID == r.finishedID || ps.wasKilledAfterRestore(record.ID) {"
   is: "if record.IsUnfinished() {"
   tests: [planner/fleet]
 - bug: a recovery starts the new database without stopping a reachable lost cluster
