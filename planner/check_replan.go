@@ -84,8 +84,7 @@ func (s Step) needsApproval() bool {
 	return s.effects()&(effectTakesDown|effectRemovesMember|effectGivesUpVolume|effectIrreversible) != 0
 }
 
-// describeOtherSteps ignores steps that another run has completed, which the engine skips. It would repeat a replacement,
-// however, and wait in vain for a finalization whose upgrade was rolled back.
+// describeOtherSteps ignores steps that another run has completed, which the engine skips.
 func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 	for _, s := range fresh.Steps {
 		switch was := p.findStep(s.ID); {
@@ -99,12 +98,17 @@ func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 		}
 	}
 	for _, s := range p.Steps {
-		isOneOff := s.Payload.Replaces && s.StopsOnPause() || s.Payload.Asked && s.effects()&effectFinalizes != 0
-		if isOneOff && fresh.findStep(s.ID) == nil && !fresh.defers(s) {
+		if s.isNeverSkipped() && fresh.findStep(s.ID) == nil && !fresh.defers(s) {
 			out = append(out, "step \""+s.Summary+"\" is no longer needed")
 		}
 	}
 	return out
+}
+
+// isNeverSkipped reports whether the engine cannot tell that the step has become obsolete. It would repeat a replacement, and wait in vain
+// for a finalization whose upgrade was rolled back.
+func (s Step) isNeverSkipped() bool {
+	return s.Payload.Replaces && s.StopsOnPause() || s.Payload.Asked && s.effects()&effectFinalizes != 0
 }
 
 func (s Step) keepsQuorum() bool { return s.Exposure != nil && s.Exposure.HasQuorum() }

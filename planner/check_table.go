@@ -78,7 +78,8 @@ func safetyChecks() []safetyCheck {
 				{isApplyOfTopology, "an apply removes the cluster; `topology` refuses if it cannot"},
 				{isRecovery, "a restore or recovery requires every cluster to be available or declared lost"},
 				{isDestroy, "removing a lost cluster from the topology is the way to destroy the rest"},
-				{isCleanUp, "`tombstones` refuses while a removal is unfinished"}, volumesDelete,
+				{isCleanUp, "`tombstones` refuses while a removal is unfinished"},
+				volumesDelete,
 			},
 		},
 		{name: "steady-state", effects: effectPlannedOutage, precondition: true, evaluate: ignoringSteps(refuseUnlessSteadyState)},
@@ -150,7 +151,8 @@ func safetyChecks() []safetyCheck {
 		{
 			name: "capacity", effects: effectPlannedOutage | effectRemovesMember, evidence: capacityEvidence, evaluate: refuseOverload,
 			exemptions: []exemption{
-				{isReplace, "the replica returns with a new volume"}, {removesLostMembers, "the members' capacity is lost already"},
+				{isReplace, "the replica returns with a new volume"},
+				{removesLostMembers, "the members' capacity is lost already"},
 				{endsAtOnce, "the replicas return before any data moves, or keep serving"},
 				{acceptsOutage, "the user has accepted an outage with --expect-unavailable"},
 			},
@@ -245,7 +247,8 @@ func always(kinds ...evidence.Kind) func(*planState, *Plan, Step) []evidence.Kin
 
 // The conditions of the exemptions.
 
-func isDestroy(p *Plan, _ Step) bool              { return p.Destroys }
+func isDestroy(p *Plan, _ Step) bool { return p.Destroys }
+
 func isRecovery(p *Plan, _ Step) bool             { return p.Recovery != nil || isRequest[RecoveryRequest](p) }
 func isCleanUp(p *Plan, _ Step) bool              { return p.CleansUp }
 func isInstallation(p *Plan, _ Step) bool         { return !p.Promise.InForce }
