@@ -76,7 +76,7 @@ func TestFailedVersionQueryDefersDowngrade(t *testing.T) {
 	})
 }
 
-// The pod template is harmless, but loads its environment from a ConfigMap that somebody edits after the installation.
+// The pod template is harmless, but loads its environment from a ConfigMap that is edited after the installation.
 func TestRestartReadsConfigMapsForDestructiveFlags(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
