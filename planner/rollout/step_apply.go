@@ -44,13 +44,21 @@ func (a applyStep) performStep(ctx context.Context) error {
 	return nil
 }
 
+// applyInParallel applies roles before all other objects, because a user without the bind verb can bind only a role that exists.
 func (a applyStep) applyInParallel(ctx context.Context, objects []map[string]any) error {
-	group := a.run.Clock.Group()
-	group.SetLimit(maxParallelWrites)
-	for _, object := range objects {
-		group.Go(func() error { return a.applyObject(ctx, object) })
+	for _, roles := range []bool{true, false} {
+		group := a.run.Clock.Group()
+		group.SetLimit(maxParallelWrites)
+		for _, object := range objects {
+			if isRole := object["kind"] == "Role" || object["kind"] == "ClusterRole"; isRole == roles {
+				group.Go(func() error { return a.applyObject(ctx, object) })
+			}
+		}
+		if err := group.Wait(); err != nil {
+			return err
+		}
 	}
-	return group.Wait()
+	return nil
 }
 
 // desiredObjects returns the step's objects in overlay order.

@@ -81,27 +81,26 @@ func usesPerClusterAccounts(secret *corev1.Secret) bool {
 }
 
 // applyDNSServerObjects applies DNS server objects that are not part of an overlay. The ServiceAccount of the DNS server pods owns them,
-// so they are garbage-collected when the in-cluster DNS server is removed.
+// so they are garbage-collected when the in-cluster DNS server is removed. They are applied in order, because a user without the bind verb
+// can create a RoleBinding only after its Role.
 func (s credentialStore) applyDNSServerObjects(ctx context.Context, scope Scope, objects []map[string]any) error {
 	owner, err := s.getServiceAccount(ctx, scope.Namespace, regions.DNSServerPodAccount(scope.Deployment))
 	if err != nil {
 		return err
 	}
-	tasks := make([]func() error, len(objects))
-	for i, object := range objects {
+	for _, object := range objects {
 		if owner != nil {
 			object["metadata"].(map[string]any)["ownerReferences"] = []any{map[string]any{
 				"apiVersion": "v1", "kind": "ServiceAccount", "name": owner.Name, "uid": string(owner.UID),
 			}}
 		}
-		tasks[i] = func() error {
-			t, err := s.resolveObject(ctx, object, "")
-			if err != nil {
-				return err
-			}
-			_, err = s.serverSideApply(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerQuorate, Force: true})
+		t, err := s.resolveObject(ctx, object, "")
+		if err != nil {
+			return err
+		}
+		if _, err := s.serverSideApply(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerQuorate, Force: true}); err != nil {
 			return err
 		}
 	}
-	return runConcurrently(tasks...)
+	return nil
 }

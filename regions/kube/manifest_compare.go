@@ -61,6 +61,7 @@ func (c objectComparer) compareAll(
 	if err := combineErrors(errs); err != nil {
 		return nil, err
 	}
+	skipEscalationRejections(states)
 	return states, nil
 }
 

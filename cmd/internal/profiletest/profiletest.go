@@ -222,8 +222,6 @@ func (t *Test) createDeployment(ctx context.Context, s *session.Session, client 
 	if !t.spec.options.AllowEgress {
 		early = append(early, egressPolicy(t.spec.name)) // before any pod can start
 	}
-	// Without the bind permission, the plan's dry run of a RoleBinding is rejected unless its Role exists.
-	early = append(early, lists.Filter(t.isolated.objects, func(o object) bool { return o["kind"] == "Role" })...)
 	for _, o := range early {
 		if _, err := client.Apply(ctx, o, kube.ApplyOptions{Manager: kube.ManagerQuorate}); err != nil {
 			return nil, err
