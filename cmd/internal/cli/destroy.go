@@ -36,6 +36,7 @@ func destroyCommand(a *app) *cobra.Command {
 	cmd.Flags().StringVar(&data, "delete-data", "", "also delete all data permanently; `NAME` must be the name of the deployment")
 	addChangeFlags(cmd, &approval)
 	addRebuiltFlag(cmd, a)
+	addGitOpsSuspendedFlag(cmd, a)
 	return cmd
 }
 
