@@ -186,10 +186,17 @@ func (op *restoreOperation) addStageStep(b *planBuilder) {
 		ID: "restore/stage", Kind: KindStageVolumes, Why: "the current volumes are not changed",
 		Summary: fmt.Sprintf("Restore the snapshot onto %s, and verify the data", formatCount(len(op.members), "staging PVC")),
 	}
-	ids := slices.Clone(op.members)
 	if b.plan.Recovery.Snapshot == "" {
 		step.Summary = "Restore the most recent surviving data onto " + formatCount(len(op.members), "staging PVC")
 		step.Why = "reads copies of the retained volumes, including their write-ahead logs"
+	}
+	step.Payload.Staged = op.stagingVolumes(b.plan.Recovery.Snapshot == "")
+	b.chainStep(step)
+}
+
+func (op *restoreOperation) stagingVolumes(readsSurvivors bool) (staged []regions.RetainedVolumeRef) {
+	ids := slices.Clone(op.members)
+	if readsSurvivors {
 		for _, s := range op.clusters {
 			for _, v := range PreviousVolumes(s.state, time.Time{}) {
 				ids = append(ids, v.Replica)
@@ -200,12 +207,12 @@ func (op *restoreOperation) addStageStep(b *planBuilder) {
 	for _, id := range slices.Compact(ids) {
 		if p := op.findPool(id); p != nil {
 			data, _ := p.dataVolume(op.planState) // checked by refuseUnstageable
-			step.Payload.Staged = append(step.Payload.Staged, regions.RetainedVolumeRef{
+			staged = append(staged, regions.RetainedVolumeRef{
 				Replica: id, Claim: data.Mount.Name + "-" + id.Pod(), UID: op.id, Staged: true,
 			})
 		}
 	}
-	b.chainStep(step)
+	return staged
 }
 
 // addStopSteps stops all replicas, and only then takes any volume off its PVC name. Replicas that an earlier attempt has started are
