@@ -109,6 +109,8 @@ type Payload struct {
 	Phase regions.RestorePhase `json:"phase,omitempty"`
 	// Staged are the staging volumes to fill (stage).
 	Staged []regions.RetainedVolumeRef `json:"staged,omitempty"`
+	// Trial is set if the step only provisions the staging volumes and tests the helper pods (stage).
+	Trial bool `json:"trial,omitempty"`
 	// Unconfirmed is set if the step does not wait for the kubelets, because the user accepts that replicas may keep running (halt).
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// DatabaseID is the ID to record (hook HookAcceptID).
