@@ -265,7 +265,7 @@ test-containers: ## run the tests that need real nodes and containers, in isolat
 	$(SANDBOX) build --containers; \
 	tools="$$($(SANDBOX) build --containers --print-path)"; \
 	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_COREDNS="$$tools/coredns" QUORATE_KUBECTL="$$tools/kubectl" QUORATE_CONTAINERS=1; \
-	{ QUORATE_CONTAINER_TOOLS="$$tools" $(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/snapshots all' -- -run '^TestEtcd' ./cmd/internal/helperpod \
+	{ QUORATE_CONTAINER_TOOLS="$$tools" $(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/snapshots all' -- $(VARIANTS) -run '^TestEtcd' ./cmd/internal/helperpod \
 		&& nice -n 19 $(SANDBOX) build --nats; } > $(BIN)/snapshot-tests.out 2>&1 & snapshots=$$!; status=0; \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers all' -- $(call FRESH,quorate sandbox containers-runtime busybox) -timeout 45m $(VARIANTS) ./cmd/internal/e2e/containers || status=1; \
 	wait $$snapshots || status=1; cat $(BIN)/snapshot-tests.out; exit $$status
