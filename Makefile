@@ -26,7 +26,7 @@ WHAT      ?= demo test ci
 BIN       := $(CURDIR)/bin
 SANDBOX   := $(BIN)/sandbox
 RESULTS   := $(BIN)/test-results
-MODULES   := . cmd/sandbox cmd/internal/e2e/certmanager
+MODULES   := . cmd/sandbox cmd/internal/e2e/certmanager cmd/internal/e2e/flux
 LDFLAGS   := -s -w -X quorate.dev/quorate/cmd/internal/cli.Version=$(VERSION)
 # Each group of tools has its own module, so that running tests does not build the linter.
 # `go tool` ignores the build flags in GOFLAGS, so it would compile a second copy of the standard library. Most of the linter's packages
@@ -360,13 +360,13 @@ microbench: ## run the Go benchmarks and save the results to bin/microbench.txt 
 
 ##@ Maintain
 
-# These linters analyse all dependencies, which takes a minute for the cert-manager module although it has only one short file.
+# These linters analyse all dependencies, which takes minutes for the cert-manager and Flux modules although each has one short file.
 DEEP := staticcheck,govet,unparam,contextcheck,unused,modernize,exhaustive,nolintlint
 
 .PHONY: lint
 lint: ## run golangci-lint, built from source at the version in .tools/lint/go.mod (minutes the first time)
 	@for module in $(MODULES); do \
-		echo "== golangci-lint in $$module"; less=(); [ $$module != cmd/internal/e2e/certmanager ] || less=(--disable '$(DEEP)'); \
+		echo "== golangci-lint in $$module"; less=(); [[ $$module != cmd/internal/e2e/* ]] || less=(--disable '$(DEEP)'); \
 		(cd $$module && $(LINT) run --config $(CURDIR)/.golangci.yml "$${less[@]}" ./...) || exit 1; \
 	done
 

@@ -16,7 +16,7 @@ import (
 func versionAlignedModFiles() []string {
 	const components = "cmd/sandbox/components/"
 	return []string{
-		"go.mod", "cmd/sandbox/go.mod", "cmd/internal/e2e/certmanager/go.mod",
+		"go.mod", "cmd/sandbox/go.mod", "cmd/internal/e2e/certmanager/go.mod", "cmd/internal/e2e/flux/go.mod",
 		components + "containerd.mod", components + "coredns.mod", components + "etcd-v3.7.mod", components + "kube-router.mod",
 	}
 }
