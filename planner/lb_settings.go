@@ -69,7 +69,10 @@ func diffLoadBalancerSettings(lb regions.LoadBalancerState, want regions.LoadBal
 	fields := func(settings regions.LoadBalancer) map[string]any {
 		return map[string]any{
 			"metadata": map[string]any{"annotations": decodeLeniently[map[string]any](settings.Annotations)},
-			"spec":     map[string]any{"ports": compactJSON(settings.Ports), "loadBalancerSourceRanges": joinOrAny(settings.SourceRanges)},
+			"spec": map[string]any{
+				"ports": compactJSON(settings.Ports), "loadBalancerSourceRanges": joinOrAny(settings.SourceRanges),
+				"allocateLoadBalancerNodePorts": settings.NodePorts != regions.NodePortsDisabled,
+			},
 		}
 	}
 	out := diffObjects(fields(lb.Settings), fields(want))

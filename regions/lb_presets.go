@@ -13,6 +13,8 @@ type loadBalancerPreset struct {
 	internalKey string
 }
 
+const awsTargetTypeAnnotation = "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type"
+
 func loadBalancerPresets() map[string]loadBalancerPreset {
 	const (
 		aws           = "service.beta.kubernetes.io/aws-load-balancer-"
@@ -24,7 +26,7 @@ func loadBalancerPresets() map[string]loadBalancerPreset {
 		"aws": {className: "service.k8s.aws/nlb", internalKey: aws + "scheme", annotations: map[string]string{
 			aws + "scheme": "internal",
 			// Instance targets work with any CNI plugin, and a restarted pod needs no new target registration.
-			aws + "nlb-target-type": "instance",
+			awsTargetTypeAnnotation: "instance",
 			aws + "attributes":      "load_balancing.cross_zone.enabled=true",
 			// With client IP preservation, an NLB drops connections from its own targets (kubernetes/cloud-provider-aws#1160).
 			aws + "target-group-attributes": "preserve_client_ip.enabled=false",

@@ -23,6 +23,14 @@ const (
 
 func publicAddressModes() []string { return []string{PublicAddressesRefused, PublicAddressesAllowed} }
 
+// The values of loadBalancer.nodePorts.
+const (
+	NodePortsEnabled  = "enabled"
+	NodePortsDisabled = "disabled"
+)
+
+func nodePortModes() []string { return []string{NodePortsEnabled, NodePortsDisabled} }
+
 // Network describes how replicas in different clusters connect to each other.
 type Network struct {
 	// the address at which a replica is reached from other clusters: its pod IP (flat), its own internal load balancer (loadBalancer),
@@ -50,6 +58,9 @@ type LoadBalancer struct {
 	Ports []int `yaml:"ports,omitempty" json:"ports,omitempty"`
 	// SourceRanges are the Services' loadBalancerSourceRanges: the CIDR ranges that may connect. Default: any address.
 	SourceRanges []string `yaml:"sourceRanges,omitempty" json:"sourceRanges,omitempty"`
+	// NodePorts controls whether the Services have node ports, which bypass sourceRanges. With disabled, quorate sets
+	// allocateLoadBalancerNodePorts to false and releases existing node ports. The load balancer must work without them, as MetalLB does.
+	NodePorts string `yaml:"nodePorts,omitempty" json:"nodePorts,omitempty"`
 }
 
 // AddressPolicy determines the addresses at which replicas may be exposed.
@@ -117,6 +128,7 @@ func (t *Topology) LoadBalancerOf(c Cluster) LoadBalancer {
 	out := LoadBalancer{Preset: cmp.Or(own.Preset, all.Preset), Ports: all.Ports, SourceRanges: all.SourceRanges}
 	preset := loadBalancerPresets()[out.Preset]
 	out.ClassName = cmp.Or(own.ClassName, all.ClassName, preset.className)
+	out.NodePorts = cmp.Or(own.NodePorts, all.NodePorts)
 	out.Annotations = mergeOverrides(mergeOverrides(preset.annotations, all.Annotations), own.Annotations)
 	if len(own.Ports) > 0 {
 		out.Ports = own.Ports

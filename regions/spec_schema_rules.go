@@ -133,6 +133,7 @@ func networkRules() map[string]func(*schemaNode) {
 	}
 	for _, owner := range []string{"spec.network.loadBalancer", cluster + ".loadBalancer"} {
 		rules[owner+".preset"] = enumRule("", loadBalancerPresetNames())
+		rules[owner+".nodePorts"] = enumRule(NodePortsEnabled, nodePortModes())
 		rules[owner+".className"] = exampleRule("eks.amazonaws.com/nlb")
 		rules[owner+".ports"] = func(s *schemaNode) { s.UniqueItems = true }
 		rules[owner+".ports[]"] = integerRule(1, maxPort)

@@ -115,6 +115,7 @@ func (c networkValidator) hasErrorAt(path string) bool {
 
 func (c networkValidator) validateLoadBalancerFields(path string, lb LoadBalancer) {
 	c.validateEnum(path+".preset", lb.Preset, loadBalancerPresetNames())
+	c.validateEnum(path+".nodePorts", lb.NodePorts, nodePortModes())
 	c.validateCIDRs(path+".sourceRanges", lb.SourceRanges)
 	if lb.ClassName != "" && len(validation.IsQualifiedName(lb.ClassName)) > 0 {
 		c.errorf(path+".className", codeInvalidLoadBalancer, "use the class of your load balancer controller, such as "+
@@ -152,6 +153,10 @@ func (c networkValidator) validateEffectiveLoadBalancer(path string, cl Cluster)
 	case !c.t.AllowsPublicAddresses() && !strings.EqualFold(lb.Annotations[key], preset.annotations[key]):
 		c.errorf(path+".annotations", codePublicAddresses, "remove the annotation, or set `network.addresses.public: allowed`",
 			"annotation %s would make the load balancers of cluster %q public", key, truncateForMessage(cl.Name))
+	case lb.NodePorts == NodePortsDisabled && lb.Annotations[awsTargetTypeAnnotation] == "instance":
+		c.errorf(path+".nodePorts", codeInvalidLoadBalancer, "set `nodePorts: enabled` for this cluster, or set the annotation "+
+			awsTargetTypeAnnotation+" to ip", "the load balancers of cluster %q use instance targets, which need node ports",
+			truncateForMessage(cl.Name))
 	}
 	for _, pool := range c.t.Pools(cl) {
 		name := LoadBalancerName(ReplicaID{Pool: pool.Name, Ordinal: max(pool.Replicas-1, 0)}.Pod())

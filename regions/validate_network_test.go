@@ -34,6 +34,8 @@ func invalidNetworkCases() []invalidTopologyCase {
 		balanced(codeInvalidLoadBalancer, "preset: none, ports: [80, 80]"),
 		balanced(codeInvalidLoadBalancer, "preset: none, annotations: {'a b': c}"),
 		balanced(codeInvalidLoadBalancer, "preset: none, annotations: {quorate.dev/dns-target: pod}"),
+		balanced(codeUnknownValue, "preset: metallb, nodePorts: none"),
+		balanced(codeInvalidLoadBalancer, "preset: aws, nodePorts: disabled"),
 		balanced(codeInvalidCIDR, "preset: none, sourceRanges: [10.0.0.1]"),
 		balanced(codePublicAddresses, "preset: aws, annotations: {service.beta.kubernetes.io/aws-load-balancer-scheme: internet-facing}"),
 		balanced(codePublicAddresses, "preset: azure, annotations: {service.beta.kubernetes.io/azure-load-balancer-internal: 'false'}"),

@@ -31,6 +31,8 @@ const (
 	// requested class, because a webhook may set spec.loadBalancerClass if the topology does not.
 	managedAnnotation = "quorate.dev/managed-annotations"
 	classAnnotation   = "quorate.dev/load-balancer-class"
+	// nodePortsAnnotation is set if the topology disabled the node ports. Otherwise allocateLoadBalancerNodePorts is left to other clients.
+	nodePortsAnnotation = "quorate.dev/node-ports"
 )
 
 // Selector returns the label selector for all Services of a deployment.
@@ -56,6 +58,9 @@ func ServiceWithSettings(t *regions.Topology, id regions.ReplicaID, settings reg
 	}
 	if settings.ClassName != "" {
 		annotations[classAnnotation] = settings.ClassName
+	}
+	if settings.NodePorts == regions.NodePortsDisabled {
+		annotations[nodePortsAnnotation] = settings.NodePorts
 	}
 	for key, value := range settings.Annotations {
 		annotations[key] = value
@@ -93,6 +98,9 @@ func serviceSpec(settings regions.LoadBalancer, pod string, stage Stage) map[str
 	}
 	if settings.ClassName != "" {
 		spec["loadBalancerClass"] = settings.ClassName
+	}
+	if settings.NodePorts == regions.NodePortsDisabled {
+		spec["allocateLoadBalancerNodePorts"] = false
 	}
 	for _, cidr := range settings.SourceRanges {
 		sources = append(sources, cidr)

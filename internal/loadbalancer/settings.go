@@ -19,6 +19,9 @@ func Settings(t *regions.Topology, id regions.ReplicaID, defaultPorts []int) reg
 		ClassName: declared.ClassName, Annotations: map[string]string{}, Ports: lists.SortedUnique(declared.Ports),
 		SourceRanges: declared.SourceRanges,
 	}
+	if declared.NodePorts == regions.NodePortsDisabled { // enabled is the same as unset
+		out.NodePorts = declared.NodePorts
+	}
 	if len(out.Ports) == 0 {
 		out.Ports = lists.SortedUnique(defaultPorts)
 	}
@@ -33,7 +36,7 @@ func Settings(t *regions.Topology, id regions.ReplicaID, defaultPorts []int) reg
 func Matches(lb regions.LoadBalancerState, want regions.LoadBalancer) bool {
 	have := lb.Settings
 	return !lb.Modified && have.ClassName == want.ClassName && maps.Equal(have.Annotations, want.Annotations) &&
-		slices.Equal(have.Ports, want.Ports) && slices.Equal(have.SourceRanges, want.SourceRanges)
+		slices.Equal(have.Ports, want.Ports) && slices.Equal(have.SourceRanges, want.SourceRanges) && have.NodePorts == want.NodePorts
 }
 
 // StateOf converts a live Service. It returns false unless the Service is the load balancer of one of the deployment's replicas. The
@@ -77,7 +80,15 @@ func liveSettings(service *corev1.Service) regions.LoadBalancer {
 		out.Ports = append(out.Ports, int(port.Port))
 	}
 	out.Ports = lists.SortedUnique(out.Ports)
+	if service.Annotations[nodePortsAnnotation] != "" && !hasNodePorts(service.Spec) {
+		out.NodePorts = regions.NodePortsDisabled
+	}
 	return out
+}
+
+func hasNodePorts(spec corev1.ServiceSpec) bool {
+	return spec.AllocateLoadBalancerNodePorts == nil || *spec.AllocateLoadBalancerNodePorts ||
+		slices.ContainsFunc(spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 })
 }
 
 // Merge returns a copy of a live Service with the fields that quorate manages taken from want. It keeps what controllers have set, such
@@ -92,7 +103,25 @@ func Merge(live, want *corev1.Service) *corev1.Service {
 			out.Annotations[key] = value
 		}
 	}
+	mergePorts(out, live, want)
+	out.Spec.Type, out.Spec.Selector = want.Spec.Type, want.Spec.Selector
+	out.Spec.PublishNotReadyAddresses, out.Spec.ExternalTrafficPolicy = want.Spec.PublishNotReadyAddresses, want.Spec.ExternalTrafficPolicy
+	out.Spec.LoadBalancerSourceRanges = want.Spec.LoadBalancerSourceRanges
+	return out
+}
+
+// mergePorts keeps the allocated node ports unless want disables them. Turning the allocation off does not release a port: the same
+// update must omit it (kubernetes.io, "Disabling load balancer NodePort allocation").
+func mergePorts(out, live, want *corev1.Service) {
 	out.Spec.Ports = slices.Clone(want.Spec.Ports)
+	if !hasNodePorts(want.Spec) {
+		out.Spec.AllocateLoadBalancerNodePorts = new(false)
+		return
+	}
+	if live.Annotations[nodePortsAnnotation] != "" {
+		delete(out.Annotations, nodePortsAnnotation)
+		out.Spec.AllocateLoadBalancerNodePorts = new(true)
+	}
 	for i, port := range out.Spec.Ports {
 		for _, previous := range live.Spec.Ports {
 			if previous.Port == port.Port && previous.Protocol == port.Protocol {
@@ -100,10 +129,6 @@ func Merge(live, want *corev1.Service) *corev1.Service {
 			}
 		}
 	}
-	out.Spec.Type, out.Spec.Selector = want.Spec.Type, want.Spec.Selector
-	out.Spec.PublishNotReadyAddresses, out.Spec.ExternalTrafficPolicy = want.Spec.PublishNotReadyAddresses, want.Spec.ExternalTrafficPolicy
-	out.Spec.LoadBalancerSourceRanges = want.Spec.LoadBalancerSourceRanges
-	return out
 }
 
 // IsServing reports whether a Service forwards connections to its pod, as far as the Service shows. lb may be nil.

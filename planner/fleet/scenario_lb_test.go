@@ -332,6 +332,22 @@ func TestLoadBalancerSettingsChange(t *testing.T) {
 	})
 }
 
+func TestNodePortsOfExistingServicesFollowTheTopology(t *testing.T) {
+	w := withLoadBalancers(threeMemberEtcd())
+	runOnOverlayNetwork(t, w, func(f *testSimulator) {
+		pods := f.podUIDs()
+		for _, mode := range []string{regions.NodePortsDisabled, regions.NodePortsEnabled} {
+			next := w.withNetwork(func(n *regions.Network) { n.LoadBalancer.NodePorts = mode })
+			c := f.prepareApply(next, mode)
+			assertLoadBalancerCounts(t, c.plan, 0, 3, 0, 3)
+			f.mustRun(c)
+			f.assertNetworkConverged(next)
+		}
+		f.assertNetworkConverged(w)
+		f.assertPodsUnchanged(pods)
+	})
+}
+
 // The refusals for an immutable class and for a rejected address suggest deleting one Service at a time.
 func TestServicesAreReplacedOneAtATime(t *testing.T) {
 	w := withLoadBalancers(threeMemberEtcd())

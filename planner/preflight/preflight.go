@@ -81,7 +81,7 @@ type TargetCluster struct {
 	Probe *ProbeReport
 	// APIServerProblem is why the DNS servers of other clusters certainly cannot use the address of this cluster's API server.
 	APIServerProblem string
-	// NewLoadBalancers is the number of load balancer Services to create, each with LoadBalancerPorts ports.
+	// NewLoadBalancers is the number of load balancer Services to create, each with LoadBalancerPorts node ports.
 	NewLoadBalancers, LoadBalancerPorts int
 	// Objects (the overlay), Replicas and HostNetwork are used by the checks of host-network mode.
 	Objects     []map[string]any

@@ -77,6 +77,31 @@ func TestLoadBalancerReadsAndWrites(t *testing.T) {
 	assert.Assert(t, errors.Is(c.WriteLoadBalancer(ctx, update, &seen), ErrObjectChanged))
 }
 
+func TestNodePortsAreReleasedAndAllocatedAgain(t *testing.T) {
+	t.Parallel()
+	c, namespace := newSandboxNamespace(t)
+	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
+		Regions: []regions.Region{{Clusters: []regions.Cluster{{Name: "c1", Namespace: namespace}}}},
+	}}
+	var seen *regions.LoadBalancerState
+	for _, mode := range []string{regions.NodePortsDisabled, "", regions.NodePortsDisabled} {
+		settings := regions.LoadBalancer{ClassName: "example.com/none", Ports: []int{2379}, NodePorts: mode}
+		object := loadbalancer.ServiceWithSettings(topology, regions.ReplicaID{Cluster: "c1", Pool: "bank"}, settings, loadbalancer.Stage{})
+		assert.NilError(t, c.WriteLoadBalancer(t.Context(), object, seen))
+		live, err := c.clientset.CoreV1().Services(namespace).Get(t.Context(), "bank-0-lb", metav1.GetOptions{})
+		assert.NilError(t, err)
+		assert.Equal(t, live.Spec.Ports[0].NodePort != 0, mode == "")
+		state, _ := loadbalancer.StateOf("c1", "bank", live)
+		assert.Assert(t, loadbalancer.Matches(state, settings), "%+v", state)
+		seen = &state
+
+		// Another client's edit is drift only if the topology disables the node ports.
+		live.Spec.AllocateLoadBalancerNodePorts, live.Spec.Ports[0].NodePort = new(false), 30000
+		edited, _ := loadbalancer.StateOf("c1", "bank", live)
+		assert.Equal(t, loadbalancer.Matches(edited, settings), mode == "")
+	}
+}
+
 func TestLoadBalancerHostnamesAreRefreshed(t *testing.T) {
 	t.Parallel()
 	resolver := staticResolver{}

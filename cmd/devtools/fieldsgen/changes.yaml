@@ -67,6 +67,7 @@ spec.network.loadBalancer.annotations:
   {to: {example.com/name: "{cluster}-{pod}"}, with: *lb, later: free, but: but it cuts off one replica at a time}
 spec.network.loadBalancer.ports: {to: [26257], with: *lb, later: free, but: but it cuts off one replica at a time}
 spec.network.loadBalancer.sourceRanges: {to: [10.0.0.0/8], with: *lb, later: free, but: but it cuts off one replica at a time}
+spec.network.loadBalancer.nodePorts: {to: disabled, with: *lb, later: free, but: but it cuts off one replica at a time}
 spec.network.addresses.public: {later: free, but: but a plan is refused while a load balancer has an address that is no longer allowed}
 spec.network.addresses.privateCIDRs: {to: [198.18.0.0/15], with: *lb, later: free}
 spec.networkPolicy: {to: {clients: [{namespace: shop}]}, later: free}

@@ -133,7 +133,9 @@ func (w *Clusters) addNetworkFacts(site *preflight.TargetCluster, cluster region
 	if !w.Topology.UsesLoadBalancers() {
 		return
 	}
-	site.LoadBalancerPorts = len(netcheck.DatabasePorts(w.Topology, cluster, site.Objects))
+	if w.Topology.LoadBalancerOf(cluster).NodePorts != regions.NodePortsDisabled {
+		site.LoadBalancerPorts = len(netcheck.DatabasePorts(w.Topology, cluster, site.Objects))
+	}
 	for _, r := range w.Topology.Replicas() {
 		if r.ID.Cluster == cluster.Name && state.LoadBalancerOf(r.ID) == nil {
 			site.NewLoadBalancers++
