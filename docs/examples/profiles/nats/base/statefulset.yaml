@@ -69,6 +69,7 @@ spec:
             - {name: config, mountPath: /etc/nats/config, readOnly: true}
         - name: nats-box
           image: natsio/nats-box
+          workingDir: / # the image starts in /root, which this user cannot access
           command: [sh, -c, 'trap exit TERM; while true; do sleep 3600 & wait; done']
           env:
             - {name: XDG_CONFIG_HOME, value: /etc/nats-box}

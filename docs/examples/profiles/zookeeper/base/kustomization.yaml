@@ -7,4 +7,4 @@ resources:
 # The generated name contains a hash, so editing one of these files causes a rolling update.
 configMapGenerator:
   - name: zk-config
-    files: [admin.sh, start.sh, zoo.cfg]
+    files: [admin.sh, client-logback.xml, start.sh, zoo.cfg]

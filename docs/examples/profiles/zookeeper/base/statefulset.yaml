@@ -32,7 +32,10 @@ spec:
           command: [bash, /etc/zookeeper/config/start.sh]
           env:
             - {name: SERVER_JVMFLAGS, value: -Xmx512m}
-            - {name: CLIENT_JVMFLAGS, value: "-Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dorg.slf4j.simpleLogger.defaultLogLevel=error"}
+            - name: CLIENT_JVMFLAGS # the official image logs with Logback, and Debian's package with SimpleLogger
+              value: >-
+                -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
+                -Dlogback.configurationFile=/etc/zookeeper/config/client-logback.xml -Dorg.slf4j.simpleLogger.defaultLogLevel=error
             - {name: JMXDISABLE, value: "true"}
             - {name: ZOO_LOG_DIR, value: /tmp}
             - name: SUPER_PASSWORD
