@@ -43,13 +43,15 @@ const (
 	// Monitor reads no Secret and runs no command. MonitorExec supplements it with database queries.
 	Monitor     Mode = "monitor"
 	MonitorExec Mode = "monitor-exec"
+	// Init reads whole clusters to generate a topology, so it does not depend on one.
+	Init Mode = "init"
 )
 
 // Modes returns all modes.
 func Modes() []Mode {
 	return []Mode{
 		ReadOnly, Plan, Apply, Drill, Destroy, DestroyData, Volumes, Resize, Preflight, Probe, DNSServe, DNSSync, DNSVerify, DNSStub, SQL,
-		Backup, BackupVerify, Restore, ProfileTest, Monitor, MonitorExec,
+		Backup, BackupVerify, Restore, ProfileTest, Monitor, MonitorExec, Init,
 	}
 }
 
@@ -109,7 +111,7 @@ type Requirement struct {
 func Requirements(mode Mode, s TargetCluster) []Requirement {
 	b := &requirementsBuilder{cluster: s}
 	if add, standalone := map[Mode]func(){
-		SQL: b.addDatabaseClient, Volumes: b.addVolumeRetention,
+		SQL: b.addDatabaseClient, Volumes: b.addVolumeRetention, Init: b.addDiscovery,
 		Resize: b.addVolumeExpansion, ProfileTest: b.addProfileTest, Monitor: b.addMonitor, MonitorExec: b.addMonitorExec,
 	}[mode]; standalone {
 		add() // these modes do not need the reads below
@@ -154,6 +156,19 @@ func (b *requirementsBuilder) addApply() {
 	b.addSecretReads()
 	b.addOverlayWrites(true)
 	b.addApplyPermissions()
+}
+
+// addDiscovery adds the permissions to generate a topology (regions/kube/cluster_discover.go and network_cidrs.go).
+func (b *requirementsBuilder) addDiscovery() {
+	const address = "to choose a free cluster IP for the in-cluster DNS server"
+	b.addVerbs("to read the cluster's UID and detect duplicate contexts", false, coreGroup, "namespaces", "", systemNamespace, "get")
+	b.addVerbs("to check whether the cluster is a sandbox", true, coreGroup, "configmaps", "", sandboxConfigMapName, "get")
+	b.addVerbs("to read the region, availability zones and node sizes", false, coreGroup, "nodes", "", "", "list")
+	b.addVerbs("to detect the pod CIDRs; without this permission they are read from the nodes", true, coreGroup, "pods", "", "", "list")
+	b.addVerbs("to choose a StorageClass", false, "storage.k8s.io", "storageclasses", "", "", "list")
+	b.addVerbs(address, false, coreGroup, "services", "", "", "list")
+	b.addVerbs(address, false, coreGroup, "services", "", "kubernetes", "get")
+	b.addVerbs(address, false, networkingGroup, "servicecidrs", "", "", "list")
 }
 
 func (b *requirementsBuilder) addPreflight(mode Mode) {

@@ -9,6 +9,12 @@ func (b *requirementsBuilder) addDrill() {
 	b.addPVReads()
 	b.addEndpointSliceWatch()
 	b.addDisruptionPermissions()
+	for _, o := range b.cluster.Objects {
+		if p := apiResourceOf(objectRefOf(o)); p.kind == "ConfigMap" {
+			b.addVerbs("to check the database's configuration before a \"full-restart\" drill", true, p.group, p.resource, p.namespace,
+				p.name, "get")
+		}
+	}
 	name := regions.DrillObjectName(b.cluster.Deployment)
 	b.addNamespaced("to create the Job that reverts a drill if quorate is interrupted (RBAC cannot restrict create by name)",
 		batchGroup, "jobs", "",

@@ -21,6 +21,11 @@ type Subject struct {
 // Manifest renders the requirements of one cluster as YAML: a Role and RoleBinding per namespace, and a ClusterRole and
 // ClusterRoleBinding for cluster-wide permissions. Each rule has a comment with its purpose. The output is deterministic.
 func Manifest(mode Mode, s TargetCluster, required []Requirement, subject Subject) string {
+	return ManifestForSubjects(mode, s, required, []Subject{subject})
+}
+
+// ManifestForSubjects is like Manifest, and lists every subject in each binding.
+func ManifestForSubjects(mode Mode, s TargetCluster, required []Requirement, subjects []Subject) string {
 	byNamespace := map[string][]Requirement{}
 	for _, n := range required {
 		byNamespace[n.Namespace] = append(byNamespace[n.Namespace], n)
@@ -29,10 +34,12 @@ func Manifest(mode Mode, s TargetCluster, required []Requirement, subject Subjec
 	var documents []string
 	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) {
 		w := rbacWriter{mode: mode, name: name, namespace: namespace, deployment: s.Deployment}
-		if namespace == "" {
+		if mode == Init {
+			w.name = "quorate-init"
+		} else if namespace == "" {
 			w.name = fmt.Sprintf("quorate-%s-%s-%s", s.Namespace, s.Deployment, mode) // unique in the cluster
 		}
-		documents = append(documents, w.renderRole(byNamespace[namespace]), w.renderRoleBinding(subject))
+		documents = append(documents, w.renderRole(byNamespace[namespace]), w.renderRoleBinding(subjects))
 	}
 	return strings.Join(documents, "---\n")
 }
@@ -79,14 +86,16 @@ func (w *rbacWriter) renderRole(required []Requirement) string {
 	return w.text.String()
 }
 
-func (w *rbacWriter) renderRoleBinding(s Subject) string {
+func (w *rbacWriter) renderRoleBinding(subjects []Subject) string {
 	w.startObject(w.scopedKind("RoleBinding"))
 	w.writeLine("roleRef: {apiGroup: %s, kind: %s, name: %q}", rbacGroup, w.scopedKind("Role"), w.name)
 	w.writeLine("subjects:")
-	if s.Kind == "ServiceAccount" {
-		w.writeLine("  - {kind: ServiceAccount, name: %q, namespace: %q}", s.Name, s.Namespace)
-	} else {
-		w.writeLine("  - {apiGroup: %s, kind: %s, name: %q}", rbacGroup, s.Kind, s.Name)
+	for _, s := range subjects {
+		if s.Kind == "ServiceAccount" {
+			w.writeLine("  - {kind: ServiceAccount, name: %q, namespace: %q}", s.Name, s.Namespace)
+		} else {
+			w.writeLine("  - {apiGroup: %s, kind: %s, name: %q}", rbacGroup, s.Kind, s.Name)
+		}
 	}
 	return w.text.String()
 }

@@ -106,6 +106,7 @@ func (a initCmd) generateTopology(ctx context.Context, f initOptions) error {
 	if err != nil {
 		return err
 	}
+	a.noteMissingPermissions(facts)
 	proposal := discover.Propose(f.Choices, facts, unreachable)
 	if len(facts) == 0 {
 		return failure.UnreachableClusters(fmt.Errorf("cannot read any cluster in the kubeconfig (contexts: %s); no file was written",
@@ -116,6 +117,15 @@ func (a initCmd) generateTopology(ctx context.Context, f initOptions) error {
 			"%s", view.FormatSkippedContexts(proposal.LeftOut)))
 	}
 	return a.writeTopology(f.output, proposal)
+}
+
+func (a initCmd) noteMissingPermissions(facts []discover.Facts) {
+	for _, f := range facts {
+		if len(f.NotLooked) > 0 || f.Services != nil && f.Services.NotListed {
+			fmt.Fprintf(a.err, "note: context %s lacks permissions, so the topology may be incomplete. To print the permissions that "+
+				"init needs, run `quorate rbac --mode init --user NAME`\n", f.Context)
+		}
+	}
 }
 
 // readProfile checks --profile, and the flags that depend on it.

@@ -16,7 +16,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type rbacOptions struct{ mode, cluster, user, group, serviceAccount string }
+type rbacOptions struct {
+	mode, cluster                  string
+	users, groups, serviceAccounts []string
+}
 
 type rbacCmd struct{ *app }
 
@@ -29,13 +32,14 @@ func rbacCommand(a *app) *cobra.Command {
 		Long: "Print the least-privilege RBAC manifests for one way of using quorate. No cluster is contacted.\n\n" +
 			"For each cluster, the output has a Role and RoleBinding in the deployment's namespace, and a ClusterRole and " +
 			"ClusterRoleBinding for the few permissions outside it. The rules are derived from the topology and its overlays, and a " +
-			"comment explains each rule. The namespace must exist before you apply the Role.\n\n--mode selects the commands to allow:\n" +
+			"comment explains each rule. The namespace must exist before you apply the Role. Applying a mode again replaces its " +
+			"subjects, so name all of them in one command.\n\n--mode selects the commands to allow:\n" +
 			"\n    read-only     status, plan --read-only\n    plan          plan (server-side dry runs need write permissions)\n" +
 			"    apply         apply\n    drill         drill\n    destroy       destroy\n    destroy-data  destroy --delete-data\n" +
 			"    preflight     preflight\n    probe         preflight with network tests from pods\n" +
 			"    dns-serve     dns serve outside the clusters; dns records, plan, apply\n    dns-sync      dns sync\n" +
 			"    dns-verify    dns verify\n    dns-stub      dns stub (writes the DNS configuration in kube-system)\n" +
-			"    sql           sql\n" +
+			"    sql           sql\n    init          init (needs no topology; the same for every cluster)\n" +
 			"    monitor       monitor (reads no Secrets and runs no commands)\n" +
 			"    monitor-exec  monitor --query-database, in addition to monitor\n" +
 			"    backup        backup create\n    backup-verify backup verify (cluster-wide, because it creates a namespace)\n" +
@@ -54,9 +58,10 @@ func rbacCommand(a *app) *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&o.mode, "mode", string(access.Apply), "operation to grant permissions for: "+rbacModeNames())
 	flags.StringVar(&o.cluster, "cluster", "", "print only the manifests for this `cluster` (default: all)")
-	flags.StringVar(&o.user, "user", "", "`name` of the Kubernetes user to grant the permissions to")
-	flags.StringVar(&o.group, "group", "", "`name` of the group to grant the permissions to")
-	flags.StringVar(&o.serviceAccount, "service-account", "", "ServiceAccount to grant the permissions to, as `namespace:name`")
+	flags.StringArrayVar(&o.users, "user", nil, "`name` of a Kubernetes user to grant the permissions to (repeatable)")
+	flags.StringArrayVar(&o.groups, "group", nil, "`name` of a group to grant the permissions to (repeatable)")
+	flags.StringArrayVar(&o.serviceAccounts, "service-account", nil,
+		"ServiceAccount to grant the permissions to, as `namespace:name` (repeatable)")
 	cmd.MarkFlagsMutuallyExclusive("user", "group", "service-account")
 	return cmd
 }
@@ -71,12 +76,19 @@ func (a rbacCmd) printRBACManifests(ctx context.Context, o rbacOptions) error {
 	if !slices.Contains(access.Modes(), mode) {
 		return failure.InvalidInput(fmt.Errorf("unknown --mode %q; valid modes: %s", o.mode, rbacModeNames()))
 	}
-	subject, err := o.parseSubject()
+	subjects, err := o.parseSubjects()
 	if err != nil {
 		return failure.InvalidInput(err)
 	}
 	if a.wantsJSON() {
 		return failure.InvalidInput(errors.New("rbac prints only YAML: remove --output json"))
+	}
+	render := func(target access.TargetCluster) string {
+		return access.ManifestForSubjects(mode, target, access.Requirements(mode, target), subjects)
+	}
+	if mode == access.Init {
+		_, err := fmt.Fprint(a.dataOut, render(access.TargetCluster{}))
+		return err
 	}
 	d, err := a.session.LoadDeployment(ctx)
 	if err != nil {
@@ -94,8 +106,7 @@ func (a rbacCmd) printRBACManifests(ctx context.Context, o rbacOptions) error {
 		if i > 0 {
 			out.WriteString("---\n")
 		}
-		target := d.PermissionContext(c)
-		fmt.Fprintf(&out, "# cluster %s\n%s", c.Name, access.Manifest(mode, target, access.Requirements(mode, target), subject))
+		fmt.Fprintf(&out, "# cluster %s\n%s", c.Name, render(d.PermissionContext(c)))
 	}
 	if _, err := a.dataOut.Write(out.Bytes()); err != nil {
 		return fmt.Errorf("cannot print the RBAC manifests: %w", err)
@@ -103,18 +114,26 @@ func (a rbacCmd) printRBACManifests(ctx context.Context, o rbacOptions) error {
 	return nil
 }
 
-func (o rbacOptions) parseSubject() (access.Subject, error) {
-	switch {
-	case o.user != "":
-		return access.Subject{Kind: "User", Name: o.user}, nil
-	case o.group != "":
-		return access.Subject{Kind: "Group", Name: o.group}, nil
-	case o.serviceAccount != "":
-		namespace, name, ok := strings.Cut(o.serviceAccount, ":")
-		if !ok || namespace == "" || name == "" {
-			return access.Subject{}, fmt.Errorf("--service-account %q is invalid: expected namespace:name", o.serviceAccount)
-		}
-		return access.Subject{Kind: "ServiceAccount", Name: name, Namespace: namespace}, nil
+func (o rbacOptions) parseSubjects() ([]access.Subject, error) {
+	var out []access.Subject
+	for _, name := range o.users {
+		out = append(out, access.Subject{Kind: "User", Name: name})
 	}
-	return access.Subject{}, errors.New("no RBAC subject specified: pass --user, --group or --service-account")
+	for _, name := range o.groups {
+		out = append(out, access.Subject{Kind: "Group", Name: name})
+	}
+	for _, account := range o.serviceAccounts {
+		namespace, name, _ := strings.Cut(account, ":")
+		if namespace == "" || name == "" {
+			return nil, fmt.Errorf("--service-account %q is invalid: expected namespace:name", account)
+		}
+		out = append(out, access.Subject{Kind: "ServiceAccount", Name: name, Namespace: namespace})
+	}
+	switch {
+	case len(out) == 0:
+		return nil, errors.New("no RBAC subject specified: pass --user, --group or --service-account")
+	case slices.Contains(o.users, ""), slices.Contains(o.groups, ""):
+		return nil, errors.New("--user and --group must not be empty")
+	}
+	return out, nil
 }

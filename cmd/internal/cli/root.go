@@ -88,6 +88,7 @@ func (a *app) rootCommand() *cobra.Command {
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples
 	addFlagAliases(root)
+	refuseRepeatedTargets(root)
 	shellCompleter{a}.registerCompletions(root)
 	return root
 }
