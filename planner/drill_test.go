@@ -61,6 +61,7 @@ func TestDrillRefusals(t *testing.T) {
 		got := refusalCodes(p)
 		assert.Assert(t, slices.Equal(got, test.want), "%s: refused with %v, want %v", name, got, test.want)
 		assert.Equal(t, len(p.Steps) > 0, len(got) == 0, name)
+		assert.Equal(t, p.RBACMode(), "drill", name)
 		data, err := planner.Encode(p)
 		assert.NilError(t, err, name)
 		_, err = planner.Decode(data)

@@ -66,7 +66,11 @@ func (p *Plan) RBACMode() string {
 			return mode
 		}
 	}
-	if p.Destroys {
+	// A refused plan may have no steps.
+	if drill, isDrill := p.Request.(Drill); isDrill && drill.Evacuates == "" {
+		return "drill"
+	}
+	if p.Destroys || isRequest[destroyRequest](p) {
 		return "destroy"
 	}
 	return "apply"

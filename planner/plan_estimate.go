@@ -61,7 +61,8 @@ func estimateRun(ps *planState, b *planBuilder) {
 		return
 	}
 	noteRemovalEffects(ps, b)
-	length := b.plan.estimateDuration(ps.medianStartupTime())
+	start, measured := ps.medianStartupTime()
+	length := b.plan.estimateDuration(start, measured, nil, nil)
 	b.plan.Outlook = &RunEstimate{Length: length, Waits: ps.expectedWaits(b.plan, length), Undo: ps.undoInstructions(b.plan)}
 }
 
@@ -84,19 +85,32 @@ func (ps *planState) medianStartupTime() (time.Duration, bool) {
 	return took[len(took)/2], true
 }
 
+// EstimateRemaining estimates the rest of a run, from the IDs of its finished steps and the time that each running step has taken so far.
+// It returns the zero value if the plan has no estimate.
+func (p *Plan) EstimateRemaining(finished map[string]bool, running map[string]time.Duration) DurationEstimate {
+	if p.Outlook == nil {
+		return DurationEstimate{}
+	}
+	return p.estimateDuration(time.Duration(p.Outlook.Length.Start)*time.Second, p.Outlook.Length.Seen, finished, running)
+}
+
 // estimateDuration sums the step durations along the critical path. A rehearsal gives about the same result (tested in planner/fleet),
 // but takes minutes with many replicas.
-func (p *Plan) estimateDuration(start time.Duration, measured bool) DurationEstimate {
+func (p *Plan) estimateDuration(start time.Duration, measured bool, finished map[string]bool, running map[string]time.Duration,
+) DurationEstimate {
 	ends := map[string]time.Duration{}
 	var out DurationEstimate
 	var last time.Duration
 	for _, s := range p.Steps {
+		if finished[s.ID] {
+			continue
+		}
 		var begins time.Duration
 		for _, need := range s.Needs {
 			begins = max(begins, ends[need])
 		}
 		duration, starts := p.estimateStepDuration(s, start)
-		ends[s.ID] = begins + duration
+		ends[s.ID] = begins + max(0, duration-running[s.ID])
 		last = max(last, ends[s.ID])
 		if starts {
 			out.Start, out.Seen = int(start.Seconds()), measured

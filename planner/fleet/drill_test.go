@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -102,6 +104,26 @@ func TestDrillEndsWhenAnotherReplicaFails(t *testing.T) {
 	assert.Assert(t, err != nil && strings.Contains(err.Error(), "west/bank-1"), "%v", err)
 	assert.Equal(t, len(f.clustersWithDrillFault()), 0)
 	assert.Assert(t, f.Now().Sub(began) < 5*time.Minute, "the drill took %s", f.Now().Sub(began))
+}
+
+// A drill cannot be resumed, and `drill revert` is needed only if the run could not revert the fault itself.
+func TestInterruptedDrillReportsWhetherItsFaultWasReverted(t *testing.T) {
+	t.Parallel()
+	for _, unreachable := range []bool{false, true} {
+		f, in, plan := installAndPlanDrill(t, etcdTopology(etcdImageV1), planner.FaultStop, "r-east")
+		r := f.newRun(in, plan, "drill")
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+		r.onEvent = func(e rollout.Event) {
+			if e.Type == rollout.EventFault {
+				f.runAfter(time.Minute, func() { f.clusters["east"].apiUnreachable = unreachable; interrupt() })
+			}
+		}
+		stopped, ok := errors.AsType[*rollout.StoppedError](r.runEngine(ctx, in, plan))
+		assert.Assert(t, ok && strings.Contains(stopped.Next, "`quorate apply`"), "%#v", stopped)
+		assert.Equal(t, strings.Contains(stopped.Next, "`quorate drill revert`"), unreachable, stopped.Next)
+		assert.Equal(t, len(f.clustersWithDrillFault()) > 0, unreachable)
+	}
 }
 
 // A fault that cannot be renewed expires early. That must not be measured as a recovery.

@@ -58,12 +58,16 @@ func splitStepErrors(text string, err error) string {
 
 // newStoppedError re-reads every cluster for the report, even after an abort.
 func (x *planExecution) newStoppedError(ctx context.Context, cause error) error {
+	drillHint := x.endStoppedDrill(ctx)
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	x.emitHealthIfChanged() // an abort ends the health events before it ends the health check
 	v := x.observeAll(ctx, x.activeClusters())
 	timeoutHint := x.withLoadBalancerHint(v, cause, x.restartHint(v, cause))
 	stopped := &StoppedError{Err: cause, Next: cmp.Or(x.replaceHint(v, cause), recoveryHint(cause), timeoutHint)}
+	if drillHint != "" && (stopped.Next == "" || stopped.Next == resumeHint) {
+		stopped.Next = drillHint
+	}
 	for _, cluster := range x.activeClusters() {
 		stopped.Where = append(stopped.Where, "  "+describeCluster(v, cluster))
 	}
@@ -141,6 +145,8 @@ type imagePullDeniedError struct{ error }
 // imageMismatchError is the error of a pod whose image differs from that in its StatefulSet.
 type imageMismatchError struct{ error }
 
+const resumeHint = "re-run the command to continue"
+
 // recoveryHint returns what to do about a cause that only the engine understands, or "".
 func recoveryHint(cause error) string {
 	var foreign *planner.TemplateDriftError
@@ -180,7 +186,7 @@ func recoveryHint(cause error) string {
 		return "fix the error that prevents the pod from starting (for example, a wrong image in the topology), then re-run the command " +
 			"to continue the rollout"
 	case errors.Is(cause, ErrStopped), errors.Is(cause, context.Canceled): // last, because any abort also cancels the run's requests
-		return "re-run the command to continue"
+		return resumeHint
 	}
 	return ""
 }

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quorate.dev/quorate/planner"
@@ -32,8 +34,9 @@ const faultRenewInterval = 20 * time.Second
 // activeFaults tracks the failures that a drill has injected.
 type activeFaults struct {
 	mu       sync.Mutex
-	clusters []string // clusters that have, or may have, a fault
-	stop     func()   // stops the renewal
+	clusters []string    // clusters that have, or may have, a fault
+	stop     func()      // stops the renewal
+	injected atomic.Bool // stays set after the revert
 }
 
 // startFaultRenewal registers the clusters before a fault is injected, so that the run always reverts it, and starts renewing the fault.
@@ -97,11 +100,30 @@ func (x *planExecution) revertFaults(ctx context.Context) []string {
 	return failed
 }
 
-// revertFaultsOnExit runs even if the run was aborted.
-func (x *planExecution) revertFaultsOnExit(ctx context.Context) {
+// revertFaultsOnExit runs even if the run was aborted. It tries each cluster once, and returns those in which it failed.
+func (x *planExecution) revertFaultsOnExit(ctx context.Context) []string {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), x.LeaseTTL)
 	defer cancel()
-	x.revertFaults(ctx)
+	failed := x.revertFaults(ctx)
+	x.activeFaults.mu.Lock()
+	defer x.activeFaults.mu.Unlock()
+	x.activeFaults.clusters = nil
+	return failed
+}
+
+// endStoppedDrill reverts the failure of a drill that stops early, and returns what to do next. It returns "" if the run injected no
+// failure, and for a full restart, which has its own hints.
+func (x *planExecution) endStoppedDrill(ctx context.Context) string {
+	const next = "run `quorate apply` to complete the health check. Re-running the command starts a new drill"
+	if !x.activeFaults.injected.Load() {
+		return ""
+	}
+	if failed := x.revertFaultsOnExit(ctx); len(failed) > 0 {
+		return "the injected failure could not be reverted in " + strings.Join(failed, ", ") + ", and expires within a minute. To remove " +
+			"it sooner, run `quorate drill revert`. Then " + next
+	}
+	return "the injected failure was reverted, so the affected replicas recover automatically. Follow them with `quorate status " +
+		"--watch`, then " + next
 }
 
 // injectFaultStep injects a failure and keeps it in place for the drill's duration.
@@ -115,6 +137,7 @@ func (f injectFaultStep) injectFault(ctx context.Context, seen clusterSnapshot) 
 	if err := f.journalIntent(ctx, f.step.Summary, seen); err != nil {
 		return err
 	}
+	f.run.activeFaults.injected.Store(f.step.Payload.Fault != planner.FaultFullRestart)
 	if f.step.Payload.Fault.IsNetworkPartition() {
 		return networkPartition{f}.injectPartition(ctx)
 	}

@@ -96,5 +96,8 @@ func (r *RunProgress) resumeHint() string {
 	if r == nil || r.ResumeCommand == "" {
 		return "run `quorate apply` to resume"
 	}
+	if r.Operation == RunningDrill { // a drill cannot be resumed
+		return "run `" + r.ResumeCommand + "` to remove any remaining injected failure, then `quorate apply` to complete the health check"
+	}
 	return "run `" + r.ResumeCommand + "` to resume"
 }

@@ -216,9 +216,11 @@ func (p *ProgressPrinter) End(err error) {
 		p.printSummary(p.style.colourise(ansiGreen, p.operation+" complete") + " in " + elapsed + ": " + describeRunResults(p.plan,
 			p.skipped) + "." + describeDeferredCount(p.plan))
 	case errors.As(err, &stopped):
-		p.printSummary(p.style.colourise(ansiRed, p.operation+" stopped") + " after " + elapsed + ": " +
-			describeStepProgress(&p.state) + ". Completed steps were " +
-			"not rolled back.")
+		outcome := p.style.colourise(ansiRed, p.operation+" stopped") + " after " + elapsed + ": " + describeStepProgress(&p.state) + "."
+		if _, isDrill := p.plan.Request.(planner.Drill); !isDrill { // a drill reverts its failure, and its error has the result
+			outcome += " Completed steps were not rolled back."
+		}
+		p.printSummary(outcome)
 	}
 }
 

@@ -31,7 +31,7 @@ func (s Style) wrapAndTruncate(line string, hangingIndent, limit int) []string {
 
 func (s Style) formatRunHeadline(r *runState, now time.Time) string {
 	return fmt.Sprintf("%s  %s  %s", s.colourise(ansiBold, r.deployment), describeStepProgress(r), s.colourise(ansiFaint,
-		strings.TrimSpace(formatElapsed(r.elapsedSinceStart(now)))))
+		strings.TrimSpace(formatElapsed(r.elapsedSinceStart(now))+"  "+r.describeRemainingTime(now))))
 }
 
 func describeStepProgress(r *runState) string {
@@ -43,7 +43,7 @@ func (r *runState) footerLines(s Style, now time.Time) []string {
 	var lines []string
 	if r.health != nil {
 		lines = append(lines, "")
-		lines = append(lines, s.wrapAndTruncate("  "+r.describeFaultTolerance(s), 4, 3)...)
+		lines = append(lines, s.wrapAndTruncate("  "+r.describeFaultTolerance(s, now), 4, 3)...)
 	}
 	const limit = 3
 	for i, step := range r.running {
@@ -61,13 +61,15 @@ func (r *runState) footerLines(s Style, now time.Time) []string {
 }
 
 // describeFaultTolerance highlights a fault tolerance below the survival goal.
-func (r *runState) describeFaultTolerance(s Style) string {
+func (r *runState) describeFaultTolerance(s Style, now time.Time) string {
 	e := r.health.Exposure
 	text := DescribeObservedTolerance(e, HasUnreachableReplicas(r.health))
 	const label = "Now: "
 	switch {
 	case r.installing:
 		return "Fault tolerance: " + notInitialisedText
+	case r.health.Unsure && e.HasQuorum() && r.isRoutineCheckPending(now):
+		return "If the health check passes: " + text
 	case r.health.Unsure:
 		return "Fault tolerance: " + DescribeUnknownTolerance(r.health)
 	case !e.HasQuorum():

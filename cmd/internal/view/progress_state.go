@@ -2,6 +2,7 @@ package view
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/planner"
@@ -21,12 +22,15 @@ type runState struct {
 	health       *rollout.Health
 	installing   bool                       // a first installation, until all replicas have been ready
 	unstarted    map[regions.ReplicaID]bool // replicas that the run adds, until each has been ready
+	plan         *planner.Plan
+	finished     map[string]bool // by step ID
+	hasDisrupted bool            // a disruptive step has started
 }
 
 func newRunState(plan *planner.Plan) runState {
 	r := runState{
 		deployment: plan.Deployment, survivalGoal: plan.Promise.WhileUpdating, destroying: plan.Destroys,
-		installing: plan.InstallsDatabase(), unstarted: map[regions.ReplicaID]bool{},
+		installing: plan.InstallsDatabase(), unstarted: map[regions.ReplicaID]bool{}, plan: plan, finished: map[string]bool{},
 	}
 	for _, step := range plan.Steps {
 		if step.Traits().Replicas == planner.EffectAdds && !step.Payload.Missing {
@@ -80,6 +84,8 @@ type runningStep struct {
 	since      time.Time
 	summary    string
 	waitingFor string // empty unless the step is waiting
+	isBlocked  bool   // it waits for a user, a maintenance window or an unreachable cluster
+	planned    planner.Step
 }
 
 func (r *runState) applyEvent(e rollout.Event) {
@@ -88,17 +94,18 @@ func (r *runState) applyEvent(e rollout.Event) {
 		if r.started.IsZero() { // a rehearsal may have several runs
 			r.started = e.Time
 		}
-		r.total, r.stepsDone, r.running = e.Total, 0, nil
+		r.total, r.stepsDone, r.running, r.finished = e.Total, 0, nil, map[string]bool{}
 	case rollout.EventStepStart:
-		r.running = append(r.running, runningStep{id: e.Step, number: e.Number, since: e.Time, summary: e.Message})
+		r.startStep(e)
 	case rollout.EventStepWait:
 		for i := range r.running {
 			if r.running[i].id == e.Step {
-				r.running[i].waitingFor = e.Message
+				r.running[i].waitingFor, r.running[i].isBlocked = e.Message, e.Awaits != "" || !e.Until.IsZero()
 			}
 		}
 	case rollout.EventStepDone, rollout.EventStepSkip:
 		r.stepsDone++
+		r.finished[e.Step] = true
 		r.removeRunningStep(e.Step)
 	case rollout.EventStepFail:
 		r.removeRunningStep(e.Step)
@@ -106,6 +113,43 @@ func (r *runState) applyEvent(e rollout.Event) {
 		r.updateHealth(e.Health)
 	case rollout.EventFault, rollout.EventNote, rollout.EventRunEnd:
 	}
+}
+
+func (r *runState) startStep(e rollout.Event) {
+	step := runningStep{id: e.Step, number: e.Number, since: e.Time, summary: e.Message}
+	if r.plan != nil && e.Number > 0 && e.Number <= len(r.plan.Steps) {
+		step.planned = r.plan.Steps[e.Number-1]
+	}
+	r.running, r.hasDisrupted = append(r.running, step), r.hasDisrupted || step.planned.Disruptive()
+}
+
+// describeRemainingTime returns "" if there is no estimate, or while the run waits for an unknown time.
+func (r *runState) describeRemainingTime(now time.Time) string {
+	if r.plan == nil || slices.ContainsFunc(r.running, func(s runningStep) bool { return s.isBlocked }) {
+		return ""
+	}
+	elapsed := map[string]time.Duration{}
+	for _, s := range r.running {
+		elapsed[s.id] = now.Sub(s.since)
+	}
+	left := r.plan.EstimateRemaining(r.finished, elapsed)
+	if left.Seconds == 0 {
+		return ""
+	}
+	return strings.Join(append([]string{FormatApproxDuration(time.Duration(left.Seconds)*time.Second) + " left"}, left.Open...), ", plus ")
+}
+
+// catchUpPeriod is how long a health check normally fails after a restart, while the replica catches up.
+const catchUpPeriod = time.Minute
+
+// isRoutineCheckPending reports whether the fault tolerance is unconfirmed only because a scheduled health check has not finished.
+func (r *runState) isRoutineCheckPending(now time.Time) bool {
+	return slices.ContainsFunc(r.running, func(s runningStep) bool {
+		if r.hasFailedHealthCheck() {
+			return s.planned.Traits().Gate && r.hasDisrupted && now.Sub(s.since) < catchUpPeriod
+		}
+		return s.planned.Traits().Gate || s.planned.Disruptive()
+	})
 }
 
 func (r *runState) removeRunningStep(step string) {

@@ -27,7 +27,7 @@ func TestOutputAfterAFailedHealthCheckSaysThatTheToleranceIsUnknown(t *testing.T
 	r, now := &p.state, sampleRunStart.Add(time.Minute)
 	r.health.Unsure, r.health.HealthCheckFailed = true, true
 	p.printSummary("")
-	for _, text := range []string{summary.String(), r.heartbeatText(now), r.describeFaultTolerance(Style{})} {
+	for _, text := range []string{summary.String(), r.heartbeatText(now), r.describeFaultTolerance(Style{}, now)} {
 		if !strings.Contains(text, DescribeUnknownTolerance(r.health)) || strings.Contains(strings.ToLower(text), "tolerates") {
 			t.Errorf("the fault tolerance is not shown as unknown: %s", text)
 		}
