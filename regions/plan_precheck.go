@@ -36,7 +36,7 @@ type Precheck struct {
 	Denied map[WriteKey]string
 	// OverQuota has the message for each write that exceeds a ResourceQuota at the current usage.
 	OverQuota map[WriteKey]string
-	// Unchecked has the message for each write that cannot be dry-run, because a webhook has side effects.
+	// Unchecked has the message for each write that cannot be dry-run, because RBAC forbids it or a webhook has side effects.
 	Unchecked map[WriteKey]string
 	// Quotas are the namespace's ResourceQuotas. QuotasHidden is set if they may not be listed.
 	Quotas       []Quota

@@ -223,8 +223,8 @@ func (ch *checker) checkNetworkProbe() {
 	switch {
 	case p == nil:
 		return
-	case p.Problem != "" && p.Doubt:
-		ch.addFinding(Warning, check, p.Problem, p.Mend)
+	case p.Problem != "" && (p.Doubt || p.ProblemCode == CodeNotChecked):
+		ch.addCodedFinding(Warning, check, p.ProblemCode, p.Problem, p.Mend)
 		return
 	case p.Problem != "":
 		ch.addCodedFinding(Failed, check, p.ProblemCode, p.Problem, p.Mend)
@@ -275,8 +275,9 @@ func (ch *checker) reportFailedPath(check string, path NetworkPath) {
 	switch t := ch.settings.Topology; {
 	case t != nil && t.UsesLoadBalancers():
 		hint = fmt.Sprintf("check that routes, firewalls and network.loadBalancer.sourceRanges allow pods in %s to reach the load "+
-			"balancers of %s, and that those reach their nodes. If targets register slowly, raise --load-balancer-timeout",
-			path.From, path.To)
+			"balancers of %s, and that those reach their nodes. If pod CIDRs overlap or are not routed, enable source NAT (masquerading) "+
+			"toward those load balancers, so that replies return to %s. If targets register slowly, raise --load-balancer-timeout",
+			path.From, path.To, path.From)
 	case t != nil && t.UsesHostNetwork():
 		hint = fmt.Sprintf("check that routes and firewalls allow the nodes of %s to reach the nodes of %s on that port. If the nodes are "+
 			"not routable, set `network.mode: loadBalancer`", path.From, path.To)

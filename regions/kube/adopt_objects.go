@@ -62,6 +62,7 @@ func (s clusterInspector) NetworkPolicies(ctx context.Context, namespace string)
 	kind := schema.GroupVersionResource{Group: "networking.k8s.io", Version: "v1", Resource: "networkpolicies"}
 	found, err := s.listUnstructured(ctx, kind, namespace)
 	if _, forbidden := errors.AsType[*Forbidden](err); forbidden {
+		s.log.WarnContext(ctx, "NetworkPolicies were not checked: no permission to list them", "cluster", s.name, "namespace", namespace)
 		return nil, nil
 	}
 	return found, err

@@ -38,8 +38,8 @@ func (r objectRemover) Precheck(ctx context.Context, scope Scope, writes []regio
 	for i, err := range results {
 		switch key := writes[i].WriteKey; {
 		// The API server runs admission before it finds that the name is taken.
-		case err == nil, apierrors.IsNotFound(err), apierrors.IsAlreadyExists(err), isRBACDenial(err):
-		case strings.Contains(err.Error(), "does not support dry run"):
+		case err == nil, apierrors.IsNotFound(err), apierrors.IsAlreadyExists(err):
+		case isRBACDenial(err), strings.Contains(err.Error(), "does not support dry run"):
 			out.Unchecked[key] = apiErrorMessage(err)
 		case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota: "):
 			out.OverQuota[key] = apiErrorMessage(err)

@@ -59,6 +59,7 @@ func TestPrecheckClassifiesResponses(t *testing.T) {
 		return out
 	}
 	assert.DeepEqual(t, c.Precheck(t.Context(), newTestScope("n"), writes), regions.Precheck{
-		Denied: expected("policy", "webhook-down"), OverQuota: expected("quota"), Unchecked: expected("side-effects"), QuotasHidden: true,
+		Denied: expected("policy", "webhook-down"), OverQuota: expected("quota"), Unchecked: expected("side-effects", "rbac"),
+		QuotasHidden: true,
 	})
 }

@@ -52,6 +52,10 @@ func (c objectComparer) podSecurityRejection(
 	if trial == nil {
 		return "", err
 	}
+	if after != nil && strings.Contains(trial.Unknown, ` cannot create resource "pods"`) { // otherwise the plan notes the skipped dry run
+		c.log.WarnContext(ctx, "pod admission was not checked: no permission to create a pod in a dry run", "cluster", c.name,
+			"object", t.ref.String())
+	}
 	return trial.Refused, err
 }
 

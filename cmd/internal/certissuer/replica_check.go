@@ -20,6 +20,8 @@ type CheckResult struct {
 	Replica regions.ReplicaID
 	Ends    time.Time // expiry; zero if the replica served no certificate
 	Problem string    // empty if the certificate is valid
+	// CAUnread is true if reading the CA's private key is forbidden, so that the certificate was not compared with it.
+	CAUnread bool
 }
 
 // CheckReplicas fetches each running replica's certificate and verifies it as a client would. The results are sorted by expiry.
@@ -35,7 +37,7 @@ func (p Issuer) CheckReplicas(ctx context.Context, observed []planner.Observatio
 			if !pod.Running() {
 				continue
 			}
-			c := CheckResult{Replica: pod.ID}
+			c := CheckResult{Replica: pod.ID, CAUnread: ca.Unread != "" && p.Topology.IssuesCertificates()}
 			// An adopted deployment gets its certificates elsewhere.
 			if p.Topology.MountsCertificates() && planner.RunsWithoutTLS(p.Topology, state, pod) {
 				c.Problem = "was started without a certificate. Run `quorate apply` to restart the replica with TLS"

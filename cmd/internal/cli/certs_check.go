@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,10 +47,10 @@ func (a certsCmd) checkCertificates(ctx context.Context) error {
 	}
 	defer w.CloseTunnels()
 	checked := session.NewCertificateIssuer(w).CheckReplicas(ctx, observed)
-	out, invalid := view.NewCertificateList(w.Topology.Metadata.Name), false
+	out := view.NewCertificateList(w.Topology.Metadata.Name)
 	for _, c := range checked {
 		out.Add(c.Replica.String(), c.Ends, c.Problem)
-		invalid = invalid || c.Problem != ""
+		out.CAKeyUnchecked = c.CAUnread
 	}
 	urgent := out.AddPendingRenewals(w.Topology, planner.ReachableStates(observed), a.now())
 	if a.wantsJSON() {
@@ -57,7 +58,7 @@ func (a certsCmd) checkCertificates(ctx context.Context) error {
 	} else {
 		out.WriteText(a.out)
 	}
-	err = errors.Join(err, certificateCheckError(w, invalid, urgent))
+	err = errors.Join(err, certificateCheckError(w, checked, urgent))
 	if withoutKey := session.NewCertificateIssuer(w).ClustersMissingCAKey(ctx); len(checked) > 0 && len(withoutKey) > 0 {
 		err = errors.Join(err, failure.WithHint(fmt.Errorf("the CA private key is missing in these clusters: %s",
 			strings.Join(withoutKey, ", ")),
@@ -75,11 +76,16 @@ func (a certsCmd) checkCertificates(ctx context.Context) error {
 	return errors.Join(err, session.UnreachableError(observed))
 }
 
-// certificateCheckError returns the error for certificates that are invalid, or that expire soon while their renewed versions are not yet
-// distributed.
-func certificateCheckError(w *session.Clusters, invalid, expiring bool) error {
+// certificateCheckError returns the error for certificates that are invalid or were not checked, or that expire soon while their renewed
+// versions are not yet distributed.
+func certificateCheckError(w *session.Clusters, checked []certissuer.CheckResult, expiring bool) error {
 	var err error
-	if invalid {
+	isForbidden := func(c certissuer.CheckResult) bool { return failure.MentionsPermissionDenial(c.Problem) }
+	if slices.ContainsFunc(checked, isForbidden) {
+		err = failure.WithHint(errors.New("some certificates were not checked, because the pods/portforward permission is missing"),
+			"obtain the permissions printed by `quorate rbac --mode apply`")
+	}
+	if slices.ContainsFunc(checked, func(c certissuer.CheckResult) bool { return c.Problem != "" && !isForbidden(c) }) {
 		advice := "run `quorate plan` to see which certificates will be reissued"
 		if !w.Topology.IssuesCertificates() {
 			advice = "reissue the certificates with a later expiry date. If clients use the DNS names listed above, include those names " +

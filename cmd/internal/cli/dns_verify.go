@@ -145,11 +145,13 @@ func verificationError(doc matrix.LookupReport, usesRFC2136 bool) error {
 
 // verificationHint returns the next step after incorrect or missing answers.
 func verificationHint(doc matrix.LookupReport, usesRFC2136 bool) string {
-	noLookupTool, failed := 0, 0
+	noLookupTool, forbidden, failed := 0, 0, 0
 	for _, row := range doc.Rows {
 		switch {
 		case strings.Contains(row.Problem, dnsservers.ReasonNoLookupTool):
 			noLookupTool++
+		case failure.MentionsPermissionDenial(row.Problem):
+			forbidden++
 		case row.Problem != "":
 			failed++
 		}
@@ -162,6 +164,9 @@ func verificationHint(doc matrix.LookupReport, usesRFC2136 bool) string {
 		next = append(next, "run `quorate dns records` to see the expected records, and `quorate status` to see the pods")
 	case failed > 0:
 		next = append(next, "check that the DNS servers and replicas listed above are running and reachable from this machine")
+	}
+	if forbidden > 0 {
+		next = append(next, "obtain the permissions printed by `quorate rbac --mode dns-verify`")
 	}
 	if noLookupTool > 0 {
 		next = append(next, "omit --from-clusters: it needs getent or nslookup, and the database image has neither. To test DNS from "+

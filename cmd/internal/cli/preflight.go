@@ -40,7 +40,8 @@ func preflightCommand(a *app) *cobra.Command {
 			"are rewritten. If pods are not routable, preflight recommends a network mode. In mode loadBalancer, each pod gets a " +
 			"temporary load balancer. The pods and load balancers are deleted afterwards, even if the command is interrupted or killed. " +
 			"With --probe-replicas, a running replica performs the tests instead; its image must include bash.\n\n" +
-			"Exit codes: 0 if no check failed (there may be warnings), 12 if a check failed, 17 if a cluster is unreachable.",
+			"Exit codes: 0 if no check failed (there may be warnings), 12 if a check failed or you lack the permissions for " +
+			"--probe-image, 17 if a cluster is unreachable.",
 		Example: "  quorate preflight\n" +
 			"  quorate preflight --output json\n" +
 			"  quorate preflight --probe-image registry.example.com/quorate:v1.0.0\n" +
@@ -103,5 +104,5 @@ func (a preflightCmd) runPreflightChecks(ctx context.Context, o preflightOptions
 		return failure.WithHint(failure.UnsafePlan(errors.New("preflight failed: the clusters cannot run the deployment; see the failed "+
 			"checks above (nothing was changed)")), "fix the failed checks, then re-run `quorate preflight`")
 	}
-	return nil
+	return session.ForbiddenProbeError(clusters)
 }

@@ -101,10 +101,12 @@ func (d *testDeployment) checkProbeCleanup() {
 	for _, user := range []string{"preflight-probes", "preflight-looks"} {
 		asUser := *d
 		asUser.sandbox, _ = d.sandbox.impersonateUser(d.t, user)
-		failed, _ := asUser.runPreflight(12, "--mode", "preflight", "--probe-image", "quorate.test/quorate:broken", "--probe-timeout", "1s")
+		failed, warned := asUser.runPreflight(12, "--mode", "preflight", "--probe-image", "quorate.test/quorate:broken",
+			"--probe-timeout", "1s")
 		for _, cluster := range clusterNames {
-			if !slices.Contains(failed, cluster+"/network") {
-				d.t.Errorf("%s: the skipped network check of %s is not reported: %q", user, cluster, failed)
+			if check, mayProbe := cluster+"/network", user == "preflight-probes"; slices.Contains(failed, check) != mayProbe ||
+				slices.Contains(warned, check) == mayProbe {
+				d.t.Errorf("%s: network check of %s: failed %q, warnings %q", user, cluster, failed, warned)
 			}
 		}
 		d.expectNoProbeObjects()

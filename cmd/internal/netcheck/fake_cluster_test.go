@@ -44,6 +44,8 @@ type fakeNetwork struct {
 	// source is what every listener sees as the source address, if set.
 	source   string
 	outdated bool
+	// forbidden is a resource for which RBAC denies all requests, if set.
+	forbidden string
 }
 
 type fakeCluster struct {
@@ -106,6 +108,13 @@ func (n *fakeNetwork) serve(cluster string, w http.ResponseWriter, r *http.Reque
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	c := n.clusters[cluster]
+	if n.forbidden != "" && strings.Contains(r.URL.Path, "/"+n.forbidden) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprint(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden",
+			"message": "x is forbidden: User u cannot create resource x"}`)
+		return
+	}
 	if strings.HasSuffix(r.URL.Path, "/exec") {
 		writeExecOutput(w, r, n.runProbe(cluster, r.URL.Query()["command"][3:]))
 		return

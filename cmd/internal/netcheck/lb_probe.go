@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/planner/preflight"
@@ -33,8 +34,10 @@ func (p *networkProber) exposeThroughLoadBalancer(ctx context.Context, pod *prob
 	template, err := probeServiceTemplate(p.Topology, pod.cluster, pod.job)
 	if err == nil {
 		err = cluster.CreateProbeService(ctx, pod.job, pod.state.JobUID, template)
-		_, forbidden := errors.AsType[*kube.Forbidden](err)
-		pod.hasService = !forbidden
+		if failure.IsPermissionDenied(err) {
+			return forbiddenReport(err)
+		}
+		pod.hasService = true
 	}
 	if err != nil {
 		return problem(preflight.CodeLoadBalancerUnavailable, "could not create the probe's load balancer: "+err.Error(), permissionsHint)

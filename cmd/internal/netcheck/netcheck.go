@@ -16,6 +16,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/planner/rollout"
@@ -232,11 +233,13 @@ func (p *networkProber) checkFromProbePod(ctx context.Context, pod *probePod, ru
 
 func (p *networkProber) runChecks(ctx context.Context, pod *probePod, queries []preflight.ProbeQuery) *preflight.ProbeReport {
 	results, err := p.runQueries(ctx, pod, queries)
+	if failure.IsPermissionDenied(err) {
+		return forbiddenReport(err)
+	}
 	if err != nil {
 		return &preflight.ProbeReport{
 			Problem: "could not run the network check from the probe pod: " + err.Error(),
-			Mend: "set --probe-image to an image of this quorate version. Also check that you have the permissions printed by " +
-				"`quorate rbac --mode probe`",
+			Mend:    "set --probe-image to an image of this quorate version",
 		}
 	}
 	return preflight.NewProbeReport(pod.cluster, "pod "+pod.state.Pod, queries, results)

@@ -55,6 +55,7 @@ func inBothClusters(findings ...string) (out []string) {
 func TestProbeFindings(t *testing.T) {
 	t.Parallel()
 	const timeout, unreachable = "i/o timeout", "network failed unreachable"
+	notChecked := inBothClusters("network warning not-checked")
 
 	for name, test := range map[string]struct {
 		settings string
@@ -93,6 +94,9 @@ func TestProbeFindings(t *testing.T) {
 			inClusterDNS + withLB, func(n *fakeNetwork) { n.clusters["c2"].lbAddress = "" },
 			[]string{"c2/network failed load-balancer-unavailable"},
 		},
+		"Jobs are forbidden":     {inClusterDNS, func(n *fakeNetwork) { n.forbidden = "jobs" }, notChecked},
+		"exec is forbidden":      {inClusterDNS, func(n *fakeNetwork) { n.forbidden = "exec" }, notChecked},
+		"Services are forbidden": {inClusterDNS + withLB, func(n *fakeNetwork) { n.forbidden = "services" }, notChecked},
 		"late targets": {sharedDNS + withLB, func(n *fakeNetwork) {
 			tried := map[string]bool{}
 			n.blocked = func(from, target string) string {

@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -63,6 +64,14 @@ func (p *networkProber) newProbeJob(cluster, namespace string, ports []int) kube
 	return job
 }
 
+// forbiddenReport is the result of a probe that the user's role does not allow, which says nothing about the network.
+func forbiddenReport(err error) *preflight.ProbeReport {
+	return &preflight.ProbeReport{
+		ProblemCode: preflight.CodeNotChecked, Problem: "the network was not checked: " + err.Error(),
+		Mend: "obtain the permissions printed by `quorate rbac --mode probe`",
+	}
+}
+
 // startProbePod creates a probe Job and waits until its pod listens. On failure, the second result describes the problem.
 func (p *networkProber) startProbePod(ctx context.Context, cluster string, job kube.Probe) (*probePod, *preflight.ProbeReport) {
 	pod, timeout := &probePod{cluster: cluster, job: job}, p.options.PodStartTimeout
@@ -78,11 +87,12 @@ func (p *networkProber) startProbePod(ctx context.Context, cluster string, job k
 		}
 	}
 	err := p.Clusters[cluster].StartProbe(ctx, job)
-	if _, forbidden := errors.AsType[*kube.Forbidden](err); !forbidden {
-		p.mu.Lock()
-		p.created = append(p.created, pod)
-		p.mu.Unlock()
+	if failure.IsPermissionDenied(err) {
+		return nil, forbiddenReport(err)
 	}
+	p.mu.Lock()
+	p.created = append(p.created, pod)
+	p.mu.Unlock()
 	if err != nil {
 		return nil, problem("could not start the network probe pod: %v", err)
 	}

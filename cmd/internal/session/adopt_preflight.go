@@ -87,6 +87,16 @@ func (s *Session) ProbeClusterConnectivity(ctx context.Context, clusters []adopt
 	return s.reportNetworkFindings(sites, "network")
 }
 
+// ForbiddenProbeError returns an error if the user requested a network check that their role does not allow.
+func ForbiddenProbeError(sites []preflight.TargetCluster) error {
+	for _, site := range sites {
+		if p := site.Probe; p != nil && p.ProblemCode == preflight.CodeNotChecked {
+			return failure.WithHint(failure.UnsafePlan(errors.New(regions.SafeLine(p.Problem))), p.Mend)
+		}
+	}
+	return nil
+}
+
 // reportNetworkFindings returns an error if any check failed, and otherwise prints the findings of the named check.
 func (s *Session) reportNetworkFindings(sites []preflight.TargetCluster, check string) error {
 	found := preflight.RunNetworkChecks(sites)
@@ -94,6 +104,9 @@ func (s *Session) reportNetworkFindings(sites []preflight.TargetCluster, check s
 		return failure.WithHint(failure.UnsafePlan(errors.New(describeFailedChecks("the network check failed (nothing was written or "+
 			"changed). `quorate adopt --into` requires a flat network, in which pods reach each other by IP address", found))),
 			"fix the failed checks, then re-run the command")
+	}
+	if err := ForbiddenProbeError(sites); err != nil {
+		return err
 	}
 	for _, f := range found {
 		switch {

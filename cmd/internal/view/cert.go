@@ -17,6 +17,8 @@ type CertificateList struct {
 	Certificates  []ReplicaCertificate `json:"certificates"`
 	// Pending lists the clusters whose replicas have not received renewed certificates yet.
 	Pending []PendingCertificates `json:"waiting,omitempty"`
+	// CAKeyUnchecked is true if the user may not read the CA's private key.
+	CAKeyUnchecked bool `json:"ca_key_unchecked,omitempty"`
 }
 
 // PendingCertificates describes certificates that cert-manager issued for a cluster but that are not distributed yet.
@@ -57,6 +59,9 @@ func (c CertificateList) WriteText(w io.Writer) {
 		rows = append(rows, []string{k.Replica, until, state})
 	}
 	writePlainTable(w, rows)
+	if c.CAKeyUnchecked {
+		fmt.Fprintln(w, "The CA private key was not checked: no permission to read its Secret")
+	}
 	for _, c := range c.Pending {
 		fmt.Fprintf(w, "%s: cert-manager renewed the certificates on %s, but the replicas still use the previous certificates, which "+
 			"expire on %s\n", c.Cluster, c.Since.Format(time.DateOnly), c.Expires.Format(time.DateOnly))

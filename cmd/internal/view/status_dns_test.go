@@ -1,11 +1,14 @@
 package view
 
 import (
+	"errors"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-multierror"
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -27,5 +30,27 @@ func TestStatusChecksDNSViews(t *testing.T) {
 		got := s.Clusters[0].Pools[0].Members[0]
 		assert.Equal(t, got.DNSState, want)
 		assert.DeepEqual(t, got.DNSAnswer, []string{remote})
+	}
+}
+
+func TestForbiddenDNSLookupIsNotAFailure(t *testing.T) {
+	t.Parallel()
+	denied := errors.New(`unable to upgrade connection: pods "dns" is forbidden: User "u" cannot create resource "pods/portforward"`)
+	for lookupErr, skipped := range map[error]bool{
+		multierror.Append(denied, denied):                                   true,
+		multierror.Append(denied, errors.New("no DNS server pod is ready")): false,
+	} {
+		for _, check := range []func(*Status){
+			func(s *Status) { s.CheckDNSRecords(func(string) ([]string, error) { return nil, lookupErr }) },
+			func(s *Status) { s.CheckDNSViews(func(string) (map[string][]string, error) { return nil, lookupErr }) },
+		} {
+			fixture := newStatusFixture(t)
+			fixture.skipDNSCheck = true
+			s := fixture.buildStatus()
+			check(s)
+			s.evaluateCondition()
+			assert.Equal(t, s.State == condition.ChecksSkipped, skipped, s.Sentence)
+			assert.Equal(t, s.Clusters[0].Pools[0].Members[0].DNSError == "", skipped)
+		}
 	}
 }

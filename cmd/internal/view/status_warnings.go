@@ -40,13 +40,13 @@ func (s *Status) describeUnapprovedProfile() string {
 }
 
 func (s *Status) describeSkippedChecks() string {
-	text := ""
+	text, withDNS := "", "DNS records were not checked"
 	if s.HealthUnchecked {
-		text = "database health was not checked"
+		text, withDNS = "database health was not checked", "database health and "+withDNS
 	}
 	s.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
 		if m.DNSState == dnsStateUnknown && m.DNSError == "" && len(s.ProfileNotApprovedIn) == 0 {
-			text = "DNS records were not checked"
+			text = withDNS
 		}
 	})
 	return text
