@@ -116,7 +116,7 @@ func layerRules() []layerRule {
 		{"cmd/internal/terraform", layerCommand, []string{"regions", "dns", "kustomize", "planner"}},
 		{"cmd/internal/netcheck", layerCommand, []string{
 			"regions", "regions/kube", "dns", "planner", "planner/preflight",
-			"planner/rollout", "internal/loadbalancer",
+			"planner/rollout", "internal/loadbalancer", "cmd/internal/failure",
 		}},
 		{"cmd/internal/monitor", layerCommand, append(slices.Clone(running), "cmd/internal/view", "cmd/internal/condition",
 			"cmd/internal/diskusage")},
