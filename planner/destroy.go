@@ -71,7 +71,8 @@ func (b *planBuilder) ensureLockNamespaces(ps *planState) {
 	}
 }
 
-// refuseUnsafeDestroy refuses if a cluster is unavailable, or if terminating the pods would delete volumes that should be kept.
+// refuseUnsafeDestroy refuses if a cluster is unavailable, if a GitOps controller would recreate the StatefulSets, or if terminating
+// the pods would delete volumes that should be kept.
 func refuseUnsafeDestroy(ps *planState, b *planBuilder, deleteData bool) {
 	if unavailable := ps.unavailableClusters(); len(unavailable) > 0 {
 		b.addRefusal(Refusal{
@@ -79,6 +80,9 @@ func refuseUnsafeDestroy(ps *planState, b *planBuilder, deleteData bool) {
 				b.plan.describeUnavailable(),
 			Hint: ps.destroyUnavailableHint(b.plan),
 		})
+	}
+	for _, s := range ps.clusters {
+		checkGitOpsBeforeDeletion(ps, b, s, "destroy", ps.isScaleInProtected())
 	}
 	if !deleteData {
 		refuseVolumeLossOnDestroy(ps, b)

@@ -1,10 +1,12 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -16,8 +18,10 @@ const codeSyncCreatesStatefulSet = "sync-creates-statefulset"
 const hintSuspendGitOps = "suspend reconciliation in every cluster, run `quorate apply --gitops-suspended` without --wait-for-sync, " +
 	"commit the overlays, and then resume reconciliation (docs/guides/gitops.md, \"Changes that need suspended reconciliation\")"
 
-// refuseUnsyncableChanges refuses the changes that are unsafe if a GitOps controller applies them.
+// refuseUnsyncableChanges refuses the changes that are unsafe if a GitOps controller applies them, and warns about its setup.
 func refuseUnsyncableChanges(ps *planState, b *planBuilder) {
+	warnAboutGitOpsSetup(ps, b)
+	checkGitOpsBeforeClusterRemoval(ps, b)
 	if !ps.ExpectsSync || len(ps.clusterStates) == 0 {
 		return
 	}
@@ -36,7 +40,7 @@ func refuseUnsyncableChanges(ps *planState, b *planBuilder) {
 				Code: "sync-removes-cluster", Cluster: s.name,
 				Message: fmt.Sprintf("cluster %s must be decommissioned before the other clusters' overlays stop listing it, and a sync "+
 					"could recreate its objects", s.name),
-				Hint: "delete the Application or Kustomization of " + s.name + " without pruning. Then " + hintSuspendGitOps,
+				Hint: hintDetachGitOps + ". Do that only in " + s.name + ". Then " + hintSuspendGitOps,
 			})
 		case !s.beingRemoved && !s.isUnavailable() && !s.isInstalledByRun():
 			for _, p := range s.pools {
@@ -51,7 +55,7 @@ func refuseUnsyncableChanges(ps *planState, b *planBuilder) {
 
 func refuseUnsyncablePool(ps *planState, b *planBuilder, p *pool) {
 	s, name := p.cluster, p.cluster.name+"/"+p.name
-	sts := FindStatefulSet(s.state, p.name)
+	sts, object := FindStatefulSet(s.state, p.name), cmp.Or(findStatefulSetObject(s.objects, p.name), &regions.ObjectState{})
 	remounts := slices.ContainsFunc(ps.replicasToRemount(), func(id regions.ReplicaID) bool { return ps.findPool(id) == p })
 	switch {
 	case sts == nil:
@@ -66,13 +70,12 @@ func refuseUnsyncablePool(ps *planState, b *planBuilder, p *pool) {
 			Message: fmt.Sprintf("StatefulSet %s must be recreated to change its volumes, which Argo CD or Flux cannot do without "+
 				"terminating replicas", name),
 		})
-	case p.want != sts.Replicas && slices.ContainsFunc(sts.ReplicasManagers, isGitOpsManager):
+	case p.want != sts.Replicas && syncsReplicas(sts, *object):
 		b.addRefusal(Refusal{
 			Code: "sync-manages-replicas", Cluster: s.name,
 			Message: fmt.Sprintf("Argo CD or Flux manages spec.replicas of StatefulSet %s, so a sync would scale it without changing "+
 				"the database's membership", name),
-			Hint: "exclude spec.replicas from the sync, and let that change sync before you scale (docs/guides/gitops.md, \"Configure " +
-				"the controller\")",
+			Hint: hintHandOverReplicas,
 		})
 	}
 }
@@ -132,13 +135,37 @@ func (s *targetCluster) isInstalledByRun() bool {
 	})
 }
 
-// plannedObjectChange is objectChange, except that a plan that expects a sync does not apply an object only to take its fields back from
-// the GitOps controller.
-func (ps *planState) plannedObjectChange(cluster string, o regions.ObjectState) *ObjectChange {
-	if ps.ExpectsSync {
-		o.Shared = slices.DeleteFunc(slices.Clone(o.Shared), isGitOpsManager)
+// refuseRollbackOfSyncedFields refuses to roll back fields that a controller would restore, and reports whether it did. Without a dry
+// run, as when a status decides whether to suggest a rollback, the owners of the pod template's fields stand in for the conflicts.
+func refuseRollbackOfSyncedFields(ps *planState, b *planBuilder, s *targetCluster, o regions.ObjectState) bool {
+	if !ps.GoesBack {
+		return false
 	}
-	return objectChange(cluster, o)
+	conflicts := o.Conflicts
+	if sts := FindStatefulSet(s.state, o.Ref.Name); sts != nil && o.Ref.IsBuiltinKind("StatefulSet") && o.ClientSide != "" {
+		changes := diffObjects(comparableLiveObject(o), o.After)
+		conflicts = lists.Filter(sts.TemplateWriters, func(w regions.FieldConflict) bool {
+			return slices.ContainsFunc(changes, func(f FieldChange) bool { return isPathPrefix(w.Field, f.Path) })
+		})
+	}
+	managers := lists.Filter(lists.Difference(conflictManagers(conflicts), ps.ForceManagers), isGitOpsManager)
+	for _, manager := range managers {
+		b.addRefusal(Refusal{
+			Code: "conflict", Cluster: s.name,
+			Message: fmt.Sprintf("%s: %s: cannot roll back %s, because %s would apply the current value again", s.name, o.Ref,
+				strings.Join(conflictFields(conflicts, manager), ", "), regions.GitOpsToolFromManager(manager)),
+			Hint: "revert the commit, and run `quorate apply --wait-for-sync` (docs/guides/gitops.md, \"Roll back\")",
+		})
+	}
+	return len(managers) > 0
+}
+
+// rollsOutSyncedChange reports whether the change that the plan rolls out comes from a controller's sync.
+func (ps *planState) rollsOutSyncedChange() bool {
+	return ps.ExpectsSync || slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+		return !p.templateChanged && len(p.outdatedOrdinals()) > 0 &&
+			slices.ContainsFunc(conflictManagers(p.live.TemplateWriters), isGitOpsManager)
+	})
 }
 
 // OverlaysToSync returns, by cluster, the objects that a GitOps controller must have applied before the plan runs. It omits the clusters

@@ -29,9 +29,11 @@ func compareObjects(ps *planState, b *planBuilder) {
 			if !isRecreatedHookJob(o) {
 				refuseRejectedObject(ps, b, s, o)
 			}
-			refuseFieldConflicts(ps, b, s, o)
+			if !refuseRollbackOfSyncedFields(ps, b, s, o) {
+				refuseFieldConflicts(ps, b, s, o)
+			}
 			noteUnappliedFields(b, s, o)
-			if change := ps.plannedObjectChange(s.name, o); change != nil {
+			if change := objectChange(s.name, o); change != nil {
 				if isRecreatedHookJob(o) {
 					change.Note = "Helm hook: the Job is deleted and runs again"
 				}
@@ -67,6 +69,8 @@ func objectChange(cluster string, o regions.ObjectState) *ObjectChange {
 		change.Action = ActionCreate
 		return change
 	}
+	// Equal values that a GitOps controller owns are not drift, and its next sync would take them back.
+	o.Shared = slices.DeleteFunc(slices.Clone(o.Shared), isGitOpsManager)
 	change.Fields = diffObjects(comparableLiveObject(o), o.After)
 	attributeToManagers(change.Fields, o.Conflicts)
 	switch {

@@ -11,7 +11,9 @@ import (
 
 func noteStatefulSetStates(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
-		noteUnfinishedUpdates(b, s)
+		if !ps.ExpectsSync { // every synced rollout starts in this state
+			noteUnfinishedUpdates(b, s)
+		}
 		noteReleasedPartitions(b, s)
 	}
 }

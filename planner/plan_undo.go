@@ -111,12 +111,15 @@ func fillNamesPlaceholder(command string, names []string) string {
 // undoWithCommand returns the command with its preconditions. A rollback needs a recorded successful run with different pod templates or
 // replica counts.
 func (ps *planState) undoWithCommand(p *Plan, command string) Undo {
-	const revertTopology = "restore the previous values in the topology"
-	if change, needsRevert := strings.CutSuffix(command, needsTopologyRevertMarker); needsRevert {
+	revert, synced := Undo{Command: "quorate apply", First: "restore the previous values in the topology"}, ps.rollsOutSyncedChange()
+	if synced {
+		revert = Undo{Command: "quorate apply --wait-for-sync", First: "revert the commit"}
+	}
+	if strings.HasSuffix(command, needsTopologyRevertMarker) {
 		if len(p.Objects) > 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return !ps.recreatesDeletedObject(p, o) }) {
 			return Undo{} // the plan only recreates objects that were deleted outside quorate
 		}
-		return Undo{Command: change, First: revertTopology}
+		return revert
 	}
 	if command != undoUpdate {
 		return Undo{Command: command}
@@ -128,8 +131,8 @@ func (ps *planState) undoWithCommand(p *Plan, command string) Undo {
 		return Undo{Final: []string{why}}
 	}
 	votes := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters())
-	if !votes.HasRollbackTarget(ps.clusterStates, ps.Topology, StatefulSetsDigest(ps.Desired), ps.Now) {
-		return Undo{Command: "quorate apply", First: revertTopology}
+	if synced || !votes.HasRollbackTarget(ps.clusterStates, ps.Topology, StatefulSetsDigest(ps.Desired), ps.Now) {
+		return revert
 	}
 	out := Undo{Command: command}
 	if p.runsHook(HookStartRollbackWindow) {

@@ -10,6 +10,8 @@ import (
 // Argo CD and Flux recreate a deleted StatefulSet from Git. Their manifest has no partition and, in the documented setup, no replica
 // count, so the StatefulSet comes back with one replica and its controller terminates the other pods at once.
 
+const codeGitOpsNotSuspended = "gitops-not-suspended"
+
 // gitOpsController returns the controller that reconciles a pool's StatefulSet: "Argo CD", "Flux" or empty. A StatefulSet that quorate
 // has recreated lacks the controller's marks until the next sync, so those of its governing Service count too.
 func (p *pool) gitOpsController() string {
@@ -50,11 +52,47 @@ func checkGitOps(ps *planState, b *planBuilder, p *pool, step Step) bool {
 		return false
 	case !slices.ContainsFunc(b.plan.Refusals, func(r Refusal) bool { return r.Message == danger }):
 		b.addRefusal(Refusal{
-			Code: "gitops-not-suspended", Cluster: p.cluster.name, Message: danger,
+			Code: codeGitOpsNotSuspended, Cluster: p.cluster.name, Message: danger,
 			Hint: suspendGitOpsHint(controller) + ". Then run `quorate apply --gitops-suspended`",
 		})
 	}
 	return true
+}
+
+const hintDetachGitOps = "delete the Application or Kustomization without deleting its objects; by default that can delete the PVCs, so " +
+	"follow docs/guides/gitops.md, \"Detach the controller\""
+
+// checkGitOpsBeforeDeletion refuses or warns if a controller would recreate the StatefulSets that a command deletes permanently.
+func checkGitOpsBeforeDeletion(ps *planState, b *planBuilder, s *targetCluster, command string, refuses bool) {
+	at := slices.IndexFunc(s.state.StatefulSets, func(sts regions.StatefulSetState) bool { return sts.AppliedBy != "" })
+	if at < 0 {
+		return
+	}
+	defer b.attributeTo(checkGitOpsSuspended)()
+	sts := s.state.StatefulSets[at]
+	danger := fmt.Sprintf("%s manages StatefulSet %s/%s, which this plan deletes. The next sync would recreate it and start a replica",
+		sts.AppliedBy, s.name, sts.Name)
+	switch {
+	case ps.GitOpsSuspended:
+		b.addNote(fmt.Sprintf("do not resume %s in %s after this run, because it would recreate the StatefulSets", sts.AppliedBy, s.name))
+	case refuses:
+		b.addRefusal(Refusal{
+			Code: codeGitOpsNotSuspended, Cluster: s.name, Message: danger,
+			Hint: hintDetachGitOps + ". Then run `quorate " + command + "` with --gitops-suspended",
+		})
+	default:
+		b.addNote(danger + ". First " + hintDetachGitOps)
+	}
+}
+
+// checkGitOpsBeforeClusterRemoval only warns in a rollback or a region restore, which have no --gitops-suspended. A plan that expects a
+// sync has its own refusal.
+func checkGitOpsBeforeClusterRemoval(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		if s.beingRemoved && !ps.ExpectsSync {
+			checkGitOpsBeforeDeletion(ps, b, s, "apply", ps.isScaleInProtected() && !ps.GoesBack && len(ps.Returns) == 0)
+		}
+	}
 }
 
 // isStatefulSetMissing reports whether a pool has database members but no StatefulSet, as after a run that was killed.

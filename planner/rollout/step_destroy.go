@@ -76,7 +76,10 @@ func (s deleteStatefulSetsStep) deleteStatefulSet(ctx context.Context, seen clus
 func (s deleteStatefulSetsStep) verifyStep(ctx context.Context) error {
 	return s.waiter().waitWithFreshRead(ctx, waitSpec{
 		clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(),
-		pending: func(_ context.Context, v clusterSnapshot) ([]string, error) {
+		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
+			if s.checkNotRecreated(v) != nil { // the cache may still have the deleted StatefulSet
+				v = s.run.observeAll(ctx, []string{s.step.Cluster})
+			}
 			missing := v.describeUnreachable([]string{s.step.Cluster})
 			for _, pod := range v.states[s.step.Cluster].Pods {
 				if slices.Contains(s.step.Payload.Targets, pod.ID) {
@@ -86,9 +89,22 @@ func (s deleteStatefulSetsStep) verifyStep(ctx context.Context) error {
 			for _, name := range v.states[s.step.Cluster].Ending {
 				missing = append(missing, fmt.Sprintf("StatefulSet %s/%s to be deleted (blocked by a finalizer)", s.step.Cluster, name))
 			}
-			return missing, nil
+			return missing, s.checkNotRecreated(v)
 		},
 	})
+}
+
+// checkNotRecreated fails if a GitOps controller has recreated a deleted StatefulSet, whose pods would never terminate.
+func (s deleteStatefulSetsStep) checkNotRecreated(seen clusterSnapshot) error {
+	for _, ref := range s.step.Payload.Objects {
+		if sts := planner.FindStatefulSet(seen.states[s.step.Cluster], ref.Name); sts != nil && sts.AppliedBy != "" {
+			return hintedError{
+				fmt.Errorf("%s has recreated StatefulSet %s/%s", sts.AppliedBy, s.step.Cluster, sts.Name),
+				"stop its reconciliation (docs/guides/gitops.md, \"Detach the controller\"), then re-run with --gitops-suspended",
+			}
+		}
+	}
+	return nil
 }
 
 // deleteDataStep deletes the PVCs, then the other objects, and last the state ConfigMap, which shows that there is data.

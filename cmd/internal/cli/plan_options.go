@@ -89,10 +89,10 @@ func addAllowRemovalFlag(cmd *cobra.Command, a *app) {
 		"of its replicas (repeatable)")
 }
 
-// addGitOpsSuspendedFlag is for commands whose plan may recreate a StatefulSet.
+// addGitOpsSuspendedFlag is for commands whose plan may delete or recreate a StatefulSet.
 func addGitOpsSuspendedFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.planOptions.GitOpsSuspended, "gitops-suspended", false, "confirm that Argo CD or Flux is suspended, so that "+
-		"StatefulSets can be recreated")
+		"StatefulSets can be deleted or recreated")
 }
 
 // addRebuiltFlag is for commands whose plan may restore replicas or proceed without them. No environment variable or settings file can set
