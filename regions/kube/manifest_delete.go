@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"quorate.dev/quorate/regions"
 )
@@ -40,12 +41,22 @@ func (w objectWriter) DeleteForDeployment(ctx context.Context, ref regions.Objec
 		if managers := fieldManagerNames(live); !slices.Contains(managers, ManagerQuorate) && !slices.Contains(managers, managerDNSServer) {
 			return &NotManagedError{Cluster: w.name, Object: t.ref, Managers: managers}
 		}
-		if instance := live.GetLabels()[instanceLabel]; deployment != "" && instance != "" && instance != deployment &&
-			live.GetLabels()[managedByLabel] == ManagerQuorate {
+		if instance := labelledDeployment(live); deployment != "" && instance != "" && instance != deployment {
 			return &NotManagedError{Cluster: w.name, Object: t.ref, Managers: []string{"deployment " + instance}}
 		}
 		return w.deleteIfUnchanged(ctx, t, live)
 	})
+}
+
+// labelledDeployment returns the deployment that an object's labels name, or "". Argo CD's label tracking overwrites the instance label
+// with the name of the Application, and so takes it from ManagerQuorate.
+func labelledDeployment(live *unstructured.Unstructured) string {
+	owners := fieldOwners(live.GetManagedFields(), fieldpath.MakePathOrDie("metadata", "labels", instanceLabel))
+	overwritten := slices.ContainsFunc(owners, isGitOpsManager) && !slices.Contains(owners, ManagerQuorate)
+	if overwritten || live.GetLabels()[managedByLabel] != ManagerQuorate {
+		return ""
+	}
+	return live.GetLabels()[instanceLabel]
 }
 
 func (w objectWriter) deleteIfUnchanged(ctx context.Context, t resolvedObject, live *unstructured.Unstructured) error {

@@ -280,3 +280,23 @@ func TestDeleteRefusesObjectOfAnotherDeployment(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestDeleteIgnoresArgoCDTrackingLabel(t *testing.T) {
+	t.Parallel()
+	c, namespace := newSandboxNamespace(t)
+	for label, wantForeign := range map[string]bool{"bank-use1": false, "shop": true} {
+		deployment := map[bool]string{false: "bank", true: "shop"}[wantForeign]
+		object := newConfigMapManifest(namespace, deployment, map[string]any{"a": "1"})
+		for _, write := range [][2]string{{ManagerQuorate, deployment}, {"argocd-controller", label}} {
+			object["metadata"].(map[string]any)["labels"] = map[string]any{managedByLabel: ManagerQuorate, instanceLabel: write[1]}
+			if _, err := c.Apply(t.Context(), object, ApplyOptions{Manager: write[0], Force: []string{ManagerQuorate}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ref := regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: namespace, Name: deployment}
+		err := c.DeleteForDeployment(t.Context(), ref, "bank")
+		if _, foreign := errors.AsType[*NotManagedError](err); foreign != wantForeign || !foreign && err != nil {
+			t.Errorf("label %s: %v", label, err)
+		}
+	}
+}
