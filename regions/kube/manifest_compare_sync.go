@@ -108,15 +108,21 @@ func appliedFields(object metav1.Object, manager string) *fieldpath.Set {
 // removeClientSideAppliedFields completes after for Argo CD's default, client-side apply, which removes the fields that are in the
 // last-applied-configuration annotation but not in the overlay.
 func removeClientSideAppliedFields(after, overlay, live *unstructured.Unstructured) {
+	withoutDroppedFields(after.Object, lastAppliedByGitOps(live), overlay.Object)
+}
+
+// lastAppliedByGitOps returns the manifest that the controller last applied client-side, or nil if it does not use client-side apply.
+func lastAppliedByGitOps(live *unstructured.Unstructured) map[string]any {
 	annotation := fieldpath.MakePathOrDie("metadata", "annotations", corev1.LastAppliedConfigAnnotation)
 	if serverSideGitOpsManager(live) != managerSyncCheck ||
 		!slices.ContainsFunc(fieldOwners(live.GetManagedFields(), annotation), isGitOpsManager) {
-		return
+		return nil
 	}
 	var lastApplied map[string]any
-	if json.Unmarshal([]byte(live.GetAnnotations()[corev1.LastAppliedConfigAnnotation]), &lastApplied) == nil {
-		withoutDroppedFields(after.Object, lastApplied, overlay.Object)
+	if json.Unmarshal([]byte(live.GetAnnotations()[corev1.LastAppliedConfigAnnotation]), &lastApplied) != nil {
+		return nil
 	}
+	return lastApplied
 }
 
 // withoutDroppedFields removes from value, in place where possible, what previous has and current lacks.

@@ -29,3 +29,14 @@ func TestClientSideSyncRemovesDroppedFields(t *testing.T) {
 		})
 	}
 }
+
+func TestClientSideSyncRemovesListItemsByKey(t *testing.T) {
+	workload := func(env string) (out map[string]any) {
+		assert.NilError(t, yaml.Unmarshal([]byte("spec: {template: {spec: {containers: [{name: db, env: ["+env+"]}]}}}"), &out))
+		return out
+	}
+	got, err := mergeTemplateClientSide(workload("{name: a}, {name: b}"), workload("{name: b}"),
+		workload("{name: a}, {name: b}, {name: injected}"))
+	assert.NilError(t, err)
+	assert.DeepEqual(t, got, podTemplateField(workload("{name: b}, {name: injected}")))
+}

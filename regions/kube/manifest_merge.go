@@ -31,8 +31,22 @@ func mergeClientSide(object, live *unstructured.Unstructured) *unstructured.Unst
 	return withLiveRolloutFields(after, live)
 }
 
-// simulateServerSideApply runs a forced apply with apimachinery's field manager.
+// simulateServerSideApply applies as ManagerQuorate, and marks the fields that this removes.
 func simulateServerSideApply(object, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	content, err := applyWithFieldManager(object, live, ManagerQuorate)
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range live.GetManagedFields() {
+		if set, ok := parseFieldSet(entry); ok && entry.Manager == ManagerQuorate {
+			set.Leaves().Iterate(func(path fieldpath.Path) { markRemovedFieldAsNull(path, live.Object, content) })
+		}
+	}
+	return &unstructured.Unstructured{Object: content}, nil
+}
+
+// applyWithFieldManager runs a forced apply with apimachinery's field manager.
+func applyWithFieldManager(object, live *unstructured.Unstructured, name string) (map[string]any, error) {
 	kind := object.GroupVersionKind()
 	before, err := scheme.Scheme.New(kind)
 	if err != nil {
@@ -46,20 +60,11 @@ func simulateServerSideApply(object, live *unstructured.Unstructured) (*unstruct
 	if err != nil {
 		return nil, err
 	}
-	after, err := manager.Apply(before, object, ManagerQuorate, true)
+	after, err := manager.Apply(before, object, name, true)
 	if err != nil {
 		return nil, err
 	}
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(after)
-	if err != nil {
-		return nil, err
-	}
-	for _, entry := range live.GetManagedFields() {
-		if set, ok := parseFieldSet(entry); ok && entry.Manager == ManagerQuorate {
-			set.Leaves().Iterate(func(path fieldpath.Path) { markRemovedFieldAsNull(path, live.Object, content) })
-		}
-	}
-	return &unstructured.Unstructured{Object: content}, nil
+	return runtime.DefaultUnstructuredConverter.ToUnstructured(after)
 }
 
 // markRemovedFieldAsNull sets a removed field, or its removed parent, to null, because a field that is merely absent could be defaulted

@@ -256,13 +256,9 @@ func (w *Clusters) observeAndCompare(ctx context.Context, name string, compare b
 		observeErr = w.observeHostNetwork(ctx, &o.State, compare)
 	})
 	if compare {
-		compare := cluster.Compare
-		if w.PartialInput.ReadOnly {
-			compare = cluster.CompareReadOnly
-		}
 		group.Go(func() {
 			if desired := w.waitForDesiredObjects(name); desired != nil {
-				o.Objects, compareErr = compare(ctx, w.Scopes[name], desired)
+				o.Objects, compareErr = w.compareOverlay(ctx, name, desired)
 			}
 		})
 	}
@@ -280,6 +276,17 @@ func (w *Clusters) observeAndCompare(ctx context.Context, name string, compare b
 		cluster.ObserveLease(w.Scopes[name].Namespace, regions.StateConfigMapName(w.Topology.Metadata.Name), *o.State.Lease, w.Now())
 	}
 	return o
+}
+
+func (w *Clusters) compareOverlay(ctx context.Context, name string, desired []map[string]any) ([]regions.ObjectState, error) {
+	cluster, scope := w.ByName[name], w.Scopes[name]
+	switch {
+	case w.PartialInput.ReadOnly:
+		return cluster.CompareReadOnly(ctx, scope, desired)
+	case w.PartialInput.ExpectsSync:
+		return cluster.CompareAssumingSync(ctx, scope, desired)
+	}
+	return cluster.Compare(ctx, scope, desired)
 }
 
 // readClusterState reads a cluster, unless a status stops waiting for it.
