@@ -39,7 +39,12 @@ type workflowRunner struct {
 	env           []string
 	// expressions holds the values of ${{ … }} expressions.
 	expressions map[string]string
-	jobs        map[string]struct{ Steps []workflowStep }
+	jobs        map[string]workflowJob
+}
+
+type workflowJob struct {
+	TimeoutMinutes int `yaml:"timeout-minutes"`
+	Steps          []workflowStep
 }
 
 type workflowStep struct {
@@ -85,6 +90,13 @@ func (p *workflowRunner) commitFile(file, text string) {
 	p.runGit("commit", "--quiet", "--allow-empty", "--message", file)
 }
 
+// approveRemoval commits an approval for the current topology, as docs/guides/pipelines.md describes.
+func (p *workflowRunner) approveRemoval(clusters ...string) {
+	p.t.Helper()
+	prefix := strings.TrimSpace(p.runGit("hash-object", "bank/bank.yaml")) + " "
+	p.commitFile("bank/allow-removal", prefix+strings.Join(clusters, "\n"+prefix)+"\n")
+}
+
 // runJob returns a job's exit code and output, and checks that it did not modify the checkout.
 func (p *workflowRunner) runJob(job string) (code int, output string) {
 	p.t.Helper()
@@ -122,7 +134,9 @@ func (p *workflowRunner) shouldRunStep(condition string, code int) bool {
 
 func (p *workflowRunner) runStepScript(step workflowStep) subprocess.Result {
 	p.t.Helper()
-	cmd := exec.CommandContext(p.t.Context(), "bash", "-e", "-c", step.Run)
+	script := filepath.Join(p.githubDir, "step.sh") // a file, as on GitHub: `bash -c` would exec its last command
+	assert.NilError(p.t, os.WriteFile(script, []byte(step.Run), 0o600))
+	cmd := exec.CommandContext(p.t.Context(), "bash", "-e", script)
 	cmd.Dir, cmd.Env = p.checkoutDir, p.env
 	for name, value := range step.Env {
 		cmd.Env = append(cmd.Env, name+"="+p.expandExpressions(value))

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -101,6 +102,39 @@ func TestPipelineSkipsUnrelatedChanges(t *testing.T) {
 		code, output := p.runJob("plan")
 		assert.Equal(t, code, test.code, output)
 		assert.Equal(t, p.pullRequestComment() != "", code != 0, p.pullRequestComment())
+	}
+}
+
+// An approval covers one version of the topology. The rollout outlasts GitHub's default timeout, and replaces the step's shell, which is
+// the only process that a cancellation signals.
+func TestPipelinesPassApprovalsAndSignals(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{"github.yaml", "github-gitops.yaml"} {
+		p := newWorkflowRunner(t, file)
+		p.expressions["secrets.PLAN_KUBECONFIG"], p.expressions["secrets.APPLY_KUBECONFIG"] = "", ""
+		subprocess.WriteShellScript(t, filepath.Join(p.githubDir, "quorate"), `echo "$PPID $*" > "$GITHUB/$1"
+[ "$1" != render ] || cp -r rendered "$5"; : > "$RUNNER_TEMP/bank/bank.plan"`)
+		run := func(job string) (parentAndArgs string) {
+			code, output := p.runJob(job)
+			assert.Equal(t, code, 0, output)
+			return mustReadFile(t, filepath.Join(p.githubDir, job))
+		}
+		p.setMergedCommit("reviewed")
+		p.commitFile("rendered/overlay", "")
+		p.commitFile("bank/bank.yaml", "smaller")
+		p.approveRemoval("use1", "euw1")
+		const flags = " --allow-removal=use1 --allow-removal=euw1\n"
+		assert.Check(t, strings.HasSuffix(run("plan"), flags), file)
+		p.commitFile("README.md", "merged before the job starts")
+		assert.Check(t, strings.HasSuffix(run("apply"), flags), file)
+
+		p.commitFile("bank/bank.yaml", "even smaller")
+		code, output := p.runJob("plan")
+		assert.Check(t, code == 1, output)
+		apply := run("apply")
+		assert.Check(t, !strings.Contains(apply, "--allow-removal"), apply)
+		assert.Check(t, strings.HasPrefix(apply, strconv.Itoa(os.Getpid())+" "), "%s: quorate is a child of the shell", file)
+		assert.Check(t, p.jobs["apply"].TimeoutMinutes > 360, file)
 	}
 }
 

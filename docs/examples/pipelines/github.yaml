@@ -1,6 +1,6 @@
 # .github/workflows/bank.yaml: posts the plan as a pull request comment, and applies that plan on merge. The directory `bank` contains bank.yaml and
 # every file it references. Runners need git, gh, quorate and network access to the clusters. Restrict the environment `bank` to the main branch,
-# and store the secret APPLY_KUBECONFIG in it.
+# and store the secret APPLY_KUBECONFIG in it. For the file bank/allow-removal, see "Approve a scale-down" in docs/guides/pipelines.md.
 name: bank
 on:
   pull_request: {branches: [main]} # no path filter: a required check that never starts blocks the pull request
@@ -26,7 +26,10 @@ jobs:
         run: |
           if git diff --quiet HEAD^ HEAD -- bank; then echo "no changes in the bank directory"; exit; fi
           out=$RUNNER_TEMP/bank code=0
-          quorate plan -f bank/bank.yaml --kubeconfig "$out/kubeconfig" -o "$out/bank.plan" --no-color > "$out/plan.txt" 2> "$out/said.txt" || code=$?
+          mapfile -t allow < <(git grep -h . HEAD -- bank/allow-removal | sed -n "s/^$(git rev-parse HEAD:bank/bank.yaml) /--allow-removal=/p")
+          if [ -e bank/allow-removal ] && [ ${#allow[@]} = 0 ]; then echo "bank/allow-removal is outdated: delete or renew it"; exit 1; fi
+          quorate plan -f bank/bank.yaml --kubeconfig "$out/kubeconfig" -o "$out/bank.plan" --no-color "${allow[@]}" \
+            > "$out/plan.txt" 2> "$out/said.txt" || code=$?
           [ -s "$out/plan.txt" ] || mv "$out/said.txt" "$out/plan.txt" # if there is no plan, post the error
           { echo "\`quorate plan -f bank/bank.yaml\`, exit code $code:"; echo; tr '\r' ' ' < "$out/plan.txt" | sed 's/^/    /'; } > "$out/whole.md"
           cat "$out/whole.md" >> "$GITHUB_STEP_SUMMARY"
@@ -51,6 +54,7 @@ jobs:
     if: github.event_name == 'push'
     runs-on: [self-hosted, databases]
     environment: bank
+    timeout-minutes: 7200 # by default, GitHub cancels a job after six hours
     concurrency: {group: bank, queue: max} # without `queue`, a third merge would cancel the pending second run
     permissions: {actions: read, contents: read, pull-requests: read}
     steps:
@@ -69,7 +73,11 @@ jobs:
           run=$(gh run list --workflow bank.yaml --event pull_request --commit "$commit" --status success --json databaseId --jq '.[0].databaseId // empty')
           : "${run:?no successful plan found for commit $commit: the plan job did not run, or the plan was refused}"
           gh run download "$run" --name plan --dir "$RUNNER_TEMP/bank"
-      - run: quorate apply "$RUNNER_TEMP/bank/bank.plan" -f bank/bank.yaml --kubeconfig "$RUNNER_TEMP/bank/kubeconfig" --report "$RUNNER_TEMP/bank/run.html"
+      # With exec, quorate receives the signal when the job is cancelled, and can clean up.
+      - run: |
+          out=$RUNNER_TEMP/bank
+          mapfile -t allow < <(git grep -h . HEAD -- bank/allow-removal | sed -n "s/^$(git rev-parse HEAD:bank/bank.yaml) /--allow-removal=/p")
+          exec quorate apply "$out/bank.plan" -f bank/bank.yaml --kubeconfig "$out/kubeconfig" --report "$out/run.html" "${allow[@]}"
       - if: always()
         uses: actions/upload-artifact@v4
         with: {name: run, path: "${{ runner.temp }}/bank/run.html", overwrite: true}
