@@ -72,7 +72,6 @@ func TestPVCExpansionUnderGitOps(t *testing.T) {
 	d.waitForRefusalInClusters("gitops-not-suspended", "usw1", "use1")
 	d.writeSizeWithScaleInProtection("2Gi")
 	syncAll()
-	d.mustApply() // as after every first sync, this only takes over field ownership
 	d.expectEmptyPlan()
 	podEvents.Close()
 	assert.DeepEqual(t, replicasWithRecreatedPods(podEvents), []string(nil))

@@ -2,9 +2,11 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -14,21 +16,25 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/cmd/internal/gitsync"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 )
 
+const pipelineExamples = "../../../docs/examples/pipelines/"
+
 // writeGitOpsKustomization combines an overlay with the patches of the Argo CD or Flux example, and returns the directory.
 func (d *testDeployment) writeGitOpsKustomization(name, overlay string, extraPatches ...map[string]any) string {
 	d.t.Helper()
-	text, err := os.ReadFile(filepath.Join("../../../docs/examples/pipelines", name+".yaml"))
+	text, err := os.ReadFile(pipelineExamples + name + ".yaml")
 	assert.NilError(d.t, err)
 	type patches []map[string]any
 	var example struct {
 		Spec struct {
-			Patches  patches // Flux
-			Template struct {
+			Patches    patches // Flux
+			SyncPolicy struct{ PreserveResourcesOnDeletion bool }
+			Template   struct {
 				Spec struct {
 					Source struct{ Kustomize struct{ Patches patches } }
 				}
@@ -36,6 +42,7 @@ func (d *testDeployment) writeGitOpsKustomization(name, overlay string, extraPat
 		}
 	}
 	assert.NilError(d.t, yaml.Unmarshal(text, &example))
+	assert.Equal(d.t, example.Spec.SyncPolicy.PreserveResourcesOnDeletion, name == "argocd")
 	applied := slices.Concat(example.Spec.Patches, example.Spec.Template.Spec.Source.Kustomize.Patches)
 	assert.Assert(d.t, len(applied) > 0, "%s has no patches", name)
 	dir := filepath.Join(d.dir, name)
@@ -70,8 +77,8 @@ func (d *testDeployment) expectReplicasAndPartitionUnset(dir string) {
 	assert.Equal(d.t, sets, 1)
 }
 
-// gitOpsRepository stands in for a Git repository and its controllers: Argo CD with client-side apply in use1, Flux in usw1, and Argo CD
-// with server-side apply in euw1.
+// gitOpsRepository stands in for a Git repository and its controllers: Argo CD with client-side apply and label tracking in use1, Flux in
+// usw1, and Argo CD with server-side apply in euw1.
 type gitOpsRepository struct{ *testDeployment }
 
 // These patches give the ServiceAccount in every cluster, and the pods in usw1, a field that a later commit removes.
@@ -95,15 +102,52 @@ func (r gitOpsRepository) commit(image string, withRemovableFields bool) {
 	r.expectExit(0, "render", "-o", filepath.Join(r.dir, "rendered"))
 }
 
-// sync applies a cluster's overlay with its controller's field manager and tracking metadata.
+var buildFlux = sync.OnceValues(func() (string, error) {
+	binary := filepath.Join(filepath.Dir(testEnv.quorate), "flux")
+	_, err := subprocess.Output(exec.Command("go", "-C", "flux", "build", "-ldflags=-s -w", "-o", binary, "."))
+	return binary, err
+})
+
+// startFlux reconciles usw1 with Flux's apply library, and returns after the first round.
+func (r gitOpsRepository) startFlux(kustomization string) *subprocess.Process {
+	r.t.Helper()
+	binary, err := buildFlux()
+	assert.NilError(r.t, err)
+	flux := subprocess.Start(r.t, exec.CommandContext(r.t.Context(), binary, "--kubeconfig", r.sandbox.kubeconfig, "--context", "usw1",
+		"--path", filepath.Join(r.dir, "rendered", "overlays", "usw1"), "--kustomization", kustomization))
+	flux.WaitForOutput(r.t, "round 1 ", "\n")
+	return flux
+}
+
+func stopFlux(t *testing.T, flux *subprocess.Process) {
+	t.Helper()
+	assert.NilError(t, flux.Signal(syscall.SIGTERM))
+	assert.Equal(t, flux.Wait(), 0, flux.Output())
+}
+
+func (r gitOpsRepository) reconcileOnce(kustomization string) (output string) {
+	r.t.Helper()
+	flux := r.startFlux(kustomization)
+	stopFlux(r.t, flux)
+	return flux.Output()
+}
+
+// sync applies a cluster's overlay with its controller's field manager and tracking metadata. Flux's library is slow to compile, so
+// kubectl stands in for it without the soak tag.
 func (r gitOpsRepository) sync(cluster string) {
 	r.t.Helper()
+	if cluster == "usw1" && variants.All {
+		assert.Assert(r.t, cmp.Contains(r.reconcileOnce(pipelineExamples+"flux.yaml"), "round 1 ok"))
+		return
+	}
 	example, mark := "argocd", `annotations: {argocd.argoproj.io/tracking-id: bank}`
 	args := []string{"--context", cluster, "apply", "--field-manager", "argocd-controller"}
 	if cluster == "usw1" {
 		example, mark, args[len(args)-1] = "flux", `labels: {kustomize.toolkit.fluxcd.io/name: bank}`, "kustomize-controller"
 	}
-	if cluster != "use1" {
+	if cluster == "use1" {
+		mark = `labels: {app.kubernetes.io/instance: bank-use1}`
+	} else {
 		args = append(args, "--server-side", "--force-conflicts")
 	}
 	dir := r.writeGitOpsKustomization(example, filepath.Join(r.dir, "rendered", "overlays", cluster), map[string]any{
@@ -130,11 +174,28 @@ func (r gitOpsRepository) startApply(args ...string) *subprocess.Process {
 	return p
 }
 
-func (r gitOpsRepository) expectRefusedAtOnce(code string) {
+func (r gitOpsRepository) planOf(exitCode int, args ...string) planner.Plan {
 	r.t.Helper()
 	var line struct{ Plan planner.Plan }
-	r.runForJSON(&line, 12, "apply", "--auto-approve", "--wait-for-sync")
-	assert.Assert(r.t, slices.ContainsFunc(line.Plan.Refusals, func(f planner.Refusal) bool { return f.Code == code }), line.Plan.Refusals)
+	if args[0] == "plan" { // other commands wrap the plan in an event
+		r.runForJSON(&line.Plan, exitCode, args...)
+	} else {
+		r.runForJSON(&line, exitCode, args...)
+	}
+	return line.Plan
+}
+
+// expectNoDriftOrWarnings also checks that the examples have all the annotations that a plan asks for.
+func (r gitOpsRepository) expectNoDriftOrWarnings() {
+	r.t.Helper()
+	notes := strings.Join(r.planOf(0, "plan", "--detailed-exitcode").Notes, "\n")
+	assert.Check(r.t, !strings.Contains(notes, "gitops.md") && !strings.Contains(notes, "spec.replicas"), notes)
+}
+
+func (r gitOpsRepository) expectRefusedAtOnce(code string) {
+	r.t.Helper()
+	refusals := r.planOf(12, "apply", "--auto-approve", "--wait-for-sync").Refusals
+	assert.Assert(r.t, slices.ContainsFunc(refusals, func(f planner.Refusal) bool { return f.Code == code }), refusals)
 }
 
 func (r gitOpsRepository) statefulSetField(cluster, path string) string {
@@ -188,6 +249,7 @@ func TestOverlaysAppliedByGitOpsTools(t *testing.T) {
 	// This commit only removes fields that quorate has co-owned since the installation. Flux does not sync until quorate releases them.
 	r.expectRestarts(2, func() {
 		r.commit("v25.4.1", false)
+		assert.Check(t, cmp.Equal(r.planOf(0, "plan", "--assume-sync").Summary.Disruptive, 2))
 		apply := r.startApply("--auto-approve")
 		assert.Assert(t, cmp.Contains(apply.Output(), `{"cluster":"use1"`))
 		r.sync("use1")
@@ -203,6 +265,7 @@ func TestOverlaysAppliedByGitOpsTools(t *testing.T) {
 	}
 	r.expectSteadyState()
 	r.expectExit(0, "plan", "--assume-sync", "--detailed-exitcode")
+	r.expectNoDriftOrWarnings()
 
 	// A plain `kubectl apply -k`, which also sets spec.replicas, restarts no pod either.
 	r.commit("v25.4.2", false)
