@@ -141,6 +141,9 @@ type PodState struct {
 	// Waiting is the reason why the pod is not running, such as ImagePullBackOff, CrashLoopBackOff or Unschedulable, if known.
 	Waiting        string
 	WaitingMessage string
+	// CrashExpectedBy is set if the running container has restarted repeatedly without becoming ready. If it is still running at that
+	// time, it has outlived its previous attempt.
+	CrashExpectedBy time.Time
 	// Loose is set if no StatefulSet owns the pod.
 	Loose *OrphanedPod
 	// Return is where a serving replica's pod could be scheduled if it were recreated unchanged, and ReturnUpdated the same with the

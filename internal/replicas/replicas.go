@@ -3,6 +3,7 @@ package replicas
 
 import (
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/regions"
 )
@@ -15,6 +16,11 @@ func IsStuck(set *regions.StatefulSetState, pod *regions.PodState) bool {
 		return false
 	}
 	return pod.Waiting != "" || pod.Revision != set.CurrentRevision
+}
+
+// IsCrashing reports whether a pod's containers cannot start or keep exiting, even if one is running at this moment. pod may be nil.
+func IsCrashing(pod *regions.PodState, now time.Time) bool {
+	return pod != nil && !pod.Terminating && (pod.Waiting != "" || now.Before(pod.CrashExpectedBy))
 }
 
 // FirstUp returns the first of the candidates whose pod is up.
