@@ -33,7 +33,7 @@ func (x *planExecution) checkTemplateUnchanged(cluster string, sts *regions.Stat
 // plannedTemplate returns the expected pod template. If the plan has none, because the StatefulSet did not exist or the dry run was
 // denied, it is the first template that the controller observed.
 func (x *planExecution) plannedTemplate(cluster string, sts *regions.StatefulSetState) map[string]any {
-	if planned := x.Templates[cluster][sts.Name]; planned != nil {
+	if planned := x.Templates[cluster][sts.Name]; planned != nil && !ignoresOverlays(x.plan) {
 		return planned
 	}
 	key := cluster + "/" + sts.Name
@@ -46,6 +46,13 @@ func (x *planExecution) plannedTemplate(cluster string, sts *regions.StatefulSet
 		}
 	}
 	return x.firstTemplates[key]
+}
+
+// ignoresOverlays reports whether the plan leaves the pod templates as they are, even if the topology has other ones.
+func ignoresOverlays(plan *planner.Plan) bool {
+	return !plan.HasStep(func(t planner.Traits) bool {
+		return t.Overlay || t.Replicas == planner.EffectRestarts || t.Replicas == planner.EffectAdds
+	})
 }
 
 // statefulSetsToApply returns, as cluster/name, the StatefulSets that keep their previous template until a step applies their overlay.
