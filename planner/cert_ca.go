@@ -16,6 +16,8 @@ type CA struct {
 	// reachable cluster has a key.
 	Kept   string
 	KeptIn []string
+	// Supplied is set if the user has passed a saved CA to a restore. It counts as kept.
+	Supplied bool
 	// Unread is the reason why the CA Secrets could not be read, if any.
 	Unread string
 	// Problem describes what is wrong with the stored CAs, if anything.
@@ -166,6 +168,9 @@ func refuseUnusableCA(ps *planState, b *planBuilder) {
 		return
 	}
 	if refusal := CARefusal(ps.Input); refusal != nil {
+		if ps.restoring && ps.caKeyStatus() == caKeyLostDatabaseDown { // an apply would start the replicas on the volumes to replace
+			refusal.Hint = "re-run the command with the saved CA (--ca-certificate and --ca-key), or with --new-ca if you have none"
+		}
 		b.addRefusal(*refusal)
 		return
 	}
@@ -180,6 +185,25 @@ func refuseUnusableCA(ps *planState, b *planBuilder) {
 			b.addNote("cannot check whether any cluster has the CA key (the apply may fail if the key is lost): " + ps.CA.Unread)
 		}
 	}
+}
+
+// announceNewCA reports that a restore creates a CA, or did so before it was interrupted. Unlike a new database, a restored one has
+// clients.
+func announceNewCA(ps *planState, b *planBuilder) {
+	const consequence = "Existing clients cannot connect until they have a new certificate and ca.crt from `quorate certs client`"
+	switch status := ps.caKeyStatus(); {
+	case status == caKeyLostDatabaseDown: // refuseUnusableCA has added a note
+	case status == caKeyNotCreated:
+		b.addNote("no cluster has the CA of the original database, so this plan creates a new CA. " + consequence + ". To use a saved " +
+			"CA instead, pass --ca-certificate and --ca-key")
+	case !ps.CA.Supplied && slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
+		return s.Record.Restore.IsUnfinished() && s.Record.Restore.NewCA
+	}):
+		b.addNote("an earlier attempt has created a new CA. " + consequence)
+	default:
+		return
+	}
+	b.plan.Recovery.NewCA = true
 }
 
 func noteLostCAKey(ps *planState, b *planBuilder) {

@@ -115,8 +115,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{
 			name: checkDataVersion, effects: effectAppliesTopology | effectStartsPods, beforeStep: true, evidence: dataVersionEvidence,
-			evaluate:   ignoringSteps(refuseDowngradeAfterFinalize),
-			exemptions: []exemption{{isRecovery, "a restore replaces the data whose version the database reports"}},
+			evaluate: ignoringSteps(checkImageAgainstData),
 		},
 		{
 			name: checkQuota, effects: effectChangesTemplate, evidence: dataQuotaEvidence, evaluate: ignoringSteps(checkDataQuota),
@@ -202,6 +201,13 @@ func safetyChecks() []safetyCheck {
 			evaluate: refuseRecoveryWithQuorum, waitsOn: []string{codeQuorumUnknown}, exemptions: []exemption{{
 				func(p *Plan, _ Step) bool { return p.Recovery == nil || p.Recovery.Operation != OperationRecover },
 				"a restore or undo replaces data that the user has named, and fences every lost cluster that is reachable",
+			}},
+		},
+		{
+			name: "gitops-recovery", effects: effectTakesDown | effectAppliesTopology | effectStartsPods | effectCleansUp,
+			evaluate: ignoringSteps(refuseReconciledRecovery), exemptions: []exemption{{
+				func(p *Plan, s Step) bool { return !isRecovery(p, s) && !isCleanUp(p, s) },
+				"`gitops-sync` and `gitops-suspended` cover the other operations",
 			}},
 		},
 		{name: "tombstones", effects: effectCleansUp, precondition: true, evaluate: ignoringSteps(refuseUnsafeTombstoneChanges)},

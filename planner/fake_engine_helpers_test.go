@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -95,6 +96,11 @@ func (e fakeEngine) executeStep(s planner.Step) {
 			e.Fatalf("step %s raises the partition of an unsettled StatefulSet (%s, %s)", s.ID, pool.current, pool.image)
 		}
 		pool.partition, pool.managers, pool.released = *p.Partition, []string{planner.RolloutManager}, p.Release
+		if p.Ordinal != nil && p.Condition == planner.ConditionRunning { // the engine deletes a crashing pod itself
+			if old := pool.pods[*p.Ordinal]; old == nil || !old.ready {
+				e.createPod(pool, *p.Ordinal, cmp.Or(old, &fakePod{}).incarnation+1)
+			}
+		}
 		record := &k.state.Record.Database
 		if p.Release {
 			record.Released = append(record.Released, p.Pool)

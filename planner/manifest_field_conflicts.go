@@ -34,6 +34,9 @@ func refuseFieldConflicts(ps *planState, b *planBuilder, s *targetCluster, o reg
 		if tool := regions.GitOpsToolFromManager(manager); tool != "" {
 			hint = "if " + tool + " syncs the rendered overlays, commit them and run `quorate apply --wait-for-sync`. Otherwise, " + hint
 		}
+		if ps.restoring {
+			hint = strings.Replace(hint, "run `quorate apply --force-manager", "re-run the command with `--force-manager", 1)
+		}
 		if manager == RolloutManager {
 			hint = "quorate manages these fields during a run: remove them from your manifests"
 		}

@@ -16,10 +16,11 @@ func repairReplicas(ps *planState, b *planBuilder) {
 	}
 	due, restarted := ps.outdatedReplicas(), startMissingWithoutQuorum(ps, b)
 	due.stuck = b.repairableReplicas(due)
-	for _, r := range due.stuck {
+	others := updateCrashingReplicas(b, due.stuck)
+	for _, r := range others {
 		repairReplica(b, r)
 	}
-	if restarted > 0 {
+	if restarted > 0 || len(others) < len(due.stuck) {
 		awaitQuorumRecovery(ps, b)
 	}
 	if ps.Profile.Members.StopsBeforeRemoval() {
@@ -38,7 +39,8 @@ func repairReplicas(ps *planState, b *planBuilder) {
 			"restarting any healthy replica")
 	}
 	if repaired > 0 || unverified != "" {
-		addSoak(b, "before", ps.soakDuration(ps.countUnverifiedUpdates(unverified)+due.countUpdatedByRepair()-1))
+		together := max(0, len(due.stuck)-len(others)-1) // those have had no soak of their own
+		addSoak(b, "before", ps.soakDuration(ps.countUnverifiedUpdates(unverified)+due.countUpdatedByRepair()-together-1))
 	}
 }
 

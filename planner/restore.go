@@ -67,6 +67,12 @@ type Recovery struct {
 	Unconfirmed []string `json:"unconfirmed,omitempty"`
 	// Serving is the replica of a lost cluster from which the caller saves a snapshot before the run. It has a quorum, if any does.
 	Serving regions.ReplicaID `json:"serving,omitzero"`
+	// PreviousImages has, by cluster, the database image that ran on the current volumes, if that is known.
+	PreviousImages map[string]string `json:"previous_images,omitempty"`
+	// NewCA is set if the restored database gets a new CA, so that every client needs a new certificate.
+	NewCA bool `json:"new_ca,omitempty"`
+	// Controller is the GitOps controller that manages the remaining clusters (Argo CD or Flux), if any.
+	Controller string `json:"controller,omitempty"`
 }
 
 // ReplacesExistingData reports whether the plan gives the replicas of an existing deployment other data, or continues to.
@@ -91,6 +97,7 @@ func BuildRecovery(in Input, request RecoveryRequest) *Plan {
 func newRecoveryState(whole Input) *planState {
 	in := WithoutRemovedClusters(whole)
 	in.Former = nil // all replicas start together, with the topology's pod template
+	in.ForceManagers = slices.Concat(in.ForceManagers, conflictingGitOpsManagers(in))
 	if !regions.ObservedLockQuorum(whole.Topology, in.reachableStates()).HasMajority(in.hasCluster) {
 		// `quorate region restore` could not get the lock, so this plan ends any evacuation itself.
 		in.Returns = lists.Map(in.Topology.Spec.Regions, func(region regions.Region) string { return region.Name })
@@ -115,6 +122,7 @@ func (r *recoveryPlanner) describeRecovery(ps *planState, b *planBuilder) {
 		Lost:       lists.Map(r.lost, func(l lostCluster) string { return l.Name }),
 		Overwrites: ps.initialised || slices.ContainsFunc(ps.clusters, (*targetCluster).hasPodsOrPVCs),
 	}
+	b.plan.Recovery.PreviousImages = ps.imagesOfCurrentVolumes()
 	b.plan.DisksAtRisk = nil // every PV is retained before a pod stops
 }
 

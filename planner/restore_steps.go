@@ -265,6 +265,7 @@ func detachVolumesStep(cluster, region string) Step {
 // addAttachSteps gives the incoming volumes their PVC names. Certificates come first, while no replica has to reload them.
 func (op *restoreOperation) addAttachSteps(b *planBuilder) {
 	ensureCertificates(op.planState, b)
+	announceNewCA(op.planState, b)
 	var steps []Step
 	for _, s := range op.clusters {
 		if record := op.recordIn(s); !op.switchesIn(s) && !op.stopped[s] && !slices.ContainsFunc(record.Incoming, s.isRecordedAsRetained) {

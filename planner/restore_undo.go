@@ -36,6 +36,8 @@ func (r *recoveryPlanner) planUndo(ps *planState, b *planBuilder) {
 	case ps.unverifiedRun() == "" || len(r.lost) > 0:
 		b.addNote("the last restore is already undone")
 		return
+	default:
+		op.correctPodTemplate(b)
 	}
 	if len(r.lost) > 0 || len(op.members) == 0 {
 		b.addNote("the run does not wait for the previous database, which may have no quorum. Check it with `quorate status`")
@@ -43,6 +45,17 @@ func (r *recoveryPlanner) planUndo(ps *planState, b *planBuilder) {
 	}
 	op.addReadySteps(b)
 	addHealthCheck(ps, b, "")
+}
+
+// correctPodTemplate updates the replicas if they crash on the volumes that an undo has given back to them.
+func (op *restoreOperation) correctPodTemplate(b *planBuilder) {
+	if len(op.crashingWithoutQuorum()) == 0 {
+		return
+	}
+	if refuseUnrestorable(op.planState, b); len(b.plan.Refusals) == 0 {
+		applyObjects(op.planState, b)
+		updateCrashingReplicas(b, b.repairableReplicas(op.outdatedReplicas()))
+	}
 }
 
 func (r *recoveryPlanner) addUndoSteps(op *restoreOperation, b *planBuilder) {

@@ -106,7 +106,7 @@ func (ps *planState) dependsOnDataVersion() bool {
 }
 
 func dataVersionEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
-	return onlyIf(!s.Traits().Overlay && ps.dependsOnDataVersion(), evidence.DataVersion)
+	return onlyIf(!s.Traits().Overlay && !ps.restoring && ps.dependsOnDataVersion(), evidence.DataVersion)
 }
 
 func isMinorDowngrade(u imageChange) bool {

@@ -21,6 +21,8 @@ type stuckReplica struct {
 	// inPlace is set if the replica is repaired at its previous revision, because its controller would otherwise first replace a healthy
 	// replica with a higher ordinal. It is updated later, in order.
 	inPlace bool
+	// lacksQuorum is set if the replica cannot become ready before others are repaired too (repair_crash_loop.go).
+	lacksQuorum bool
 }
 
 // pendingUpdates has the replicas that do not run the desired template: stuck ones, which are repaired first, and those to update
@@ -43,10 +45,11 @@ func (o pendingUpdates) countUpdatedByRepair() int {
 
 func (ps *planState) outdatedReplicas() pendingUpdates {
 	var all pendingUpdates
+	crashing := ps.crashingWithoutQuorum()
 	for _, s := range ps.clusters {
 		var here pendingUpdates
 		for _, p := range s.pools {
-			o := p.outdatedReplicasInPool()
+			o := p.outdatedReplicasInPool(crashing)
 			here.stuck, here.update = append(here.stuck, o.stuck...), append(here.update, o.update...)
 		}
 		if ps.Topology.HasStatefulSetPerZone() { // use the order of a single StatefulSet over all zones
@@ -61,14 +64,17 @@ func (ps *planState) outdatedReplicas() pendingUpdates {
 
 // outdatedReplicasInPool classifies a pool's outdated replicas. A repair applies the new template if no healthy outdated replica within
 // spec.replicas has a higher ordinal. With OrderedReady, the controller creates a pod only when all lower ordinals are ready, so the
-// lowest stuck replica is repaired first, and all but the highest are repaired in place.
-func (p *pool) outdatedReplicasInPool() pendingUpdates {
+// lowest stuck replica is repaired first, and all but the highest are repaired in place. If there are crashing replicas, which have lost
+// the quorum, no running one is repaired.
+func (p *pool) outdatedReplicasInPool(crashing []replica) pendingUpdates {
 	var out pendingUpdates
 	healthyAbove := false
 	for _, ordinal := range p.outdatedOrdinals() {
 		r := replica{p, ordinal}
 		switch {
-		case !r.isStuck():
+		case !healthyAbove && slices.Contains(crashing, r):
+			out.stuck = append(out.stuck, stuckReplica{replica: r, lacksQuorum: true})
+		case !r.isStuck(), len(crashing) > 0 && !slices.Contains(crashing, r):
 			out.update = append(out.update, r)
 			healthyAbove = healthyAbove || ordinal < p.liveReplicas()
 		case !healthyAbove && (len(out.stuck) == 0 || p.live.Parallel):
@@ -78,7 +84,7 @@ func (p *pool) outdatedReplicasInPool() pendingUpdates {
 			out.stuck = append(out.stuck, stuckReplica{replica: r, inPlace: true})
 		}
 	}
-	if p.live != nil && !p.live.Parallel {
+	if p.live != nil && !p.live.Parallel && !slices.ContainsFunc(out.stuck, func(r stuckReplica) bool { return r.lacksQuorum }) {
 		slices.Reverse(out.stuck)
 	}
 	return out
@@ -86,8 +92,10 @@ func (p *pool) outdatedReplicasInPool() pendingUpdates {
 
 // isStuck reports whether the replica's pod exists but is not ready, and a pod from another revision may fix that.
 func (r replica) isStuck() bool {
-	if slices.Contains(r.pool.joins, r.ordinal) || r.pool.needsReplace[r.ordinal] != "" {
-		return false // it needs a membership change, which a new pod does not make
-	}
-	return replicas.IsStuck(r.pool.live, r.pool.findPod(r.ordinal))
+	return !r.needsMembershipChange() && replicas.IsStuck(r.pool.live, r.pool.findPod(r.ordinal))
+}
+
+// needsMembershipChange reports whether a new pod alone cannot repair the replica.
+func (r replica) needsMembershipChange() bool {
+	return slices.Contains(r.pool.joins, r.ordinal) || r.pool.needsReplace[r.ordinal] != ""
 }

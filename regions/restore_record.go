@@ -24,6 +24,12 @@ type RestoreRecord struct {
 	// PreviousID and Previous are the database ID and the volumes from before the restore, to which an undo returns.
 	PreviousID string              `json:"previousID,omitempty"`
 	Previous   []RetainedVolumeRef `json:"previous,omitempty"`
+	// PreviousImage is the database image that ran on the previous volumes, and Image the one that restored the incoming ones. Either
+	// may be unknown.
+	PreviousImage string `json:"previousImage,omitempty"`
+	Image         string `json:"image,omitempty"`
+	// NewCA is set if the restore creates a CA, which a resumed run must still announce.
+	NewCA bool `json:"newCA,omitempty"`
 	// Incoming are the volumes that get the replicas' PVC names. They are recorded once every cluster's volumes are verified.
 	Incoming []RetainedVolumeRef `json:"incoming,omitempty"`
 	// Data describes the restored data. It is nil until the volumes are verified.

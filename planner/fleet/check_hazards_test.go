@@ -445,6 +445,16 @@ func hazardsByCheck() map[string]hazard {
 			s.sim.endOutage()
 			time.Sleep(time.Minute)
 		}},
+		"gitops-recovery": {
+			introduce: func(s hazardScene) {
+				s.editStatefulSets(func(sts *regions.StatefulSetState) {
+					sts.AppliedBy, sts.ReplicasManagers = "Flux", []string{"kustomize-controller"}
+				})
+			},
+			impossible: func(s hazardScene) string {
+				return unless(s.plan.HasStep(func(t planner.Traits) bool { return t.Replicas == planner.EffectStops }), "no replica stops")
+			},
+		},
 		"tombstones": {introduce: func(s hazardScene) {
 			s.editInput(func(in *planner.Input) {
 				in.Tombstoned = lists.Map(in.Tombstoned, func(c planner.TombstonedCluster) planner.TombstonedCluster {

@@ -115,7 +115,8 @@ func (c *fakeCluster) downReplicas() []regions.ReplicaID {
 	return out
 }
 
-// failingReplicas returns the replicas that do not recover by themselves: they cannot start, or they wait for a quorum.
+// failingReplicas returns the replicas that do not recover by themselves: they cannot start, or they wait for a quorum. With
+// OrderedReady, the missing pods above such a replica are not created either.
 func (c *fakeCluster) failingReplicas() map[regions.ReplicaID]bool {
 	out := map[regions.ReplicaID]bool{}
 	for _, p := range c.pods {
@@ -124,6 +125,11 @@ func (c *fakeCluster) failingReplicas() map[regions.ReplicaID]bool {
 		}
 		if p.waiting != "" || p.phase == "Running" && !p.ready && !c.sim.hasQuorum() {
 			out[p.id] = true
+			for ordinal := p.id.Ordinal + 1; c.sim.opts.ordered && ordinal < p.spec.replicas; ordinal++ {
+				if c.pods[p.podName(ordinal)] == nil {
+					out[p.replicaID(ordinal)] = true
+				}
+			}
 		}
 	}
 	return out

@@ -157,7 +157,7 @@ const (
 
 // tryStartProcess returns the container's waiting reason, or "" if the process runs.
 func (p *fakePod) tryStartProcess() string {
-	if !p.dataVolume.isIntact() || p.dataVolume.full {
+	if !p.dataVolume.isIntact() || p.dataVolume.full || p.image != "" && p.image == p.sim.opts.crashingImage {
 		return reasonCrashLoop
 	}
 	return p.sim.databaseOf(p.id).startProcess(p)
@@ -212,7 +212,7 @@ func (p *fakePod) scheduleReadinessProbe() {
 		if p.terminating || p.deleted || p.ready || p.waiting != "" {
 			return
 		}
-		if p.sim.database.initialised && !p.sim.noInitCommand && !p.sim.isMajorityRunning() {
+		if p.sim.database.initialised && (!p.sim.noInitCommand || p.sim.opts.crashingImage != "") && !p.sim.isMajorityRunning() {
 			p.scheduleReadinessProbe()
 			return
 		}

@@ -68,6 +68,7 @@ type simulatorOptions struct {
 	startTime             time.Duration // from creation to running, and from running to ready
 	dnsServerStartTime    time.Duration // from the DNS server's creation until it runs
 	catchUpTime           time.Duration // until the database has caught up after a restart
+	crashingImage         string        // containers with this image crash when they start
 	minReady              int
 	ipFamilies            ipFamilyMode
 	loadBalancers         loadBalancerOptions

@@ -218,22 +218,28 @@ func (g disruptionGuard) targetsAlreadyDown(v clusterSnapshot, targets []regions
 		pod := planner.FindPod(v.states[id.Cluster], id)
 		return pod == nil || pod.IsUp()
 	}
-	return allTargetsStuck(v, targets) || g.step.Traits().Named && !slices.ContainsFunc(targets, serves)
+	return allTargetsStuck(v, targets) || g.updatesCrashingReplica(v, targets) ||
+		g.step.Traits().Named && !slices.ContainsFunc(targets, serves)
 }
 
 // restartsHungReplicas reports whether the user named replicas that were down at planning time and still are. Each may need its own
 // restart, so none waits for another, except under OrderedReady while a lower ordinal is down.
 func (g disruptionGuard) restartsHungReplicas(v clusterSnapshot, targets []regions.ReplicaID) bool {
 	blocked := func(id regions.ReplicaID) bool {
-		state := v.states[id.Cluster]
-		sts := planner.FindStatefulSet(state, id.Pool)
-		return sts == nil || !sts.Parallel && slices.ContainsFunc(planner.ExpectedReplicas(state), func(below regions.ReplicaID) bool {
-			pod := planner.FindPod(state, below)
-			return below.Pool == id.Pool && below.Ordinal < id.Ordinal && (pod == nil || !pod.IsUp())
-		})
+		return planner.FindStatefulSet(v.states[id.Cluster], id.Pool) == nil || awaitsLowerOrdinal(v, id)
 	}
 	return g.step.Traits().Named && g.step.Payload.Condition == planner.ConditionRunning && g.targetsAlreadyDown(v, targets) &&
 		!slices.ContainsFunc(targets, blocked)
+}
+
+// awaitsLowerOrdinal reports whether OrderedReady keeps the controller from creating the replica's pod.
+func awaitsLowerOrdinal(v clusterSnapshot, id regions.ReplicaID) bool {
+	state := v.states[id.Cluster]
+	sts := planner.FindStatefulSet(state, id.Pool)
+	return sts != nil && !sts.Parallel && slices.ContainsFunc(planner.ExpectedReplicas(state), func(below regions.ReplicaID) bool {
+		pod := planner.FindPod(state, below)
+		return below.Pool == id.Pool && below.Ordinal < id.Ordinal && (pod == nil || !pod.IsUp())
+	})
 }
 
 // isReplicaStuck reports whether a replica is down and recreating its pod may fix that. A pod that is merely starting may be serving by
@@ -301,7 +307,8 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 	for _, id := range targets {
 		delete(others, id)
 	}
-	if g.allDownReplicasFailing(v, others, targets) || g.restartsHungReplicas(v, targets) {
+	if g.allDownReplicasFailing(v, others, targets) || g.restartsHungReplicas(v, targets) ||
+		g.updatesCrashingReplica(v, targets) && g.allAwaitCrashRepair(v, others) {
 		return repair, nil
 	}
 	budget := g.run.Topology.Spec.Rollout.MaxUnavailable

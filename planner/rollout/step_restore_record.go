@@ -55,21 +55,32 @@ func (b stepBase) beginRestore(r *regions.StateConfigMap, state regions.ClusterS
 	undoes := recovery.Operation == planner.OperationUndo
 	next := regions.RestoreRecord{
 		ID: recovery.ID, Snapshot: recovery.Snapshot, Members: recovery.Members, PreviousID: r.Database.ClusterID,
-		Previous: planner.PreviousVolumes(state, truncateToMillisUTC(b.run.Now())),
+		Previous: planner.PreviousVolumes(state, truncateToMillisUTC(b.run.Now())), PreviousImage: recovery.PreviousImages[state.Cluster],
 	}
 	switch {
 	case old != nil && old.ID == recovery.ID && (undoes || !old.Undone):
 		next = *old
 	case old.IsUnfinished():
-		next.PreviousID, next.Previous = old.PreviousID, old.Previous
+		next.PreviousID, next.Previous, next.PreviousImage = old.PreviousID, old.Previous, old.PreviousImage
 	}
 	next.Phase, next.Undone, next.Incoming = regions.RestoreSwitching, undoes, nil
 	if undoes {
 		next.Incoming = next.Previous
 	} else {
-		next.Data = nil
+		next.Data, next.Image = nil, b.desiredImage(state.Cluster)
 	}
-	r.Restore = &next
+	next.NewCA, r.Restore = recovery.NewCA, &next
+}
+
+// desiredImage returns the database image in a cluster's overlay, or "".
+func (b stepBase) desiredImage(cluster string) string {
+	for _, object := range b.run.Desired[cluster] {
+		if spec, _ := object["spec"].(map[string]any); object["kind"] == "StatefulSet" {
+			template, _ := spec["template"].(map[string]any)
+			return planner.DatabaseImage(template, b.run.Topology, b.run.Profile)
+		}
+	}
+	return ""
 }
 
 // markSwitched forgets what described the previous database. Its ID is cleared in every cluster before any records the next one, so

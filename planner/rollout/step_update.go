@@ -57,6 +57,9 @@ func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapsh
 		return nil
 	}
 	return func(ctx context.Context, seen clusterSnapshot) error {
+		if u.disruptionGuard().updatesCrashingReplica(seen, u.step.Disrupts) {
+			return nil // the database cannot respond
+		}
 		if updated := describeRevisionMismatch(seen.states[u.targetReplica().Cluster],
 			u.targetReplica()) == ""; u.run.Profile.Hooks.Handover != nil && !updated {
 			if err := (leadershipTransfer{stepBase: u.stepBase, target: u.targetReplica()}).ensureNotLeader(ctx, seen); err != nil {
@@ -97,9 +100,13 @@ func (u updateReplicaStep) verifyStep(ctx context.Context) error {
 				return pendingIfRetryable(err, u.step.Cluster)
 			}
 		}
+		if u.updatesWithoutQuorum() && awaitsLowerOrdinal(v, u.targetReplica()) &&
+			planner.FindPod(v.states[u.step.Cluster], u.targetReplica()) == nil {
+			return nil, nil // a later step updates the pod that it waits for
+		}
 		return updated(ctx, v)
 	}
-	if err := u.waiter().waitWithFreshRead(ctx, until); err != nil {
+	if err := u.waiter().waitWithFreshRead(ctx, until); err != nil || u.updatesWithoutQuorum() {
 		return err
 	}
 	return u.syncUpdatedMemberAddresses(ctx)

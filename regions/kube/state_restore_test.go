@@ -83,3 +83,16 @@ func TestStateRoundTripsRestore(t *testing.T) {
 	_, exists := written["restore.json"]
 	assert.Assert(t, !exists)
 }
+
+func TestRestoreRecordWithImagesRoundTrips(t *testing.T) {
+	t.Parallel()
+	const stored = `{"format_version":"1.0","restores":[{"id":"0123abcd","phase":"done","run":"r","at":"2026-01-02T03:04:05Z",` +
+		`"previousImage":"etcd:v3.7.3","image":"etcd:v3.6.16","newCA":true}]}`
+	var record regions.RestoreRecord
+	if err := record.UnmarshalJSON([]byte(stored)); err != nil || record.PreviousImage != "etcd:v3.7.3" {
+		t.Fatalf("read %+v: %v", record, err)
+	}
+	if written, err := record.MarshalJSON(); err != nil || string(written) != stored {
+		t.Errorf("wrote %s: %v", written, err)
+	}
+}

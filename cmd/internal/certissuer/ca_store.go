@@ -137,6 +137,9 @@ func (k caStore) initialCA(ctx context.Context) (*certificates.CA, error) {
 	if err != nil {
 		return nil, err
 	}
+	if k.CA.Saved != nil {
+		return k.CA.Saved, nil
+	}
 	if previous != "" {
 		return certificates.NewKeylessCA(previous)
 	}

@@ -363,3 +363,24 @@ func TestRotationToUserProvidedCA(t *testing.T) {
 		t.Error("a second pending CA replaces the first")
 	}
 }
+
+func TestSavedCAIsUsedOnlyIfNoClusterHasOne(t *testing.T) {
+	t.Parallel()
+	saved, err := certificates.NewCA("bank", time.Now(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, hasCA := range []bool{false, true} {
+		w := newTestDeployment(t)
+		if hasCA {
+			w.mustIssueAll(0)
+		}
+		w.CA.Saved = saved
+		observed, _ := w.observeClusters(t.Context())
+		announced := w.FindCA(t.Context(), observed).Supplied
+		w.mustIssueAll(0)
+		if used := w.clusters["euw1"].trusted == string(saved.Certificate()); used == hasCA || announced != used {
+			t.Errorf("a cluster has a CA: %t; the saved one is announced: %t, and used: %t", hasCA, announced, used)
+		}
+	}
+}

@@ -67,6 +67,8 @@ type Deployment struct {
 type SharedCAState struct {
 	mu   sync.Mutex       // held while the CA is read or created
 	Next *certificates.CA // user-provided replacement for the current CA; may be nil
+	// Saved is the CA that a restore stores if no cluster has one; may be nil.
+	Saved *certificates.CA
 }
 
 // Issuer issues and checks replica and client certificates. Private keys are written only to their Secret or to the client's file.

@@ -29,6 +29,10 @@ func (p Issuer) findCAFromReports(ctx context.Context, observed []planner.Observ
 	if found.Present == nil {
 		err = cmp.Or(err, unreachable)
 	}
+	if saved := p.CA.Saved; err == nil && saved != nil {
+		found.Present = cmp.Or(found.Present, saved)
+		out.Supplied = saved.Equal(found.Present)
+	}
 	if _, forbidden := errors.AsType[*kube.Forbidden](err); forbidden {
 		out.Unread = err.Error()
 	} else if err != nil {

@@ -16,9 +16,12 @@ import (
 
 type rotateOptions struct {
 	approvalOptions
-	rotateCA, finish      bool
-	caCertFile, caKeyFile string // a user-provided CA
+	caFiles
+	rotateCA, finish bool
 }
+
+// caFiles are the values of --ca-certificate and --ca-key.
+type caFiles struct{ caCertFile, caKeyFile string }
 
 func certsRotateCommand(a *app) *cobra.Command {
 	c := certsCmd{a}
@@ -72,7 +75,7 @@ func (o rotateOptions) requestedRotation() (planner.Rotation, error) {
 }
 
 // readUserProvidedCA returns the CA from --ca-certificate and --ca-key, or nil if quorate should generate one.
-func (o rotateOptions) readUserProvidedCA() (*certificates.CA, error) {
+func (o caFiles) readUserProvidedCA() (*certificates.CA, error) {
 	if o.caCertFile == "" {
 		return nil, nil
 	}

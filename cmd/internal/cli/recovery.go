@@ -25,6 +25,7 @@ type recoveryRun struct {
 	approval  approvalOptions
 	selection session.LostClusterSelection
 	request   planner.RecoveryRequest
+	savedCA   caFiles
 	// snapshotFile is the file to restore, if any.
 	snapshotFile string
 	// membershipEdit changes a static member list to a dynamic one.
@@ -37,11 +38,25 @@ func (r *recoveryRun) addFlags(cmd *cobra.Command) {
 		"without them")
 	cmd.Flags().StringSliceVar(&r.request.Unfenced, "confirm-unfenced", nil, "confirm that quorate cannot stop the replicas in these lost "+
 		"`CLUSTERS`. They restart when their region returns")
+	cmd.Flags().BoolVar(&r.planOptions.GitOpsSuspended, "gitops-suspended", false, "confirm that Argo CD or Flux is suspended, so that "+
+		"quorate can overwrite the fields that it manages")
+	cmd.Flags().StringArrayVar(&r.planOptions.ForceManagers, "force-manager", nil, "overwrite conflicting fields owned by the field "+
+		"manager `NAME` (repeatable)")
+	cmd.Flags().StringVar(&r.savedCA.caCertFile, "ca-certificate", "", "PEM `file` with the saved CA's certificate, if no cluster has "+
+		"the CA any more. Existing client certificates then stay valid")
+	cmd.Flags().StringVar(&r.savedCA.caKeyFile, "ca-key", "", "PEM `file` with the saved CA's unencrypted private key")
+	cmd.Flags().BoolVar(&r.planOptions.NewCA, "new-ca", false, "create a new CA if the database's PVCs remain but its CA is lost. Every "+
+		"client then needs a new certificate")
+	cmd.MarkFlagsRequiredTogether("ca-certificate", "ca-key")
+	cmd.MarkFlagsMutuallyExclusive("ca-certificate", "new-ca")
 	addChangeFlags(cmd, &r.approval)
 }
 
 // runRecovery plans and runs the request. prepare is called with the topology, before any cluster is contacted.
 func (r *recoveryRun) runRecovery(ctx context.Context, c changeRequest, prepare func(session.TopologyFile) error) error {
+	if err := r.validatePlanOptions(false); err != nil {
+		return err
+	}
 	c.approvalOptions, r.request.Prompts = r.approval, !r.approval.autoApprove && !r.approval.dryRun
 	c.buildPlan = func(ctx context.Context) (preparedPlan, error) {
 		file, err := r.session.ReadTopology(ctx)
@@ -79,6 +94,9 @@ func (r *recoveryRun) planRecovery(ctx context.Context, file session.TopologyFil
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("--confirm-unfenced: %q is not one of the lost clusters", others[0])),
 			"pass the names of clusters, not regions. Without the flag, the plan lists the clusters that need it")
 	}
+	if err := r.useSavedCA(ctx); err != nil {
+		return err
+	}
 	p.clusters.SnapshotFile, p.clusters.SnapshotDigest = r.snapshotFile, r.request.Snapshot
 	p.plan = p.clusters.BuildPlan(ctx, p.observed, func(in planner.Input) *planner.Plan { return planner.BuildRecovery(in, r.request) })
 	if recovery := p.plan.Recovery; !recovery.ReplacesData {
@@ -93,6 +111,17 @@ func (r *recoveryRun) planRecovery(ctx context.Context, file session.TopologyFil
 			"member list no longer applies. Commit that change")
 	}
 	return nil
+}
+
+func (r *recoveryRun) useSavedCA(ctx context.Context) error {
+	saved, err := r.savedCA.readUserProvidedCA()
+	if err != nil || saved == nil {
+		return err
+	}
+	if err := requireBuiltInCA(r.prepared.clusters); err != nil {
+		return err
+	}
+	return r.prepared.clusters.UseSavedCA(ctx, saved, r.prepared.observed)
 }
 
 // withDynamicMembership edits the topology in memory if its database has a static member list that quorate renders.
@@ -140,6 +169,13 @@ func (r *recoveryRun) reportResult(ctx context.Context) {
 		if recovery.Overwrites {
 			lines = append(lines, "The previous volumes are retained: `quorate volumes` lists them.")
 		}
+	}
+	if recovery.NewCA {
+		lines = append(lines, "The database has a new CA. Give every client a new certificate and ca.crt with `quorate certs client NAME`.")
+	}
+	if recovery.Controller != "" && r.planOptions.GitOpsSuspended {
+		lines = append(lines, "Keep "+recovery.Controller+" suspended until you have committed the output of `quorate render` for the "+
+			"resulting deployment. See \"Under Argo CD or Flux\" in docs/guides/disaster-recovery.md.")
 	}
 	if len(r.prepared.plan.Leavers) > 0 {
 		lines = append(lines, "Next: take a backup with `quorate backup create FILE`. Then replace the lost clusters in "+

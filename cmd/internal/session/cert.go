@@ -1,10 +1,13 @@
 package session
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net"
 
 	"quorate.dev/quorate/cmd/internal/certissuer"
+	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -51,4 +54,23 @@ func (w *Clusters) RequestCertRotation(ctx context.Context, r planner.Rotation, 
 	}
 	w.PartialInput.Rotation, w.caState.Next = r, next
 	return w.Observe(ctx, true)
+}
+
+// UseSavedCA makes a restore or recovery issue the certificates from a saved CA. It never replaces a CA that a cluster stores.
+func (w *Clusters) UseSavedCA(ctx context.Context, saved *certificates.CA, observed []planner.Observation) error {
+	if err := NewCertificateIssuer(w).ValidateUserCA(saved); err != nil {
+		return err
+	}
+	w.caState.Saved, w.alwaysDiscoverCA = saved, true
+	w.discoverCAIfNeeded(ctx, planner.WithoutRemovedClusters(w.PlanInput(observed)).Observed)
+	switch ca := w.PartialInput.CA; {
+	case ca.Supplied:
+		return nil
+	case ca.Kept == "":
+		return fmt.Errorf("cannot compare the saved CA with the clusters' CA (nothing was changed): %s", cmp.Or(ca.Problem, ca.Unread))
+	default:
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("--ca-certificate: %s already stores a different CA", ca.KeptIn[0])),
+			"re-run the command without --ca-certificate and --ca-key. To switch to the saved CA afterwards, pass them to `quorate "+
+				"certs rotate --ca`")
+	}
 }

@@ -47,6 +47,10 @@ func (s *Status) adjustResumeCommand(next string, r regions.KnownRun, changes []
 	if r.Command == "quorate replace" && len(slices.DeleteFunc(slices.Clone(changes), others)) > 1 {
 		return "quorate replace --all"
 	}
+	if slices.ContainsFunc(changes, func(c regions.Change) bool { return c.Kind == regions.ChangeRestoreUndone }) ||
+		r.Command == "quorate backup restore" && s.Restore != nil && s.Restore.Undone && s.Restore.run == r.ID {
+		return "quorate backup restore --undo" // a restore would replace the data that the undo has brought back
+	}
 	predatesExpansion := s.topology.Spec.Advertised != "" && slices.ContainsFunc(s.Clusters,
 		func(c ClusterStatus) bool { return c.PendingRemoval })
 	if next == "quorate apply" && predatesExpansion && r.Sets != "" && r.Sets != s.DesiredDigest {

@@ -23,6 +23,8 @@ type RestoreStatus struct {
 	Revision      int64             `json:"revision"`
 	Keys          int64             `json:"keys"`
 	StartRevision int64             `json:"start_revision"`
+	// run is the last run that worked on it.
+	run string
 }
 
 // newRestoreStatus returns nil if no cluster records a restore.
@@ -39,6 +41,7 @@ func newRestoreStatus(states []regions.ClusterState) *RestoreStatus {
 		return nil
 	}
 	out := &RestoreStatus{ID: latest.ID, Phase: latest.Phase, Time: latest.At.UTC(), Undone: latest.Undone, Snapshot: latest.Snapshot}
+	out.run = latest.Run
 	if data := latest.Data; data != nil {
 		out.From, out.Revision, out.Keys, out.StartRevision = data.From, data.Revision, data.Keys, data.StartRevision
 	}

@@ -1,0 +1,80 @@
+package fleet
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/planner"
+)
+
+const etcdImagePatched = "example.com/etcd:v3.6.17"
+
+// crashOnImage makes every container with this image crash, now and whenever it starts, in the given clusters.
+func (f *testSimulator) crashOnImage(image string, clusters ...string) {
+	f.mutateLocked(func() {
+		f.opts.crashingImage = image
+		for _, name := range clusters {
+			for _, p := range f.clusters[name].pods {
+				p.failContainer(reasonCrashLoop)
+			}
+		}
+	})
+	time.Sleep(time.Minute)
+}
+
+func TestApplyCorrectsTemplateOnWhichAllMembersCrash(t *testing.T) {
+	t.Parallel()
+	for _, ordered := range []bool{false, true} {
+		for killedAt := range 4 {
+			t.Run(fmt.Sprintf("ordered=%t/killed=%d", ordered, killedAt), func(t *testing.T) {
+				opts := defaultOptions()
+				opts.ordered = ordered
+				runSimulation(t, opts, func(f *testSimulator) {
+					corrected := fiveMemberEtcd().withImage(etcdImagePatched)
+					f.mustApply(fiveMemberEtcd(), "install")
+					f.crashOnImage(etcdImageV1, rolloutOrder...)
+					if killedAt > 0 {
+						killed := f.prepareApply(corrected, "killed")
+						killed.fault = crashPoint{"set-rollout", killedAt}.injectFault(faultCrashAfterWrite)
+						if err := killed.executePlan(); !killed.crashed {
+							t.Fatalf("the run was not killed: %v", err)
+						}
+						time.Sleep(time.Minute)
+					}
+					f.mustApply(corrected, "correct")
+					f.assertConverged(corrected)
+				})
+			})
+		}
+	}
+}
+
+// The member that still runs is updated last, under the simulator's invariants for a serving replica.
+func TestCrashLoopRepairRestartsOnlyCrashingPods(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		corrected := threeMemberEtcd().withImage(etcdImagePatched)
+		f.mustApply(threeMemberEtcd(), "install")
+		f.crashOnImage(etcdImageV1, eastOnly...)
+		f.mustApply(corrected, "correct")
+		if got := f.disruptedReplicas(); len(got) != 1 || got[0] != east0 {
+			t.Errorf("the serving replicas %v were restarted, want only %s", got, east0)
+		}
+		f.assertConverged(corrected)
+	})
+}
+
+func TestCrashLoopRepairKeepsTheVersionChecks(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := threeMemberEtcd()
+		f.mustApply(w, "install")
+		f.crashOnImage(etcdImageV1, rolloutOrder...)
+		f.assertRefused(f.prepareApply(w.withImage("example.com/etcd:v3.8.0"), "skip"), "skipped-version")
+		older := w.withImage("example.com/etcd:v3.5.30")
+		f.assertRefused(f.prepareApply(older, "downgrade"), "incompatible-image")
+		_, assumed := f.prepareApplyWithFlags(older, "assumed", func(in *planner.Input) { in.AssumeSafe = []string{"data-version"} })
+		f.mustRun(assumed)
+	})
+}

@@ -1,0 +1,63 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/regions"
+)
+
+// A normal repair waits for each replica to become ready. That never happens if so many replicas crash that the database has no quorum,
+// so those are only required to run until all have the desired pod template.
+
+// crashingWithoutQuorum returns the outdated replicas that cannot start, if there are several and too few others are ready for a quorum.
+func (ps *planState) crashingWithoutQuorum() []replica {
+	var out []replica
+	for _, p := range ps.allPools() {
+		for _, ordinal := range p.outdatedOrdinals() {
+			pod := p.findPod(ordinal)
+			isBeingReplaced := ordinal >= p.live.Partition && ordinal < p.live.Replicas && (pod == nil || pod.Terminating)
+			if r := (replica{p, ordinal}); !r.needsMembershipChange() && (isBeingReplaced || replicas.IsCrashing(pod, ps.Now)) {
+				out = append(out, r)
+			}
+		}
+	}
+	anyCrashes := slices.ContainsFunc(out, func(r replica) bool { return replicas.IsCrashing(r.pool.findPod(r.ordinal), ps.Now) })
+	if len(out) < 2 || !anyCrashes ||
+		HasQuorum(regions.ObservedMembership(ps.fullTopology, ps.clusterStates, regions.SurplusCountsAsMember)) {
+		return nil
+	}
+	return out
+}
+
+// updateCrashingReplicas adds the repairs that do not wait for readiness, and returns the remaining ones.
+func updateCrashingReplicas(b *planBuilder, stuck []stuckReplica) []stuckReplica {
+	for _, r := range lists.Filter(stuck, func(r stuckReplica) bool { return r.lacksQuorum }) {
+		step := updateStep(r.replica, "the pod cannot start and the database has no quorum, so the step does not wait for readiness")
+		step.Payload.Condition, b.lowered[r.pool] = ConditionRunning, true
+		b.chainStep(b.withFaultTolerance(step))
+	}
+	return lists.Filter(stuck, func(r stuckReplica) bool { return !r.lacksQuorum })
+}
+
+// refuseUnverifiedDowngrade refuses to start crashing replicas on an older version while no replica can report the version of the data.
+// Returning to the last template that was completely rolled out needs no such report.
+func refuseUnverifiedDowngrade(ps *planState, b *planBuilder) {
+	if b.running != nil || ps.DataVersion != "" || slices.Contains(ps.AssumeSafe, checkDataVersion) || !ps.dependsOnDataVersion() {
+		return
+	}
+	for _, r := range ps.crashingWithoutQuorum() {
+		change := imageChange{ps.imageOfRevision(r.pool.live, r.pool.live.CurrentRevision), ps.desiredImage(r.pool)}
+		if isMinorDowngrade(change) {
+			b.addRefusal(Refusal{
+				Code: codeIncompatibleImage, Cluster: r.pool.cluster.name,
+				Message: fmt.Sprintf("cannot downgrade %s from %s to %s: no replica is running that could report the version of the data",
+					r.id(), regions.SafeValue(change.from), regions.SafeValue(change.to)),
+				Hint: "keep the current image until the replicas run again. " + hintAssumeDataVersion,
+			})
+			return
+		}
+	}
+}

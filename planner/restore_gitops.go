@@ -1,0 +1,81 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// A restore or recovery applies overlays that are not in Git yet, and needs stopped replicas to stay stopped.
+
+const hintRecoveryUnderGitOps = " (docs/guides/disaster-recovery.md, \"Under Argo CD or Flux\")"
+
+// conflictingGitOpsManagers returns the controllers' field managers whose values the overlays change. Suspending a controller does not
+// release its fields, so a recovery overwrites them; refuseReconciledRecovery requires the suspension.
+func conflictingGitOpsManagers(in Input) []string {
+	objects := lists.FlatMap(in.Observed, func(o Observation) []regions.ObjectState { return o.Objects })
+	return lists.Filter(lists.FlatMap(objects, func(o regions.ObjectState) []string { return conflictManagers(o.Conflicts) }),
+		isGitOpsManager)
+}
+
+// clusterController returns the GitOps controller that manages the deployment in a cluster, or "".
+func clusterController(o Observation) (controller string) {
+	for _, sts := range o.State.StatefulSets {
+		controller = cmp.Or(controller, sts.AppliedBy)
+	}
+	for _, object := range o.Objects {
+		if !object.Ref.IsBuiltinKind("Namespace") { // it may be managed separately
+			controller = cmp.Or(controller, object.AppliedBy)
+		}
+	}
+	return controller
+}
+
+// refuseReconciledRecovery requires --gitops-suspended where a running controller would undo a step of a restore, recovery or clean-up.
+func refuseReconciledRecovery(ps *planState, b *planBuilder) {
+	refuse := func(o Observation, danger, action string) {
+		if controller := clusterController(o); controller != "" && !ps.GitOpsSuspended {
+			b.addRefusal(Refusal{
+				Code: "gitops-not-suspended", Cluster: o.Cluster,
+				Message: fmt.Sprintf("%s manages the database in %s, and %s", controller, o.Cluster, danger),
+				Hint:    action + ", then re-run the command with --gitops-suspended" + hintRecoveryUnderGitOps,
+			})
+		}
+	}
+	const detach = "suspend that cluster's Application or Kustomization permanently, or delete it without deleting its objects"
+	for _, c := range ps.ClustersToCleanUp() {
+		refuse(c.Observed, "would recreate the StatefulSets that the clean-up deletes", detach)
+	}
+	recovery := b.plan.Recovery
+	if recovery == nil {
+		return
+	}
+	for _, l := range ps.lostClusters {
+		if slices.Contains(recovery.Stopped, l.Name) && isScaledByController(l.State) {
+			refuse(l.Observation, "would start the fenced replicas again, because it sets spec.replicas", detach)
+		}
+	}
+	const suspend = "suspend reconciliation in every remaining cluster"
+	for _, s := range ps.clusters {
+		switch o := s.observation; {
+		case clusterController(o) == "" || len(recovery.Members) == 0 && len(b.plan.Leavers) == 0:
+			continue
+		case recovery.ReplacesData && isScaledByController(s.state):
+			refuse(o, "would start replicas while their volumes are exchanged, because it sets spec.replicas", suspend)
+		case len(recovery.Members) > 0 && len(conflictingGitOpsManagers(Input{Observed: []Observation{o}})) > 0:
+			refuse(o, "would revert the objects that this plan changes", suspend)
+		}
+		recovery.Controller = clusterController(s.observation)
+		addNoteOnce(b, "merge nothing during this run. If you have suspended "+recovery.Controller+", resume it only after you have "+
+			"committed the output of `quorate render` for the resulting deployment"+hintRecoveryUnderGitOps)
+	}
+}
+
+func isScaledByController(state regions.ClusterState) bool {
+	return slices.ContainsFunc(state.StatefulSets, func(sts regions.StatefulSetState) bool {
+		return slices.ContainsFunc(sts.ReplicasManagers, isGitOpsManager)
+	})
+}
