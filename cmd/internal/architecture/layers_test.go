@@ -155,7 +155,11 @@ func restrictedLibraries() []restrictedLibrary {
 				"cmd/devtools/bench",
 			}, "only adapters talk to clusters",
 		},
-		{"sigs.k8s.io/kustomize/api", []string{"kustomize/build"}, "krusty changes process-wide state: one door, one lock"},
+		{
+			"sigs.k8s.io/kustomize/api",
+			[]string{"kustomize/build", "cmd/internal/e2e/flux"},
+			"krusty changes process-wide state: one door, one lock",
+		},
 		{
 			"github.com/miekg/dns",
 			[]string{"dns/*", "dns/dnstest/servers", "cmd/internal/e2e/..."},
