@@ -32,6 +32,9 @@ const (
 // EtcdVersions lists the etcd versions that have an image: two consecutive releases, for upgrade tests.
 func EtcdVersions() []string { return []string{"v3.6.16", "v3.7.3"} }
 
+// OlderEtcdVersion is built only on demand, for the soak tests.
+const OlderEtcdVersion = "v3.5.37"
+
 func multiCallComponentNames() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}
 }

@@ -234,7 +234,7 @@ func TestVersionConstantsMatchModuleFiles(t *testing.T) {
 	pins["metallb"] = metalLBModule + " " + MetalLBVersion
 	pins["nats"] = natsServerModule + " " + NATSVersion
 	pins["nats-previous"] = natsServerModule + " " + NATSPreviousVersion
-	for _, version := range EtcdVersions() {
+	for _, version := range append(EtcdVersions(), OlderEtcdVersion) {
 		pins[etcdModuleName(version)] = "go.etcd.io/etcd/server/v3 " + version
 	}
 	for _, version := range OlderKubernetesVersions() {

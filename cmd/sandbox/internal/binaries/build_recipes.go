@@ -138,16 +138,20 @@ func containersRuntimeBuildSteps(out string) []buildStep {
 		{description: "pause", dir: "src", command: goBuildCommand(out, "", "./pause")},
 	}
 	for _, version := range EtcdVersions() {
-		to := filepath.Join(out, "etcd-"+version)
-		for _, binary := range [][2]string{{"etcd", "server"}, {"etcdctl", "etcdctl"}, {"etcdutl", "etcdutl"}} {
-			steps = append(steps, buildStep{
-				description: binary[0] + " " + version + " (1 minute)", dir: moduleDir(etcdModuleName(version)),
-				command: []string{
-					"go", "build", "-ldflags", commonLDFlags,
-					"-o", filepath.Join(to, binary[0]), "go.etcd.io/etcd/" + binary[1] + "/v3",
-				},
-			})
-		}
+		steps = append(steps, etcdBuildSteps(out, version)...)
+	}
+	return steps
+}
+
+func etcdBuildSteps(out, version string) (steps []buildStep) {
+	for _, binary := range [][2]string{{"etcd", "server"}, {"etcdctl", "etcdctl"}, {"etcdutl", "etcdutl"}} {
+		steps = append(steps, buildStep{
+			description: binary[0] + " " + version + " (1 minute)", dir: moduleDir(etcdModuleName(version)),
+			command: []string{
+				"go", "build", "-ldflags", commonLDFlags,
+				"-o", filepath.Join(out, "etcd-"+version, binary[0]), "go.etcd.io/etcd/" + binary[1] + "/v3",
+			},
+		})
 	}
 	return steps
 }

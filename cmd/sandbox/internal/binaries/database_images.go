@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/images"
 )
 
-// DatabaseImage is an image for one of the example profiles. It is assembled on demand and never cached, because it contains files from
+// DatabaseImage is an image that only some tests need. It is assembled on demand and never cached, because it may contain files from
 // this machine's packages.
 type DatabaseImage struct {
 	Ref    string
@@ -23,7 +23,7 @@ type DatabaseImage struct {
 }
 
 // DatabaseNames lists the arguments that PrepareDatabaseImages accepts.
-func DatabaseNames() []string { return []string{"nats", "zookeeper"} }
+func DatabaseNames() []string { return []string{"nats", "older-etcd", "zookeeper"} }
 
 // PrepareDatabaseImages returns the images of a database, and builds its binaries if they are not cached.
 func PrepareDatabaseImages(ctx context.Context, database, cache string, sources fs.FS, progressOut io.Writer) ([]DatabaseImage, error) {
@@ -34,6 +34,12 @@ func PrepareDatabaseImages(ctx context.Context, database, cache string, sources 
 			return nil, err
 		}
 		return natsImages(ctx, set)
+	case "older-etcd":
+		set, err := EnsureOlderEtcd(ctx, cache, sources, progressOut)
+		if err != nil {
+			return nil, err
+		}
+		return []DatabaseImage{olderEtcdImage(set)}, nil
 	case "zookeeper":
 		image, err := zooKeeperImage(ctx)
 		if err != nil {
@@ -42,6 +48,25 @@ func PrepareDatabaseImages(ctx context.Context, database, cache string, sources 
 		return []DatabaseImage{image}, nil
 	}
 	return nil, fmt.Errorf("unknown database %q: use %s", database, strings.Join(DatabaseNames(), " or "))
+}
+
+// EnsureOlderEtcd is like Ensure for OlderEtcdVersion.
+func EnsureOlderEtcd(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
+	return buildRecipe{
+		name: "older-etcd", description: "etcd " + OlderEtcdVersion, typicalDuration: "about 1 minute",
+		sources: moduleFiles(etcdModuleName(OlderEtcdVersion)),
+		steps:   func(out string) []buildStep { return etcdBuildSteps(out, OlderEtcdVersion) },
+	}.ensureBuilt(ctx, cache, sources, progressOut)
+}
+
+func olderEtcdImage(set Set) DatabaseImage {
+	files := images.RootFS{}
+	for _, name := range []string{"etcd", "etcdctl", "etcdutl"} {
+		files[images.BinaryDir+"/"+name] = images.File{Mode: 0o755, Source: filepath.Join(set.Path("etcd-"+OlderEtcdVersion), name)}
+	}
+	return DatabaseImage{
+		Ref: EtcdImage(OlderEtcdVersion), Files: files, Config: images.Config{Cmd: []string{"etcd"}, Path: images.BinaryDir},
+	}
 }
 
 const natsServerModule = "github.com/nats-io/nats-server/v2"

@@ -52,9 +52,9 @@ func (a containerCommands) newLoadImageCommand() *cobra.Command {
 func (a containerCommands) newLoadDatabaseCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "load-database " + strings.Join(binaries.DatabaseNames(), "|"),
-		Short: "Build the images for an example profile and load them on every node",
+		Short: "Build the images of another database and load them on every node",
 		Long: "Build the images of a database, import them on every node and print their names.\n" +
-			"NATS is built from its Go modules, and ZooKeeper is copied from the Debian\npackages on this machine.",
+			"NATS and etcd are built from their Go modules, and ZooKeeper is copied from the\nDebian packages on this machine.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			// Build before locking the sandbox, so that other commands are not blocked.

@@ -94,7 +94,7 @@ func (a *app) withSandboxLock(ctx context.Context, do func() error) (err error) 
 }
 
 func (a *app) newBuildCommand() *cobra.Command {
-	var printPath, containers, light, nats bool
+	var printPath, containers, light, nats, olderEtcd bool
 	var kubernetes string
 	cmd := &cobra.Command{
 		Use:   "build",
@@ -111,6 +111,8 @@ func (a *app) newBuildCommand() *cobra.Command {
 				set, err = binaries.EnsureContainersRuntime(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
 			case light:
 				set, err = binaries.EnsureLightControlPlane(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
+			case olderEtcd:
+				set, err = binaries.EnsureOlderEtcd(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
 			case nats:
 				set, err = binaries.EnsureNATS(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
 			default:
@@ -125,8 +127,9 @@ func (a *app) newBuildCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&containers, "containers", false, "also build the containers runtime (about 3 more minutes the first time)")
 	cmd.Flags().BoolVar(&light, "light", false, "build only the binaries for `up --light` (about 9 minutes on two cores the first time)")
 	cmd.Flags().BoolVar(&nats, "nats", false, "build only the binaries for `load-database nats` (about a minute the first time)")
+	cmd.Flags().BoolVar(&olderEtcd, "older-etcd", false, "build only etcd "+binaries.OlderEtcdVersion+" (about a minute the first time)")
 	addKubernetesVersionFlag(cmd, &kubernetes)
-	cmd.MarkFlagsMutuallyExclusive("containers", "light", "nats", "kubernetes")
+	cmd.MarkFlagsMutuallyExclusive("containers", "light", "nats", "older-etcd", "kubernetes")
 	cmd.Flags().BoolVar(&printPath, "print-path", false, "print the directory of the binaries")
 	return cmd
 }
