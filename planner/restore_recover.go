@@ -79,6 +79,7 @@ func (r *recoveryPlanner) rebuildFromSurvivors(ps *planState, b *planBuilder) {
 		return
 	}
 	if !op.isStaged() {
+		op.addTrialStep(b)
 		op.addBeginStep(b)
 		noteExpectedRevision(ps, b)
 	}
@@ -92,6 +93,15 @@ func (r *recoveryPlanner) rebuildFromSurvivors(ps *planState, b *planBuilder) {
 	op.addStageStep(b)
 	op.addAttachSteps(b)
 	r.startRestoredDatabase(op, b)
+}
+
+// addTrialStep tests the staging step's PVCs and pods while the survivors still run and can be backed up. It precedes the record of the
+// recovery, so its failure blocks no other run.
+func (op *restoreOperation) addTrialStep(b *planBuilder) {
+	b.chainStep(Step{
+		ID: "restore/trial", Kind: KindStageVolumes, Summary: "Provision the staging PVCs, and test the helper pods",
+		Why: "no replica is stopped if this fails", Payload: Payload{Trial: true, Staged: op.stagingVolumes(true)},
+	})
 }
 
 func noteExpectedRevision(ps *planState, b *planBuilder) {

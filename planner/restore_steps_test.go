@@ -142,7 +142,7 @@ func TestRecoveryStepOrder(t *testing.T) {
 			want: "restore/begin " + stop + start + "restore/done",
 		},
 		"a recovery fences and retains before it reads": {
-			edit: (*recoveryFixture).loseMajority, want: "restore/begin " + fence + stop + "restore/stage " + start + finish,
+			edit: (*recoveryFixture).loseMajority, want: "restore/trial restore/begin " + fence + stop + "restore/stage " + start + finish,
 		},
 		"a resumed recovery does not read the volumes again": {
 			edit: func(f *recoveryFixture) { repairManually(f); f.recordRestore(regions.RestoreStarting) }, want: finish,
@@ -163,7 +163,7 @@ func TestRecoveryStepOrder(t *testing.T) {
 		},
 		"a kept side without a quorum is rebuilt": {
 			edit: func(f *recoveryFixture) { splitBrain(f); f.editReports("euw1", withoutLeader) },
-			want: "restore/begin " + fence + stop + "restore/stage " + start + finish,
+			want: "restore/trial restore/begin " + fence + stop + "restore/stage " + start + finish,
 		},
 		"the kept majority removes the member that left it": {
 			edit: func(f *recoveryFixture) { f.declareLost("euw1"); f.formOwnGroup("euw1"); f.request.ChoosesSide = true },
@@ -284,7 +284,8 @@ func TestRecoveryReadsEverySurvivingVolume(t *testing.T) {
 	f.editReports("usw1", func(r *regions.ReplicaReport) { r.Revision = 70 })
 	p := f.buildPlan()
 	assert.Equal(t, len(p.Refusals), 0)
-	stage := p.Steps[slices.IndexFunc(p.Steps, func(s planner.Step) bool { return s.Kind == planner.KindStageVolumes })]
+	stage := p.Steps[slices.IndexFunc(p.Steps, func(s planner.Step) bool { return s.ID == "restore/stage" })]
+	assert.DeepEqual(t, p.Steps[0].Payload, planner.Payload{Trial: true, Staged: stage.Payload.Staged})
 	assert.DeepEqual(t, lists.Map(stage.Payload.Staged, regions.RetainedVolumeRef.RetainedPVCName),
 		[]string{"staged-data-bank-0-v" + p.Recovery.ID, "staged-data-bank-1-v" + p.Recovery.ID})
 	assert.DeepEqual(t, p.Recovery.Members, []regions.ReplicaID{mustParseReplicaID(t, "use1/bank-0")})

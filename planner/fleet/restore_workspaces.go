@@ -54,6 +54,9 @@ func (p workspacesPort) Start(ctx context.Context, w rollout.Workspace) error {
 			return fmt.Errorf("%w: the previous helper pod for %s is terminating", rollout.ErrConflict, name)
 		}
 		if c.workspaces[name] == nil {
+			if err := c.admitRequest("create", "pods", name); err != nil {
+				return err
+			}
 			pod := &fakeWorkspace{Workspace: w}
 			c.workspaces[name] = pod
 			c.runAfter(c.sim.randomDelay(c.sim.opts.startTime), func() { pod.startIfMountable(c) })
@@ -66,6 +69,9 @@ func (p workspacesPort) Start(ctx context.Context, w rollout.Workspace) error {
 func (w *fakeWorkspace) startIfMountable(c *fakeCluster) {
 	staging, source := c.retainedPVCs[w.Staged.RetainedPVCName()], c.retainedPVCs[w.Source]
 	if staging == nil || w.Source != "" && (source == nil || source.volume.deleted || source.volume.lostNode != "") {
+		return
+	}
+	if v := c.pvs[w.SourceVolume]; v != nil && v.lostNode != "" {
 		return
 	}
 	w.running, staging.pending = true, false
@@ -104,6 +110,21 @@ func (p workspacesPort) runCommand(ctx context.Context, w rollout.Workspace, op 
 
 func (p workspacesPort) deleteSnapshot(ctx context.Context, w rollout.Workspace) error {
 	return p.runCommand(ctx, w, "delete-snapshot", func(pod *fakeWorkspace) error { pod.snapshot = nil; return nil })
+}
+
+func (p workspacesPort) TestTools(ctx context.Context, w rollout.Workspace) error {
+	return p.runTest(ctx, w, "test-tools")
+}
+
+func (p workspacesPort) TestSnapshot(ctx context.Context, w rollout.Workspace) error {
+	return p.runTest(ctx, w, "test-snapshot")
+}
+
+// runTest fails if a scenario denies "exec" of the operation.
+func (p workspacesPort) runTest(ctx context.Context, w rollout.Workspace, op string) error {
+	return p.runCommand(ctx, w, op, func(*fakeWorkspace) error {
+		return p.sim.clusters[w.Staged.Replica.Cluster].admitRequest("exec", op, w.Staged.RetainedPVCName())
+	})
 }
 
 func (p workspacesPort) Export(ctx context.Context, w rollout.Workspace) (report regions.VolumeReport, err error) {

@@ -1,11 +1,13 @@
 package fleet
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
 
@@ -113,6 +115,55 @@ func TestSecondRestoreIsNotMistakenForTheFirst(t *testing.T) {
 	}
 }
 
+func TestObstacleIsFoundBeforeAnythingStops(t *testing.T) {
+	t.Parallel()
+	for rule, request := range map[admissionRule]planner.RecoveryRequest{
+		{"east", "create", "pods"}:                   recoverRequest(eastOnly...),
+		{"east", "create", "persistentvolumeclaims"}: recoverRequest(eastOnly...),
+		{"east", "exec", "test-tools"}:               recoverRequest(eastOnly...),
+		{"east", "exec", "test-snapshot"}:            restoreRequest("second", eastOnly...),
+	} {
+		runDisaster(t, 1, threeMemberEtcd(), func(d *disaster) {
+			d.install()
+			d.killMembers(eastOnly...)
+			d.mutateLocked(func() { d.deniedRequests = map[admissionRule]bool{rule: true} })
+			if err := d.prepareRecovery(request, "denied").executePlan(); !errors.Is(err, rollout.ErrDenied) {
+				t.Fatalf("%v: the run ended with %v", rule, err)
+			}
+			d.assertNothingStopped(rolloutOrder...)
+			d.mutateLocked(func() { clear(d.deniedRequests) })
+			d.mustRecover(request, "again")
+			d.assertServes(d.file.withoutLostClusters(eastOnly...), "a b")
+		})
+	}
+}
+
+func (d *disaster) assertNothingStopped(clusters ...string) {
+	d.t.Helper()
+	d.readLocked(func() {
+		for _, name := range clusters {
+			if c := d.clusters[name]; len(c.pods) == 0 || c.stateConfigMap.Restore != nil {
+				d.t.Errorf("%s has %d pods and the record %+v", name, len(c.pods), c.stateConfigMap.Restore)
+			}
+		}
+	})
+}
+
+func TestRestoreIntoNewClustersStartsAboveAnEarlierRestore(t *testing.T) {
+	t.Parallel()
+	var revisions []int64
+	for _, delay := range []time.Duration{0, 10 * time.Minute} { // every simulation starts at the same time
+		runDisaster(t, 1, threeMemberEtcd(), func(d *disaster) {
+			time.Sleep(delay)
+			d.mustRecover(restoreRequest("first"), "restore")
+			revisions = append(revisions, d.restoreRecords(nil)[0].Data.StartRevision)
+		})
+	}
+	if revisions[1] < revisions[0]+1_000_000 {
+		t.Errorf("the restores start at revisions %v", revisions)
+	}
+}
+
 func TestRecoverySkipsUnmountableVolume(t *testing.T) {
 	t.Parallel()
 	runDisaster(t, 1, fiveMemberEtcd(), func(d *disaster) {
@@ -121,6 +172,7 @@ func TestRecoverySkipsUnmountableVolume(t *testing.T) {
 		if d.prepareRecovery(request, "stuck").executePlan() == nil {
 			t.Fatal("the most recent volume was skipped silently")
 		}
+		d.assertNothingStopped("east")
 		request.SkipVolumes = []regions.ReplicaID{east1}
 		d.mustRecover(request, "skip")
 		d.assertServes(d.file.withoutLostClusters(eastOnly...), "a b")

@@ -39,6 +39,9 @@ func (l lockCheckedPorts) wrapWriters() Ports {
 	p.Disposal, p.Resizing, p.Withdrawal = lockCheckedVolumeDiscarder{l}, lockCheckedVolumeExpander{l}, lockCheckedClusterCleaner{l}
 	p.Workspaces, p.Attacher = lockCheckedWorkspaces{l}, lockCheckedAttacher{l}
 	p.Services, p.Hairpin = lockCheckedLoadBalancers{l}, lockCheckedLoadBalancers{l}
+	if tester, ok := l.ports.Workspaces.(WorkspaceTester); ok {
+		p.Workspaces = lockCheckedWorkspaceTester{lockCheckedWorkspaces{l}, tester}
+	}
 	if p.Retention != nil { // steps test this port for nil
 		p.Retention = lockCheckedRetainedPVs{l}
 	}
@@ -257,6 +260,19 @@ func (l lockCheckedWorkspaces) Restore(ctx context.Context, w Workspace, p Resto
 
 func (l lockCheckedWorkspaces) Stop(ctx context.Context, cluster string) (bool, error) {
 	return withLock(l.lock, func() (bool, error) { return l.ports.Workspaces.Stop(ctx, cluster) })
+}
+
+type lockCheckedWorkspaceTester struct {
+	lockCheckedWorkspaces
+	tester WorkspaceTester
+}
+
+func (l lockCheckedWorkspaceTester) TestTools(ctx context.Context, w Workspace) error {
+	return l.write(func() error { return l.tester.TestTools(ctx, w) })
+}
+
+func (l lockCheckedWorkspaceTester) TestSnapshot(ctx context.Context, w Workspace) error {
+	return l.write(func() error { return l.tester.TestSnapshot(ctx, w) })
 }
 
 type lockCheckedAttacher struct{ lockCheckedPorts }

@@ -12,6 +12,8 @@ type Workspace struct {
 	Staged regions.RetainedVolumeRef
 	// Source is a retained PVC that the pod also mounts, read-only. It is empty if the data comes from elsewhere.
 	Source string
+	// SourceVolume is the PV of Source. In a trial, it is set without Source: the pod then runs on a node that could mount the PV.
+	SourceVolume string
 }
 
 // WorkspaceStatus is the state of a started Workspace.
@@ -51,6 +53,14 @@ type Workspaces interface {
 	// Stop deletes the pods of all the deployment's workspaces in a cluster, including those of earlier runs. It reports whether they
 	// are gone. Staging PVCs remain.
 	Stop(ctx context.Context, cluster string) (gone bool, err error)
+}
+
+// WorkspaceTester is an optional interface of Workspaces. Its tests run in a started workspace, before any replica is stopped.
+type WorkspaceTester interface {
+	// TestTools runs the commands of Export and Restore on an empty database.
+	TestTools(ctx context.Context, w Workspace) error
+	// TestSnapshot checks that the workspace's image can serve the loaded snapshot, which remains loaded.
+	TestSnapshot(ctx context.Context, w Workspace) error
 }
 
 // VolumeAttacher gives a staged or retained volume the PVC name of its replica.

@@ -14,12 +14,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// revisionBump is added to the highest revision known. It covers the writes that quorate has not seen: more than a week of 1,500 writes
-// per second (etcd.io, "Disaster recovery", suggests the same number).
-const revisionBump = 1_000_000_000
+// startRevision returns a revision above all that clients may have seen, of which known is the highest that quorate has seen.
+//
+// After the loss of all clusters, nothing records an earlier restore. So the result is the Unix time in microseconds, which grows faster
+// than any database's revision, and is exact in a JSON number. Adding to it would put it ahead of the next restore's clock.
+func startRevision(known int64, now time.Time) int64 {
+	if now.Add(-time.Second).UnixMicro() > known {
+		return now.UnixMicro()
+	}
+	// This clock or an earlier one is wrong. Cover more than a week of 1,500 writes per second, as etcd.io ("Disaster recovery") suggests.
+	return known + 1_000_000_000
+}
 
 // stageVolumesStep restores the data onto a staging PVC for every member, and verifies it. It records the volumes only once all are
-// verified, so after a crash it starts again.
+// verified, so after a crash it starts again. A trial only provisions the PVCs and tests the pods, and records nothing.
 type stageVolumesStep struct{ stepBase }
 
 func (s stageVolumesStep) performStep(ctx context.Context) (err error) {
@@ -35,12 +43,19 @@ func (s stageVolumesStep) performStep(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	data, err := s.fillStagingVolumes(ctx, seen, workspaces)
+	var data regions.RestoredData
+	if err = s.startWorkspaces(ctx, workspaces); err == nil {
+		if s.step.Payload.Trial {
+			err = s.testWorkspaces(ctx, workspaces, "run the database's tools", WorkspaceTester.TestTools)
+		} else {
+			data, err = s.fillStagingVolumes(ctx, seen, workspaces)
+		}
+	}
 	if err != nil {
 		s.abandonWorkspaces(ctx)
 		return err
 	}
-	if err := s.stopWorkspaces(ctx, s.run.activeClusters()); err != nil {
+	if err := s.stopWorkspaces(ctx, s.run.activeClusters()); err != nil || s.step.Payload.Trial {
 		return err
 	}
 	return s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
@@ -67,6 +82,9 @@ func (s stageVolumesStep) plannedWorkspaces(seen clusterSnapshot) ([]Workspace, 
 			if !readsVolume || previous.Claim != staged.Claim {
 				continue
 			}
+			if w.SourceVolume = previous.Volume; s.step.Payload.Trial {
+				continue // the replica may still be using it
+			}
 			at := slices.IndexFunc(state.Kept, func(k regions.RetainedVolume) bool { return k.Volume == previous.Volume && !k.Terminating })
 			if at < 0 {
 				return nil, hintedError{
@@ -77,7 +95,7 @@ func (s stageVolumesStep) plannedWorkspaces(seen clusterSnapshot) ([]Workspace, 
 			}
 			w.Source = state.Kept[at].Claim
 		}
-		if w.Source != "" || slices.Contains(s.run.plan.Recovery.Members, staged.Replica) {
+		if w.SourceVolume != "" || slices.Contains(s.run.plan.Recovery.Members, staged.Replica) {
 			out = append(out, w)
 		}
 	}
@@ -92,13 +110,25 @@ func (s stageVolumesStep) ofMembers(workspaces []Workspace) []Workspace {
 	return lists.Filter(workspaces, func(w Workspace) bool { return slices.Contains(s.run.plan.Recovery.Members, w.Staged.Replica) })
 }
 
-// fillStagingVolumes sets the PV name in each workspace.
+// testWorkspaces runs a test in all workspaces in parallel.
+func (s stageVolumesStep) testWorkspaces(ctx context.Context, all []Workspace, operation string,
+	test func(WorkspaceTester, context.Context, Workspace) error,
+) error {
+	tester, ok := s.run.Workspaces.(WorkspaceTester)
+	if !ok {
+		s.emitNote("not checked whether the helper pods can " + operation)
+		return nil
+	}
+	s.reportWait("the helper pods to " + operation)
+	_, err := s.inAllIdentically(ctx, all, operation, func(ctx context.Context, w Workspace) (regions.SnapshotInfo, error) {
+		return regions.SnapshotInfo{}, test(tester, ctx, w)
+	})
+	return err
+}
+
 func (s stageVolumesStep) fillStagingVolumes(ctx context.Context, seen clusterSnapshot, all []Workspace) (regions.RestoredData, error) {
 	var data regions.RestoredData
-	err := s.startWorkspaces(ctx, all)
-	if err != nil {
-		return data, err
-	}
+	var err error
 	var from *Workspace
 	if s.run.plan.Recovery.Snapshot == "" {
 		if from, data.Revision, err = s.chooseSurvivor(ctx, seen, all); err != nil {
@@ -112,11 +142,14 @@ func (s stageVolumesStep) fillStagingVolumes(ctx context.Context, seen clusterSn
 		func(ctx context.Context, w Workspace) (regions.SnapshotInfo, error) {
 			return s.run.Workspaces.Load(ctx, w, from)
 		})
+	if err == nil && from == nil { // an export has already run the image on the data
+		err = s.testWorkspaces(ctx, members, "start the database on the snapshot", WorkspaceTester.TestSnapshot)
+	}
 	if err != nil {
 		return data, err
 	}
 	data.Revision, data.Keys = max(data.Revision, loaded.Revision), loaded.Keys
-	data.StartRevision = max(data.Revision, s.run.plan.Recovery.SeenRevision) + revisionBump
+	data.StartRevision = startRevision(max(data.Revision, s.run.plan.Recovery.SeenRevision), s.run.Now())
 	parameters := RestoreParameters{
 		MemberList: kustomize.BootstrapMemberList(regions.WithoutRemovedClusters(s.run.Topology), s.run.Profile).List,
 		Token:      s.run.plan.Deployment + "-" + s.run.plan.Recovery.ID, Bump: data.StartRevision - loaded.Revision,
@@ -143,14 +176,18 @@ func describeWorkspaces(all []Workspace) string {
 	return strings.Join(lists.Map(all, func(w Workspace) string { return w.Staged.Replica.String() }), ", ")
 }
 
-// startWorkspaces first deletes the pods of an earlier run, in which a command may still be writing.
+// startWorkspaces sets the PV name in each workspace. It first deletes the pods of an earlier run, in which a command may still be writing.
 func (s stageVolumesStep) startWorkspaces(ctx context.Context, all []Workspace) error {
 	if err := s.stopWorkspaces(ctx, s.run.activeClusters()); err != nil {
 		return err
 	}
 	for _, w := range all {
 		if err := s.run.Workspaces.Start(ctx, w); err != nil {
-			return withHintIfDenied(fmt.Errorf("cannot start the helper pod for %s: %w", w.Staged.Replica, err),
+			err = fmt.Errorf("cannot start the helper pod for %s: %w", w.Staged.Replica, err)
+			if w.SourceVolume != "" && !errors.Is(err, ErrDenied) {
+				return hintedError{err, "re-run the command. " + skipVolumeHint(w.Staged.Replica)}
+			}
+			return withHintIfDenied(err,
 				"allow the denied request, then re-run the command. A ResourceQuota must fit a second PVC and pod for every replica")
 		}
 	}
@@ -158,7 +195,8 @@ func (s stageVolumesStep) startWorkspaces(ctx context.Context, all []Workspace) 
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
-			hint = "find out why the helper pod does not start (kubectl describe pod), then re-run the command"
+			hint = "find out why the helper pod does not start (kubectl describe pod), then re-run the command. If its staging PVC " +
+				"is in the wrong availability zone, first delete it with `quorate volumes delete`"
 			for i, w := range all {
 				status, err := s.run.Workspaces.Status(ctx, w)
 				if err != nil {
@@ -167,7 +205,7 @@ func (s stageVolumesStep) startWorkspaces(ctx context.Context, all []Workspace) 
 				if all[i].Staged.Volume = status.Volume; status.Pending == "" {
 					continue
 				}
-				if missing = append(missing, status.Pending); w.Source != "" && len(missing) == 1 {
+				if missing = append(missing, status.Pending); w.SourceVolume != "" && len(missing) == 1 {
 					hint += ". " + skipVolumeHint(w.Staged.Replica)
 				}
 			}
@@ -211,6 +249,9 @@ func (s stageVolumesStep) abandonWorkspaces(ctx context.Context) {
 func (s stageVolumesStep) inAllIdentically(ctx context.Context, all []Workspace, operation string,
 	do func(context.Context, Workspace) (regions.SnapshotInfo, error),
 ) (regions.SnapshotInfo, error) {
+	if len(all) == 0 {
+		return regions.SnapshotInfo{}, nil
+	}
 	results := make([]regions.SnapshotInfo, len(all))
 	group, ctx := s.run.Clock.GroupWithContext(ctx)
 	for i, w := range all {
