@@ -15,6 +15,13 @@ type Snapshots struct {
 	Checksum SnapshotChecksum `yaml:"checksum"`
 	// Save writes a snapshot of the running replica {host} to {file}.
 	Save Hook `yaml:"save"`
+	// Size is an optional query of the running replica {host}. Its value is the size of a snapshot in bytes.
+	Size *Hook `yaml:"size"`
+	// CountKeys is an optional command that prints the number of keys in {file}. It replaces the count of Status, unless the helper
+	// image is too old to run it.
+	CountKeys *Hook `yaml:"countKeys"`
+	// Versions is optional. Without it, a version mismatch cannot be told from damaged data.
+	Versions *SnapshotVersions `yaml:"versions"`
 	// Status checks {file}, which is a snapshot or the DataFile of a data directory.
 	Status SnapshotStatus `yaml:"status"`
 	// Restore creates the data directory {dataDir} from {file}. AfterRestore then runs on that directory. Both must be deterministic,
@@ -27,6 +34,15 @@ type Snapshots struct {
 	Required []string `yaml:"required"`
 	// Server is a temporary server that reads a data directory.
 	Server SnapshotServer `yaml:"server"`
+}
+
+// SnapshotVersions finds the minor versions, such as 3.6, of the image and the data. An image cannot run the data of a later version.
+type SnapshotVersions struct {
+	// Image and Data are commands whose values are the versions of the image and of {file}. Data may yield no value.
+	Image Hook `yaml:"image"`
+	Data  Hook `yaml:"data"`
+	// Rejected is a regular expression that captures the data's version in the output of a server that cannot run it.
+	Rejected string `yaml:"rejected"`
 }
 
 // ChecksumSHA256Trailer is the format of a file that ends with the SHA-256 digest of all preceding bytes.
@@ -54,6 +70,9 @@ type SnapshotServer struct {
 	// Start runs the server on {dataDir}, with the variables in Env. Its timeout is how long the server may take to accept clients.
 	Start Hook     `yaml:"start"`
 	Env   []string `yaml:"env"`
+	// TrialArguments are appended to Start in tests whose data is discarded. They must make the server bootstrap a database if {dataDir}
+	// is empty. Without them, a recovery cannot test the commands before it stops the replicas.
+	TrialArguments []string `yaml:"trialArguments"`
 	// User is the database's administrator. The directory {tls} has a throwaway self-signed certificate for that user and for 127.0.0.1,
 	// in the files tls.crt and tls.key.
 	User string `yaml:"user"`
@@ -117,7 +136,16 @@ func (s *Snapshots) validate(fieldPath string, port int) []error {
 	commands := map[string]*Hook{
 		"save": &s.Save, "status": &s.Status.Hook, "status.internalKeys": s.Status.InternalKeys, "restore": &s.Restore,
 		"server.start": &s.Server.Start, "server.status": &s.Server.Status, "server.save": &s.Server.Save,
-		"server.storedIndex": &s.Server.StoredIndex, "server.read": &s.Server.Read.Hook,
+		"server.storedIndex": &s.Server.StoredIndex, "server.read": &s.Server.Read.Hook, "size": s.Size, "countKeys": s.CountKeys,
+	}
+	var patterns [][2]string
+	if s.Size != nil {
+		patterns = append(patterns, [2]string{"size.value", s.Size.Value})
+	}
+	if v := s.Versions; v != nil {
+		commands["versions.image"], commands["versions.data"] = &v.Image, &v.Data
+		patterns = append(patterns, [2]string{"versions.image.value", v.Image.Value}, [2]string{"versions.data.value", v.Data.Value},
+			[2]string{"versions.rejected", v.Rejected})
 	}
 	for i := range s.AfterRestore {
 		commands[fmt.Sprintf("afterRestore[%d]", i)] = &s.AfterRestore[i]
@@ -127,7 +155,7 @@ func (s *Snapshots) validate(fieldPath string, port int) []error {
 			errs = append(errs, validateSnapshotCommand(fieldPath+"."+name, *h, port)...)
 		}
 	}
-	for _, p := range [][2]string{
+	for _, p := range slices.Concat(patterns, [][2]string{
 		{"status.revision", s.Status.Revision},
 		{"status.keys", s.Status.Keys},
 		{"server.read.revision", s.Server.Read.Revision},
@@ -136,7 +164,7 @@ func (s *Snapshots) validate(fieldPath string, port int) []error {
 		{"server.memberID", s.Server.MemberID},
 		{"server.corrupt", s.Server.Corrupt},
 		{"server.loggedIndex", s.Server.LoggedIndex},
-	} {
+	}) {
 		if re, err := regexp.Compile(p[1]); err != nil || re.NumSubexp() != 1 {
 			errs = append(errs, fmt.Errorf("%s.%s: %q is not a regular expression with exactly one capture group", fieldPath, p[0], p[1]))
 		}

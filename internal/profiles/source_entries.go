@@ -32,7 +32,7 @@ func (e Entry) Hash() string {
 func isCommandKey(key string) bool {
 	return slices.Contains([]string{
 		"argv", "http", "container", "connections", "env", "reload", "print", "statement", "example", "dryRun", "skip", "flag",
-		"unresolved",
+		"unresolved", "trialArguments",
 	}, key)
 }
 

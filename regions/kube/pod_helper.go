@@ -124,6 +124,15 @@ func (h helperPodClient) ReadStagingPVC(ctx context.Context, scope Scope, staged
 	return StagingPVC{Volume: volume, WasEmpty: pvc.Annotations[annotationWasEmpty] == volume || retention.Volume == volume}, nil
 }
 
+// ReadPV returns a PersistentVolume.
+func (h helperPodClient) ReadPV(ctx context.Context, name string) (pv *corev1.PersistentVolume, err error) {
+	err = h.doRead(ctx, "get PersistentVolume/"+regions.SafeValue(name), func(ctx context.Context) (err error) {
+		pv, err = h.clientset.CoreV1().PersistentVolumes().Get(ctx, name, metav1.GetOptions{})
+		return err
+	})
+	return pv, err
+}
+
 // MarkStagingPVCEmpty records that the PV of a staging PVC had no data directory.
 func (h helperPodClient) MarkStagingPVCEmpty(ctx context.Context, scope Scope, staged regions.RetainedVolumeRef, volume string) error {
 	name := staged.RetainedPVCName()

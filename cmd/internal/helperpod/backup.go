@@ -34,6 +34,14 @@ const (
 	connectTimeout = time.Minute
 )
 
+const (
+	// smallSnapshot is the size up to which a snapshot and the quorate binary fit a default limit on ephemeral storage, such as the 1 GiB
+	// of GKE Autopilot.
+	smallSnapshot = 256 << 20
+	// storageOverhead covers the quorate binary and the logs.
+	storageOverhead = 512 << 20
+)
+
 // BackupClient is the part of a kube.Cluster that a Backup needs.
 type BackupClient interface {
 	Client
@@ -57,13 +65,19 @@ type Backup struct {
 // Stream saves a snapshot in a helper pod, has the database's tools check it, and copies it to out. It deletes the objects that it has
 // created, even if ctx is cancelled.
 func (b Backup) Stream(ctx context.Context, out io.Writer) (regions.SnapshotInfo, error) {
+	return b.streamWithStorage(ctx, out, 0)
+}
+
+// streamWithStorage uses a pod that requests this much ephemeral storage. A pod that requests none is replaced if it finds that the
+// database is large.
+func (b Backup) streamWithStorage(ctx context.Context, out io.Writer, storage int64) (regions.SnapshotInfo, error) {
 	var none regions.SnapshotInfo
 	replica, object, err := b.readReplica(ctx)
 	if err != nil {
 		return none, err
 	}
 	host := strings.TrimSuffix(planner.HostnameFromPod(b.Topology, b.Replica, object), ".")
-	pod, err := b.newPod(replica, host)
+	pod, err := b.newPod(replica, host, storage)
 	if err != nil {
 		return none, err
 	}
@@ -76,6 +90,16 @@ func (b Backup) Stream(ctx context.Context, out io.Writer) (regions.SnapshotInfo
 		return none, err
 	}
 	s := Snapshots{Pod: pod, Profile: planner.EffectiveProfileForPod(b.Topology, b.Profile, object)}
+	size, err := b.waitForSize(ctx, s, host)
+	if err != nil {
+		return none, err
+	}
+	if storage == 0 && size > smallSnapshot {
+		if err := pod.Delete(ctx); err != nil {
+			return none, err
+		}
+		return b.streamWithStorage(ctx, out, size+size/8+storageOverhead) // the database may still grow
+	}
 	if err := b.save(ctx, s, replica, host); err != nil {
 		return none, err
 	}
@@ -107,7 +131,7 @@ func (b Backup) readReplica(ctx context.Context) (*corev1.Pod, map[string]any, e
 }
 
 // newPod returns a pod with the replica's image, user and certificates, in which host resolves to the replica without a DNS server.
-func (b Backup) newPod(replica *corev1.Pod, host string) (*Pod, error) {
+func (b Backup) newPod(replica *corev1.Pod, host string, storage int64) (*Pod, error) {
 	t := &Template{deployment: b.Scope.Deployment, namespace: replica.Namespace, helperImage: b.Topology.HelperImage(), replica: b.Replica}
 	if t.helperImage == "" {
 		return nil, ErrNoImage
@@ -117,11 +141,13 @@ func (b Backup) newPod(replica *corev1.Pod, host string) (*Pod, error) {
 	at := slices.IndexFunc(spec.Containers, func(c corev1.Container) bool { return c.Name == b.Scope.Container })
 	t.set.Spec.Template.Labels, t.set.Spec.Template.Spec, t.database = replica.Labels, *spec, spec.Containers[max(at, 0)]
 	name := randomName("quorate-backup-")
-	pod, err := t.NewPod(b.Client, Options{Name: name, Purpose: purposeBackup, Certificates: true, IdleTimeout: shortIdleTimeout})
+	pod, err := t.NewPod(b.Client, Options{
+		Name: name, Purpose: purposeBackup, Certificates: true, IdleTimeout: shortIdleTimeout, Storage: storage,
+	})
 	if err != nil {
 		return nil, err
 	}
-	pod.Object.Labels[kube.HelperNameLabel] = name
+	pod.Object.Labels[kube.HelperNameLabel], pod.replacesPod = name, storage > 0
 	if _, err := netip.ParseAddr(host); err != nil {
 		pod.Object.Spec.HostAliases = []corev1.HostAlias{{IP: replica.Status.PodIP, Hostnames: []string{host}}}
 	}
@@ -142,7 +168,7 @@ func (b Backup) start(ctx context.Context, pod *Pod, replica *corev1.Pod) error 
 	err := poll(ctx, startTimeout, func() (string, error) {
 		others, _ := b.Client.DeleteFinishedHelpers(ctx, b.Scope, purposeBackup, "") // repeated and reported at the end
 		err := pod.Create(ctx)
-		if err == nil || len(others) == 0 || !strings.Contains(err.Error(), "exceeded quota") {
+		if len(others) == 0 || !exceedsQuota(err) {
 			return "", err
 		}
 		return waiting("helper pod " + regions.SafeValue(others[0]) + " of another backup to exit, because of a ResourceQuota"), nil
@@ -179,9 +205,6 @@ func (p *Pod) waitAndReport(ctx context.Context, progress func(string)) error {
 
 // save writes the snapshot to SnapshotPath, and checks that the replica's IP address still belonged to the same pod.
 func (b Backup) save(ctx context.Context, s Snapshots, replica *corev1.Pod, host string) error {
-	if err := b.waitUntilReachable(ctx, s, host); err != nil {
-		return err
-	}
 	b.Progress("saving a snapshot of " + b.Replica.String())
 	if err := s.Save(ctx, host); err != nil {
 		return err
@@ -193,15 +216,16 @@ func (b Backup) save(ctx context.Context, s Snapshots, replica *corev1.Pod, host
 	return err
 }
 
-// waitUntilReachable is needed because the snapshot command waits for a connection until its own, much longer timeout.
-func (b Backup) waitUntilReachable(ctx context.Context, s Snapshots, host string) error {
-	probe := s.Profile.Hooks.Who
+// waitForSize waits until the replica is reachable, because the snapshot command waits for a connection until its own, much longer
+// timeout. It returns the size of the database, or 0 if the profile cannot query it.
+func (b Backup) waitForSize(ctx context.Context, s Snapshots, host string) (int64, error) {
+	probe, output := cmp.Or(s.Profile.Snapshots.Size, s.Profile.Hooks.Who), ""
 	if probe == nil {
-		return nil
+		return 0, nil
 	}
 	waiting := onChange(func(pending string) { b.Progress("waiting for " + pending) })
-	return poll(ctx, connectTimeout, func() (string, error) {
-		_, err := s.run(ctx, *probe, hooks.SnapshotArguments{Host: host})
+	err := poll(ctx, connectTimeout, func() (_ string, err error) {
+		output, err = s.run(ctx, *probe, hooks.SnapshotArguments{Host: host})
 		failed, ran := errors.AsType[*CommandError](err)
 		if !ran {
 			return "", err
@@ -210,4 +234,8 @@ func (b Backup) waitUntilReachable(ctx context.Context, s Snapshots, host string
 			waiting(fmt.Sprintf("%s to connect to %s", s.Pod, b.Replica)), cmp.Or(failed.Reason(), "no output"), s.Profile.SeedPort,
 			kube.HelperLabel, b.Scope.Deployment), nil
 	})
+	if err != nil || s.Profile.Snapshots.Size == nil {
+		return 0, err
+	}
+	return s.captureNumber(probe.Value, output)
 }

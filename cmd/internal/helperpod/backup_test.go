@@ -31,6 +31,7 @@ type backupCluster struct {
 	created *corev1.Pod
 	// onSave runs when the snapshot is saved.
 	onSave func()
+	size   int64
 }
 
 func (c *backupCluster) CreateHelperPod(_ context.Context, pod *corev1.Pod) error {
@@ -46,7 +47,10 @@ func (c *backupCluster) ListHelperPods(context.Context, string, string) ([]corev
 	return c.helpers, nil
 }
 
-func (c *backupCluster) DeleteHelperPod(context.Context, *corev1.Pod) error { return nil }
+func (c *backupCluster) DeleteHelperPod(ctx context.Context, pod *corev1.Pod) error {
+	_, err := c.DeleteFinishedHelpers(ctx, kube.Scope{}, "", pod.Name)
+	return err
+}
 
 func (c *backupCluster) AllowHelperTraffic(context.Context, *corev1.Pod, *corev1.Pod, int) error {
 	return nil
@@ -75,8 +79,12 @@ func (c *backupCluster) Attach(ctx context.Context, request kube.ExecRequest, s 
 		return 0, err
 	case strings.HasPrefix(command, "digest"):
 		output = fmt.Sprintf("%d sha256:%x", len(backedUpData), sha256.Sum256([]byte(backedUpData)))
+	case strings.HasPrefix(command, "bolt-count-live"):
+		output = "3"
+	case strings.Contains(command, "endpoint status"):
+		output = fmt.Sprintf(`{"dbSize":%d}`, c.size)
 	case strings.Contains(command, "snapshot status"):
-		output = `{"revision":7,"totalKey":3}`
+		output = `{"revision":7,"totalKey":12}`
 	case strings.Contains(command, "snapshot save"):
 		c.onSave()
 	}
@@ -152,5 +160,20 @@ func TestBackupDeletesHelperPodAfterFailure(t *testing.T) {
 		_, err := backup.Stream(ctx, &out)
 		cancel()
 		assert.Check(t, err != nil && out.Len() == 0 && cluster.created != nil && len(cluster.helpers) == 0, "%s: %v", name, err)
+	}
+}
+
+func TestLargeBackupRequestsEphemeralStorage(t *testing.T) {
+	t.Parallel()
+	// The upper bound is the maximum of GKE Autopilot.
+	for size, want := range map[int64][2]int64{1 << 20: {0, 0}, 900 << 20: {1200 << 20, 2 << 30}, 8 << 30: {9 << 30, 10 << 30}} {
+		backup, cluster := newBackupOfRemovedCluster(t)
+		var saving []corev1.Pod
+		cluster.size, cluster.onSave = size, func() { saving = append(saving, cluster.helpers...) }
+		_, err := backup.Stream(t.Context(), io.Discard)
+		assert.Assert(t, err == nil && len(saving) == 1 && len(cluster.helpers) == 0, err)
+		resources := saving[0].Spec.Containers[0].Resources
+		got := resources.Requests.StorageEphemeral().Value()
+		assert.Check(t, want[0] <= got && got <= want[1] && resources.Limits.StorageEphemeral().Value() == got, "%d: %v", size, resources)
 	}
 }

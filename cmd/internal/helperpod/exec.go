@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,11 @@ func (e *CommandError) Error() string {
 	switch {
 	case e.isOutOfSpace():
 		return text + ". The volume must hold two copies of the database. Increase its size, then re-run the command"
+	case e.usageError() != "":
+		return text + ". The image's program does not support this command. Set spec.image to the latest patch release of a supported " +
+			"version, then re-run the command"
+	case e.isPermissionDenied():
+		return text + ". Check that the user in the topology's securityContext can access the files"
 	case e.ExitCode == podtools.ExitNotStarted:
 		return text + ". The database image must contain that program, as the official image does"
 	case e.ExitCode > podtools.ExitSignalled && !strings.Contains(e.Reason(), "timed out"):
@@ -46,7 +52,7 @@ func (e *CommandError) Error() string {
 	return text
 }
 
-// Reason returns the most informative line of the output: the first that reports a panic or a fatal error, or else the last.
+// Reason returns the most informative line of the output: the first that reports a usage error, a panic or a fatal error, or else the last.
 func (e *CommandError) Reason() string {
 	lines := strings.Split(strings.TrimSpace(e.Output), "\n")
 	if last := len(lines) - 1; last > 0 && strings.HasPrefix(lines[last], "exit status ") {
@@ -58,6 +64,7 @@ func (e *CommandError) Reason() string {
 	}); at >= 0 {
 		line, _, _ = strings.Cut(lines[at], `,"stacktrace"`)
 	}
+	line = cmp.Or(e.usageError(), line)
 	const shown = 400
 	return regions.SafeLine(strings.ToValidUTF8(line[:min(len(line), shown)], ""))
 }
@@ -66,10 +73,31 @@ func (e *CommandError) isOutOfSpace() bool {
 	return strings.Contains(e.Output, "no space left on device") || strings.Contains(e.Output, "disk quota exceeded")
 }
 
-// isCausedByData reports whether the command rejected its input, as opposed to lacking a program, memory, space or time.
+// usagePattern matches the errors of Go's flag package, cobra and podtools for a command line that they cannot parse.
+var usagePattern = regexp.MustCompile(`(?m)^(Error: )?(flag provided but not defined|flag needs an argument|` +
+	`unknown (shorthand flag|flag|command)|invalid (boolean value|value|argument) ".*" for |usage: quorate).*`)
+
+// usageError returns the line that reports a usage error, or "".
+func (e *CommandError) usageError() string { return usagePattern.FindString(e.Output) }
+
+// fileAccessPattern matches an fs.PathError for EACCES, but not an error of the database's own access control.
+var fileAccessPattern = regexp.MustCompile(`\b(open|stat|mkdir)(at)? \S+: permission denied`)
+
+func (e *CommandError) isPermissionDenied() bool {
+	return fileAccessPattern.MatchString(e.Reason())
+}
+
+// isHelperTooOld reports whether spec.helperImage is a release without the command.
+func isHelperTooOld(err error) bool {
+	failed, ran := errors.AsType[*CommandError](err)
+	return ran && strings.HasPrefix(failed.Output, podtools.UnknownCommand)
+}
+
+// isCausedByData reports whether the command rejected its data, as opposed to its command line, or lacking a program, a permission,
+// memory, space or time.
 func (e *CommandError) isCausedByData() bool {
-	return e.ExitCode < podtools.ExitNotStarted && !e.isOutOfSpace() && !strings.Contains(e.Output, "out of memory") &&
-		!strings.Contains(e.Output, "cannot allocate memory")
+	return e.ExitCode < podtools.ExitNotStarted && !e.isOutOfSpace() && e.usageError() == "" && !isHelperTooOld(e) &&
+		!e.isPermissionDenied() && !strings.Contains(e.Output, "out of memory") && !strings.Contains(e.Output, "cannot allocate memory")
 }
 
 // Run runs a program of the database's image with an empty environment, and returns its standard output.
@@ -109,8 +137,13 @@ func (p *Pod) exec(ctx context.Context, name string, args []string, in io.Reader
 
 var errEndedEarly = errors.New("the connection ended early")
 
+// interruption is the error of a command whose connection failed.
+type interruption struct{ error }
+
+func (e interruption) Unwrap() error { return e.error }
+
 func (p *Pod) interruptedError(name string, cause error) error {
-	return fmt.Errorf("%s did not finish in %s: %w. Re-run the command", name, p, cause)
+	return interruption{fmt.Errorf("%s did not finish in %s: %w. Re-run the command", name, p, cause)}
 }
 
 func (p *Pod) stream(ctx context.Context, args []string, s kube.Streams) (int, error) {

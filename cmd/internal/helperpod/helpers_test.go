@@ -91,6 +91,13 @@ type localCluster struct {
 	// tamper may replace the streams of a command, or skip the command by returning false.
 	tamper func(command string, s *kube.Streams) bool
 
+	// isFirstRelease limits the commands to those of the first release with helper pods.
+	isFirstRelease bool
+	// admit may deny a pod.
+	admit func(*corev1.Pod) error
+	// zones has the availability zone of each zonal PV. The staging PV is "pv".
+	zones map[string]string
+
 	mutex    sync.Mutex
 	pods     []corev1.Pod
 	wasEmpty bool
@@ -99,6 +106,11 @@ type localCluster struct {
 func (c *localCluster) CreateHelperPod(_ context.Context, pod *corev1.Pod) error {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	if c.admit != nil {
+		if err := c.admit(pod); err != nil {
+			return err
+		}
+	}
 	c.pods = append(c.pods, *pod.DeepCopy())
 	return nil
 }
@@ -120,7 +132,18 @@ func (c *localCluster) Attach(_ context.Context, request kube.ExecRequest, s kub
 	args := slices.Clone(request.Argv[2:])
 	replacer := strings.NewReplacer(append([]string{"/quorate/", c.root + "/"}, c.replacements...)...)
 	for i := range args {
+		if strings.HasPrefix(request.Pod, "read-") { // it has an emptyDir
+			args[i] = strings.ReplaceAll(args[i], WorkDir, WorkDir+"-read")
+		}
 		args[i] = replacer.Replace(args[i])
+	}
+	if c.isFirstRelease {
+		switch args[0] {
+		case "size", "receive-at", "bolt-text", "bolt-count-live":
+			args[0] += "-missing"
+		case "send":
+			args = args[:2]
+		}
 	}
 	if c.tamper != nil && !c.tamper(args[0], &s) {
 		return 0, nil
@@ -139,6 +162,20 @@ func (c *localCluster) ReadStagingPVC(context.Context, kube.Scope, regions.Retai
 func (c *localCluster) MarkStagingPVCEmpty(context.Context, kube.Scope, regions.RetainedVolumeRef, string) error {
 	c.wasEmpty = true
 	return nil
+}
+
+func (c *localCluster) ReadPV(_ context.Context, name string) (*corev1.PersistentVolume, error) {
+	var pv corev1.PersistentVolume
+	if zone := c.zones[name]; zone != "" {
+		pv.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{
+			Required: &corev1.NodeSelector{NodeSelectorTerms: nodesWith("topology.gke.io/zone", zone)},
+		}
+	}
+	return &pv, nil
+}
+
+func nodesWith(label string, values ...string) nodeTerms {
+	return nodeTerms{{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: label, Operator: corev1.NodeSelectorOpIn, Values: values}}}}
 }
 
 // path returns the local path of a path in the pod.
@@ -164,7 +201,7 @@ func newWorkspaceFixture(t *testing.T, dataDir string) workspaceFixture {
 		Cluster: func(name string) (StagingClient, kube.Scope) { return clusters[name], kube.Scope{} },
 	}}
 	for name, w := range map[string]*rollout.Workspace{"c1": &f.c1, "c2": &f.c2} {
-		*w = rollout.Workspace{Source: "kept", Staged: regions.RetainedVolumeRef{
+		*w = rollout.Workspace{Source: "kept", SourceVolume: "source", Staged: regions.RetainedVolumeRef{
 			Replica: regions.ReplicaID{Cluster: name, Pool: "db"}, Claim: "data-db-0", UID: "1", Staged: true,
 		}}
 		assert.NilError(t, os.MkdirAll(clusters[name].path(WorkDir+"/lost+found"), 0o700))

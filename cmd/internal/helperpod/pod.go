@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,7 +27,11 @@ type Client interface {
 // annotationCreator is a random value that tells this process's pod from an earlier one with the same name.
 const annotationCreator = "quorate.dev/helper-creator"
 
+// annotationDoNotDisrupt keeps Karpenter from consolidating the node. Unlike the Cluster Autoscaler, it evicts pods without an owner.
+const annotationDoNotDisrupt = "karpenter.sh/do-not-disrupt"
+
 const (
+	quotaLag      = 15 * time.Second
 	pollInterval  = 500 * time.Millisecond
 	deleteTimeout = 3 * time.Minute
 )
@@ -38,10 +43,13 @@ type Pod struct {
 	// DataDir is the data directory in WorkDir. On a PVC, a replica finds it at its usual path.
 	DataDir string
 
-	client           Client
-	cluster          string
-	sourceDataDir    string
-	replicaResources corev1.ResourceRequirements
+	client        Client
+	cluster       string
+	sourceDataDir string
+	// resources are the containers' resources, in the order in which Create tries them.
+	resources []corev1.ResourceRequirements
+	// replacesPod is set if a ResourceQuota may still count a pod that was just deleted.
+	replacesPod bool
 }
 
 // String names the pod in messages.
@@ -60,15 +68,36 @@ func (p *Pod) Create(ctx context.Context) error {
 	if err := p.Delete(ctx); err != nil {
 		return err
 	}
-	err = p.client.CreateHelperPod(ctx, p.Object)
-	if err != nil && (strings.Contains(err.Error(), "limit to request ratio") || strings.Contains(err.Error(), "usage per")) {
-		// A LimitRange that rejects the small requests admits the replica's.
-		p.Object.Spec.InitContainers[0].Resources, p.Object.Spec.Containers[0].Resources = p.replicaResources, p.replicaResources
-		err = p.client.CreateHelperPod(ctx, p.Object)
-	}
-	if err != nil && strings.Contains(err.Error(), "exceeded quota") {
+	_ = poll(ctx, quotaLag, func() (string, error) { // err has the result
+		if err = p.createAdmissible(ctx); p.replacesPod && exceedsQuota(err) {
+			return "the ResourceQuota", nil
+		}
+		return "", nil
+	})
+	if exceedsQuota(err) {
 		return fmt.Errorf("%w. A helper pod has the CPU and memory limits of a replica. Raise the ResourceQuota, then "+
 			"re-run the command", err)
+	}
+	return err
+}
+
+func exceedsQuota(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "exceeded quota")
+}
+
+// createAdmissible makes the pod more like a replica until admission accepts it. A LimitRange or GKE Autopilot may deny its small
+// requests, and a policy may deny pods that block consolidation. Their messages have no common format.
+func (p *Pod) createAdmissible(ctx context.Context) (err error) {
+	object := p.Object.DeepCopy()
+	for range 2 {
+		for _, resources := range p.resources {
+			object.Spec.InitContainers[0].Resources, object.Spec.Containers[0].Resources = resources, resources
+			err = p.client.CreateHelperPod(ctx, object)
+			if !kube.IsDenied(err) || exceedsQuota(err) || errors.As(err, new(*kube.Forbidden)) {
+				return err
+			}
+		}
+		delete(object.Annotations, annotationDoNotDisrupt)
 	}
 	return err
 }
@@ -133,13 +162,10 @@ func poll(ctx context.Context, timeout time.Duration, pending func() (string, er
 // Pending describes what the pod waits for, or returns "" once commands can run in it. It returns an error if the pod can never start.
 func (p *Pod) Pending(ctx context.Context) (string, error) {
 	live, err := p.find(ctx)
-	switch {
-	case err != nil:
-		return "", err
-	case !p.isOwn(live) || live.DeletionTimestamp != nil:
-		return "", fmt.Errorf("%s was deleted. Re-run the command", p)
+	if err == nil {
+		err = p.failure(live)
 	}
-	if err := p.startFailure(live); err != nil {
+	if err != nil {
 		return "", err
 	}
 	if slices.ContainsFunc(live.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
@@ -153,12 +179,23 @@ func (p *Pod) Pending(ctx context.Context) (string, error) {
 	return p.String() + " to start", nil
 }
 
+// failure returns an error if no command can ever run in the pod.
+func (p *Pod) failure(live *corev1.Pod) error {
+	if !p.isOwn(live) || live.DeletionTimestamp != nil {
+		return fmt.Errorf("%s was deleted. Re-run the command", p)
+	}
+	if live.Status.Reason == "Evicted" { // the containers' states do not say why
+		return fmt.Errorf("%s was evicted (%s). Re-run the command", p, describe("", live.Status.Message))
+	}
+	return p.startFailure(live)
+}
+
 func (p *Pod) startFailure(live *corev1.Pod) error {
 	const checkImage = "Set spec.helperImage to an image of this quorate version that the cluster can pull, then re-run the command"
 	for _, s := range slices.Concat(live.Status.InitContainerStatuses, live.Status.ContainerStatuses) {
 		hint := checkImage
 		if s.Name == containerName {
-			hint = "Re-run the command"
+			hint = "Check spec.image, then re-run the command"
 		}
 		if w := s.State.Waiting; w != nil && (w.Reason == "InvalidImageName" || w.Reason == "ErrImageNeverPull") {
 			return fmt.Errorf("%s cannot start (%s). %s", p, describe(w.Reason, w.Message), hint)

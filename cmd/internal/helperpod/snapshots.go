@@ -1,6 +1,7 @@
 package helperpod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,9 @@ const (
 type Snapshots struct {
 	Pod     *Pod
 	Profile kustomize.Profile
+
+	// trial adds the profile's TrialArguments to the server's command.
+	trial bool
 }
 
 func (s Snapshots) command(h hooks.Hook, a hooks.SnapshotArguments) []string {
@@ -92,6 +96,11 @@ func (s Snapshots) Status(ctx context.Context, file string) (regions.SnapshotInf
 		return regions.SnapshotInfo{}, err
 	}
 	revision, revisionErr := s.captureNumber(status.Revision, output)
+	if count := s.Profile.Snapshots.CountKeys; count != nil {
+		if keys, err := s.runForNumber(ctx, *count, arguments); !isHelperTooOld(err) {
+			return regions.SnapshotInfo{Revision: revision, Keys: keys}, errors.Join(revisionErr, err)
+		}
+	}
 	keys, keysErr := s.captureNumber(status.Keys, output)
 	var internal int64
 	if status.InternalKeys != nil {
@@ -111,7 +120,20 @@ type Member struct {
 // Restore turns SnapshotPath into the pod's data directory, replacing any earlier one, and deletes the snapshot. It flushes the
 // directory to disk, and returns what the database's tools then read from it.
 func (s Snapshots) Restore(ctx context.Context, m Member) (regions.SnapshotInfo, error) {
-	profile, dataDir := s.Profile.Snapshots, s.Pod.DataDir
+	if err := s.restoreToScratch(ctx, m); err != nil {
+		return regions.SnapshotInfo{}, err
+	}
+	for _, args := range [][]string{{"move", scratchDataDir, s.Pod.DataDir, scratchDir}, {"remove", scratchDir}, {"sync", WorkDir}} {
+		if _, err := s.Pod.Tool(ctx, args...); err != nil {
+			return regions.SnapshotInfo{}, err
+		}
+	}
+	return s.Status(ctx, path.Join(s.Pod.DataDir, s.Profile.Snapshots.DataFile))
+}
+
+// restoreToScratch creates scratchDataDir from SnapshotPath.
+func (s Snapshots) restoreToScratch(ctx context.Context, m Member) error {
+	profile := s.Profile.Snapshots
 	arguments := hooks.SnapshotArguments{
 		File: SnapshotPath, DataDir: scratchDataDir, Name: m.Name, Members: m.MemberList, Token: m.Token, Bump: m.Bump,
 	}
@@ -121,22 +143,17 @@ func (s Snapshots) Restore(ctx context.Context, m Member) (regions.SnapshotInfo,
 		}
 	}
 	if arguments.PeerURL == "" {
-		return regions.SnapshotInfo{}, fmt.Errorf("internal error: member %s is not in the member list. Report this bug in quorate", m.Name)
+		return fmt.Errorf("internal error: member %s is not in the member list. Report this bug in quorate", m.Name)
 	}
 	if _, err := s.Pod.Tool(ctx, "remove", scratchDataDir); err != nil {
-		return regions.SnapshotInfo{}, err
+		return err
 	}
 	for _, h := range append([]hooks.Hook{profile.Restore}, profile.AfterRestore...) {
 		if _, err := s.run(ctx, h, arguments); err != nil {
-			return regions.SnapshotInfo{}, err
+			return err
 		}
 	}
-	for _, args := range [][]string{{"move", scratchDataDir, dataDir, scratchDir}, {"remove", scratchDir}, {"sync", WorkDir}} {
-		if _, err := s.Pod.Tool(ctx, args...); err != nil {
-			return regions.SnapshotInfo{}, err
-		}
-	}
-	return s.Status(ctx, path.Join(dataDir, profile.DataFile))
+	return nil
 }
 
 // Export saves a snapshot of the pod's source volume to SnapshotPath, through a temporary server on a copy of its data directory. Data
@@ -149,12 +166,12 @@ func (s Snapshots) Export(ctx context.Context) (regions.VolumeReport, error) {
 	failed, ran := errors.AsType[*CommandError](err)
 	var report regions.VolumeReport
 	switch {
-	case ran && failed.ExitCode == podtools.ExitUnreadable:
+	case ran && failed.ExitCode == podtools.ExitUnreadable && failed.isCausedByData():
 		report, err = regions.VolumeReport{Problem: failed.Reason()}, nil
 	case err == nil:
-		report, err = s.exportCopy(ctx)
+		report, err = s.exportIfCompatible(ctx)
 		if failed, ran := errors.AsType[*CommandError](err); ran && failed.isCausedByData() {
-			report, err = regions.VolumeReport{Problem: s.explain(failed)}, nil
+			report, err = regions.VolumeReport{Problem: cmp.Or(s.knownProblem(failed), failed.Reason())}, nil
 		}
 	}
 	if err != nil {
@@ -167,14 +184,24 @@ func (s Snapshots) Export(ctx context.Context) (regions.VolumeReport, error) {
 	return report, err
 }
 
-func (s Snapshots) explain(failed *CommandError) string {
+// knownProblem returns the profile's explanation of a failure, or "".
+func (s Snapshots) knownProblem(failed *CommandError) string {
 	problems := s.Profile.Snapshots.Server.Problems
 	for _, text := range slices.Sorted(maps.Keys(problems)) {
 		if strings.Contains(failed.Output, text) {
 			return problems[text]
 		}
 	}
-	return failed.Reason()
+	return ""
+}
+
+// exportIfCompatible returns no CommandError for a failure that the image's version may have caused.
+func (s Snapshots) exportIfCompatible(ctx context.Context) (report regions.VolumeReport, err error) {
+	err = s.withVersionCheck(ctx, path.Join(scratchDataDir, s.Profile.Snapshots.DataFile), func() (err error) {
+		report, err = s.exportCopy(ctx)
+		return err
+	})
+	return report, err
 }
 
 func (s Snapshots) exportCopy(ctx context.Context) (report regions.VolumeReport, err error) {
@@ -226,6 +253,9 @@ func (s Snapshots) StartServer(ctx context.Context, dataDir string) (*Server, er
 	if _, err := s.Pod.Tool(ctx, "certificate", tlsDir, profile.User); err != nil {
 		return nil, err
 	}
+	if s.trial {
+		profile.Start.Argv = slices.Concat(profile.Start.Argv, profile.TrialArguments)
+	}
 	argv := s.command(profile.Start, hooks.SnapshotArguments{DataDir: dataDir})
 	stdin, stdinWriter := io.Pipe()
 	serving, cancel := context.WithCancel(ctx)
@@ -258,7 +288,7 @@ func (s Snapshots) queryServer(ctx context.Context, server *Server) (string, err
 	}
 	var err error
 	server.Status, err = s.run(ctx, s.Profile.Snapshots.Server.Status, hooks.SnapshotArguments{})
-	if failed, ran := errors.AsType[*CommandError](err); ran && failed.ExitCode != podtools.ExitNotStarted {
+	if failed, ran := errors.AsType[*CommandError](err); ran && failed.ExitCode != podtools.ExitNotStarted && failed.usageError() == "" {
 		return fmt.Sprintf("the temporary database server in %s to accept clients (%s)", s.Pod, failed.Reason()), nil
 	}
 	return "", err

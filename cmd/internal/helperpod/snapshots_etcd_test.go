@@ -2,6 +2,7 @@ package helperpod
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -18,6 +20,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -98,14 +101,27 @@ type etcdFixture struct {
 	bin string
 }
 
+// etcdDirs returns the directory of each etcd version, oldest first. The soak tests also build an older version.
+func etcdDirs(t *testing.T) []string {
+	t.Helper()
+	dirs, _ := filepath.Glob(os.Getenv(toolsEnv) + "/etcd-v*")
+	if len(dirs) == 0 {
+		t.Skipf("%s is not set: this test needs etcd", toolsEnv)
+	}
+	if !variants.All {
+		return dirs
+	}
+	out, err := exec.CommandContext(t.Context(), os.Getenv("QUORATE_SANDBOX"), "build", "--older-etcd", "--print-path").Output()
+	assert.NilError(t, err)
+	older, _ := filepath.Glob(strings.TrimSpace(string(out)) + "/etcd-v*")
+	assert.Equal(t, len(older), 1)
+	return append(older, dirs...)
+}
+
 // forEachEtcd runs a test with the profile's commands and every etcd version of the sandbox.
 func forEachEtcd(t *testing.T, dataDir string, test func(*testing.T, etcdFixture)) {
 	t.Helper()
-	versions, _ := filepath.Glob(os.Getenv(toolsEnv) + "/etcd-v*")
-	if len(versions) == 0 {
-		t.Skipf("%s is not set: this test needs etcd", toolsEnv)
-	}
-	for _, bin := range versions {
+	for _, bin := range etcdDirs(t) {
 		t.Run(filepath.Base(bin), func(t *testing.T) {
 			t.Parallel()
 			f := etcdFixture{newWorkspaceFixture(t, dataDir), bin}
@@ -153,14 +169,17 @@ func TestEtcdKilledMemberWithAuthAndAlarmsIsRestored(t *testing.T) {
 		source.ctl("user", "add", "root:secret")
 		source.ctl("user", "grant-role", "root", "root")
 		source.ctl("put", "a", "1")
+		source.ctl("put", "b", "1")
 		source.ctl("put", "b", "2")
+		source.ctl("put", "deleted", "1")
+		source.ctl("del", "deleted")
 		source.raiseAlarm("NOSPACE", source.status("member_id"))
 		source.raiseAlarm("CORRUPT", "12345")
 		source.ctl("auth", "enable")
 		source.stop(syscall.SIGKILL)
 
 		report := f.mustExport(t)
-		want := regions.SnapshotInfo{Revision: 3, Keys: 2}
+		want := regions.SnapshotInfo{Revision: 6, Keys: 2}
 		assert.Equal(t, report, regions.VolumeReport{SnapshotInfo: want, DatabaseID: id, AppliedIndex: report.AppliedIndex})
 
 		restored := newEtcdMember(t, f.bin, "")
@@ -227,5 +246,91 @@ func TestEtcdLearnerIsAProblem(t *testing.T) {
 		learner.stop(syscall.SIGTERM)
 		voter.stop(syscall.SIGTERM)
 		assert.Equal(t, f.mustExport(t), regions.VolumeReport{Problem: f.Profile.Snapshots.Server.Problems["removed all voters"]})
+	})
+}
+
+// useTrialTimeouts saves the seconds that an export waits for the election.
+func (f etcdFixture) useTrialTimeouts() {
+	for _, c := range f.clusters {
+		c.replacements = append(c.replacements, "interval=500", "interval=20", "timeout=5000", "timeout=200")
+	}
+}
+
+// writeSource leaves one key on the volume that c1 exports, and in the user's snapshot.
+func (f etcdFixture) writeSource(t *testing.T, bin string) {
+	t.Helper()
+	source := f.sourceMember(t)
+	source.bin, f.SnapshotFile = bin, t.TempDir()+"/snapshot"
+	assert.NilError(t, os.RemoveAll(source.dataDir))
+	source.start("--heartbeat-interval=20", "--election-timeout=200").ctl("put", "a", "1")
+	source.ctl("snapshot", "save", f.SnapshotFile)
+	source.stop(syscall.SIGTERM)
+	content, err := os.ReadFile(f.SnapshotFile)
+	assert.NilError(t, err)
+	f.SnapshotDigest = fileOf(string(content)).Digest
+}
+
+func TestEtcdUsageErrorFailsTheTrialAndIsNotAProblemOfTheData(t *testing.T) {
+	t.Parallel()
+	forEachEtcd(t, "/var/lib/etcd/data", func(t *testing.T, f etcdFixture) {
+		t.Helper()
+		assert.NilError(t, f.TestTools(t.Context(), f.c1))
+		f.writeSource(t, f.bin)
+		c := f.clusters["c1"]
+		for _, flag := range []string{"--mark-compacted", "--force-new-cluster"} {
+			c.replacements = append(c.replacements, flag, flag+"-renamed")
+			failed, ran := errors.AsType[*CommandError](f.TestTools(t.Context(), f.c1))
+			assert.Assert(t, ran && strings.HasSuffix(failed.Reason(), flag[1:]+"-renamed"), "%v", failed)
+		}
+		report, err := f.Export(t.Context(), f.c1)
+		assert.Assert(t, err != nil && report.Problem == "", "%+v", report)
+	})
+}
+
+func TestEtcdImageRunsOlderDataAndNamesTheVersionOfNewerData(t *testing.T) {
+	t.Parallel()
+	minor := func(bin string) string { return firstGroup(`etcd-v(\d+\.\d+)`, bin) }
+	forEachEtcd(t, "/var/lib/etcd/data", func(t *testing.T, f etcdFixture) {
+		t.Helper()
+		f.useTrialTimeouts()
+		for _, writer := range lists.Difference(etcdDirs(t), []string{f.bin}) {
+			f.writeSource(t, writer)
+			// Without the version query, only the server can reject the data, which v3.5 does not do after a restore.
+			for _, isFirstRelease := range slices.Compact([]bool{false, variants.All && minor(f.bin) != "3.5"}) {
+				f.clusters["c1"].isFirstRelease = isFirstRelease
+				report, exportErr := f.Export(t.Context(), f.c1)
+				_, err := f.Load(t.Context(), f.c1, nil)
+				assert.NilError(t, err)
+				snapshotErr, data, image := f.TestSnapshot(t.Context(), f.c1), minor(writer), minor(f.bin)
+				namesVersion := func(err error) bool {
+					mismatch, is := errors.AsType[*VersionError](err)
+					return is && mismatch.Data == data && mismatch.Image == image
+				}
+				ok := snapshotErr == nil && exportErr == nil && report.SnapshotInfo == regions.SnapshotInfo{Revision: 2, Keys: 1}
+				switch {
+				case data > image:
+					ok = namesVersion(snapshotErr) && namesVersion(exportErr)
+				case data == "3.5" && image == "3.7": // it runs the snapshot, but panics on the write-ahead log
+					ok = snapshotErr == nil && (namesVersion(exportErr) || isFirstRelease && isHelperTooOld(exportErr))
+				}
+				assert.Check(t, ok, "data %s, older helper %t: %+v, %v, %v", data, isFirstRelease, report, exportErr, snapshotErr)
+			}
+		}
+	})
+}
+
+func TestEtcdVolumeInAnotherZoneIsRestored(t *testing.T) {
+	t.Parallel()
+	forEachEtcd(t, "/var/lib/etcd/data", func(t *testing.T, f etcdFixture) {
+		t.Helper()
+		f.useTrialTimeouts()
+		f.writeSource(t, f.bin)
+		f.clusters["c1"].zones = map[string]string{"source": "a", "pv": "b"}
+		_, err := f.Status(t.Context(), f.c1)
+		assert.Assert(t, err == nil && len(f.clusters["c1"].pods) == 2)
+		want := regions.SnapshotInfo{Revision: 2, Keys: 1}
+		assert.Equal(t, f.mustExport(t).SnapshotInfo, want)
+		f.c2 = f.c1
+		f.mustRestore(t, want, "db-0.c1=http://127.0.0.1:2380")
 	})
 }

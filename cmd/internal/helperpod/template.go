@@ -99,6 +99,8 @@ type Options struct {
 	Claim string
 	// Source is a PVC that a replica has used. It is mounted read-only.
 	Source string
+	// Storage is the ephemeral storage to request for the emptyDir, in bytes. Zero requests none.
+	Storage int64
 	// Certificates also mounts the database container's Secret, ConfigMap and projected volumes, at their usual paths.
 	Certificates bool
 	// IdleTimeout replaces the default time after which an unused pod exits, unless it is zero.
@@ -112,7 +114,9 @@ func (t *Template) NewPod(client Client, o Options) (*Pod, error) {
 	object := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Name: o.Name, Namespace: t.namespace, Labels: own,
-			Annotations: map[string]string{"sidecar.istio.io/inject": "false", "linkerd.io/inject": "disabled"},
+			Annotations: map[string]string{
+				"sidecar.istio.io/inject": "false", "linkerd.io/inject": "disabled", annotationDoNotDisrupt: "true",
+			},
 		},
 		Spec: corev1.PodSpec{
 			RestartPolicy: corev1.RestartPolicyNever, AutomountServiceAccountToken: new(false), EnableServiceLinks: new(false),
@@ -129,7 +133,7 @@ func (t *Template) NewPod(client Client, o Options) (*Pod, error) {
 	}
 	t.retargetPlacement(&object.Spec, own, o.Claim != "")
 	t.addContainers(&object.Spec, cmp.Or(o.IdleTimeout, idleTimeout))
-	pod := &Pod{Object: object, client: client, cluster: t.replica.Cluster, replicaResources: t.database.Resources}
+	pod := &Pod{Object: object, client: client, cluster: t.replica.Cluster, resources: t.resourceChoices(o.Storage)}
 	if o.Certificates {
 		t.mountConfiguration(&object.Spec)
 	}
@@ -214,6 +218,43 @@ func (t *Template) resources() corev1.ResourceRequirements {
 	return out
 }
 
+// resourceChoices returns the small resources, and then the replica's, which admission is known to accept.
+func (t *Template) resourceChoices(storage int64) []corev1.ResourceRequirements {
+	choices := []corev1.ResourceRequirements{t.resources(), sumResources(t.database)}
+	if all := t.set.Spec.Template.Spec.Containers; len(all) > 1 { // a minimum may apply to the whole pod
+		choices = append(choices, sumResources(all...))
+	}
+	if storage > 0 {
+		for _, choice := range choices { // with a limit, because a LimitRange's default may be lower than the request
+			size := *resource.NewQuantity(storage, resource.BinarySI)
+			choice.Requests[corev1.ResourceEphemeralStorage], choice.Limits[corev1.ResourceEphemeralStorage] = size, size
+		}
+	}
+	return choices
+}
+
+func sumResources(containers ...corev1.Container) corev1.ResourceRequirements {
+	out := corev1.ResourceRequirements{Requests: corev1.ResourceList{}, Limits: corev1.ResourceList{}}
+	add := func(to, from corev1.ResourceList) {
+		for name, quantity := range from {
+			sum := to[name]
+			sum.Add(quantity)
+			to[name] = sum
+		}
+	}
+	for _, c := range containers {
+		add(out.Requests, c.Resources.Requests)
+		add(out.Limits, c.Resources.Limits)
+	}
+	for _, c := range containers { // one unlimited container makes the sum unlimited
+		maps.DeleteFunc(out.Limits, func(name corev1.ResourceName, _ resource.Quantity) bool {
+			_, limited := c.Resources.Limits[name]
+			return !limited
+		})
+	}
+	return out
+}
+
 func addMount(spec *corev1.PodSpec, mount corev1.VolumeMount, source corev1.VolumeSource) {
 	spec.Containers[0].VolumeMounts = append(spec.Containers[0].VolumeMounts, mount)
 	if !slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name }) {
@@ -238,7 +279,9 @@ func (t *Template) mountData(pod *Pod, o Options) error {
 	if o.Claim == "" {
 		addMount(spec, work, corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}})
 		pod.DataDir = WorkDir + "/data"
-		return nil
+		if o.Source == "" {
+			return nil
+		}
 	}
 	subPath, err := t.dataSubPath()
 	if err != nil {
@@ -248,8 +291,10 @@ func (t *Template) mountData(pod *Pod, o Options) error {
 		return corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: name, ReadOnly: readOnly}}
 	}
 	inMount := strings.TrimPrefix(path.Clean(t.data.Directory), path.Clean(t.data.Mount.MountPath))
-	work.SubPath, pod.DataDir = subPath, path.Join(WorkDir, inMount)
-	addMount(spec, work, claim(o.Claim, false))
+	if o.Claim != "" {
+		work.SubPath, pod.DataDir = subPath, path.Join(WorkDir, inMount)
+		addMount(spec, work, claim(o.Claim, false))
+	}
 	if o.Source != "" {
 		// No subPath, because the kubelet cannot create a missing one on a read-only volume. Only the mount is read-only, because a
 		// file system that was not unmounted cleanly must replay its journal.

@@ -6,12 +6,13 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -49,16 +50,73 @@ func (p *Pod) Stat(ctx context.Context, path string) (File, error) {
 	return parseFile(output)
 }
 
-// Upload streams want.Size bytes to a file in the pod, and verifies the digest that the pod computed. On failure, no file remains.
-func (p *Pod) Upload(ctx context.Context, path string, from io.Reader, want File) error {
-	ctx, t := startTransfer(ctx)
-	defer t.stop()
-	output, err := p.exec(ctx, "the upload", []string{"receive", path, strconv.FormatInt(want.Size, 10)},
-		transferReader{t, io.LimitReader(from, want.Size)}, &outputBuffer{})
-	if err != nil {
+// maxRetryDelay ends the retries of a transfer that makes no progress. The delay doubles from one second, so they span about a minute.
+const maxRetryDelay = 32 * time.Second
+
+// resume repeats an attempt whose connection has failed. An attempt returns how many bytes of the file are known to have arrived.
+func (p *Pod) resume(ctx context.Context, attempt func() (int64, error)) error {
+	var reached int64
+	for delay := time.Second; ; delay *= 2 {
+		position, err := attempt()
+		if position > reached {
+			reached, delay = position, time.Second
+		}
+		if !errors.As(err, new(interruption)) || errors.As(err, new(sourceError)) || kube.IsDenied(err) || delay > maxRetryDelay {
+			return err
+		}
+		if live, listErr := p.find(ctx); listErr == nil {
+			if err := p.failure(live); err != nil {
+				return err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(delay):
+		}
+	}
+}
+
+// sourceError means that an upload cannot read its input.
+type sourceError struct{ error }
+
+func (e sourceError) Unwrap() error { return e.error }
+
+// fileSize also reports whether the helper image can start a transfer at an offset. If not, the size is 0.
+func (p *Pod) fileSize(ctx context.Context, path string) (size int64, canSeek bool, err error) {
+	output, err := p.runTool(ctx, stallTimeout, "the transfer", []string{"size", path})
+	if isHelperTooOld(err) {
+		return 0, false, nil
+	}
+	if err == nil {
+		size, err = strconv.ParseInt(output, 10, 64)
+	}
+	return size, true, err
+}
+
+// Upload streams want.Size bytes to a file in the pod, and verifies the digest that the pod computed. It resumes after a broken
+// connection. A file with another digest is deleted.
+func (p *Pod) Upload(ctx context.Context, path string, from io.ReaderAt, want File) error {
+	return p.upload(ctx, path, want, func(_ context.Context, offset int64) io.Reader {
+		return io.NewSectionReader(from, offset, want.Size-offset)
+	})
+}
+
+// uploadSource returns a file's content from an offset. The context ends with the attempt.
+type uploadSource func(ctx context.Context, offset int64) io.Reader
+
+func (p *Pod) upload(ctx context.Context, path string, want File, open uploadSource) error {
+	if _, err := p.Tool(ctx, "remove", path); err != nil {
 		return err
 	}
-	got, err := parseFile(output)
+	var got File
+	err := p.resume(ctx, func() (int64, error) {
+		offset, err := p.uploadRest(ctx, path, want.Size, open)
+		if err == nil {
+			got, err = p.Stat(ctx, path)
+		}
+		return offset, err
+	})
 	if err == nil && got != want {
 		_, err = p.Tool(ctx, "remove", path)
 		return errors.Join(fmt.Errorf("%w: %s received %s instead of %s", ErrMismatch, p, got, want), err)
@@ -66,52 +124,102 @@ func (p *Pod) Upload(ctx context.Context, path string, from io.Reader, want File
 	return err
 }
 
-// Download streams a file that Stat described from the pod, and verifies its size and digest. It does not write after it has returned.
-func (p *Pod) Download(ctx context.Context, path string, to io.Writer, want File) error {
+// uploadRest sends the bytes that the pod lacks, and returns their offset.
+func (p *Pod) uploadRest(ctx context.Context, path string, size int64, open uploadSource) (int64, error) {
+	offset, canSeek, err := p.fileSize(ctx, path)
+	if err != nil {
+		return 0, err
+	}
+	args := []string{"receive", path, fmt.Sprint(size)}
+	if canSeek {
+		args = []string{"receive-at", path, fmt.Sprint(offset), fmt.Sprint(size - offset)}
+	}
 	ctx, t := startTransfer(ctx)
 	defer t.stop()
-	writer := &transferWriter{transfer: t, to: to, hash: sha256.New()}
-	var stderr outputBuffer
-	code, err := p.stream(ctx, []string{"send", path}, kube.Streams{Out: writer, Err: &stderr})
-	got, writeErr := writer.close()
-	switch {
-	case writeErr != nil:
-		return writeErr
-	case got == want:
-		return nil
-	case err == nil && code != 0:
-		return &CommandError{ExitCode: code, Output: stderr.String(), command: "the download", pod: p.String()}
-	case got.Size < want.Size:
-		return p.interruptedError(fmt.Sprintf("the download (%d of %d bytes)", got.Size, want.Size),
-			cmp.Or(context.Cause(ctx), err, errEndedEarly))
+	_, err = p.exec(ctx, "the upload", args, transferReader{t, io.LimitReader(open(ctx, offset), size-offset)}, &outputBuffer{})
+	if cause := context.Cause(ctx); err != nil && errors.As(cause, new(sourceError)) {
+		return offset, cause
 	}
-	return fmt.Errorf("%w: received %s from %s instead of %s. Re-run the command", ErrMismatch, got, p, want)
+	failed, ran := errors.AsType[*CommandError](err)
+	if ran && (ctx.Err() != nil || strings.HasPrefix(failed.Output, podtools.StreamEnded)) {
+		err = p.interruptedError("the upload", cmp.Or(context.Cause(ctx), errEndedEarly))
+	}
+	return offset, err
 }
 
-// CopyFrom streams a file from another pod, which may be in another cluster, through this process.
+// Download streams a file that Stat described from the pod, and verifies its digest. It resumes after a broken connection, and does not
+// write after it has returned.
+func (p *Pod) Download(ctx context.Context, path string, to io.Writer, want File) error {
+	hash := sha256.New()
+	if err := p.download(ctx, path, io.MultiWriter(hash, to), 0, want.Size); err != nil {
+		return err
+	}
+	if got := fmt.Sprintf("sha256:%x", hash.Sum(nil)); got != want.Digest {
+		return fmt.Errorf("%w: received digest %s from %s instead of %s. Re-run the command", ErrMismatch, got, p, want)
+	}
+	return nil
+}
+
+func (p *Pod) download(ctx context.Context, path string, to io.Writer, offset, size int64) error {
+	return p.resume(ctx, func() (_ int64, err error) {
+		if offset < size {
+			offset, err = p.downloadRest(ctx, path, to, offset, size)
+		}
+		return offset, err
+	})
+}
+
+// downloadRest writes the bytes from an offset, and returns the offset that it has reached.
+func (p *Pod) downloadRest(ctx context.Context, path string, to io.Writer, offset, size int64) (int64, error) {
+	_, canSeek, err := p.fileSize(ctx, path)
+	if err != nil {
+		return offset, err
+	}
+	ctx, t := startTransfer(ctx)
+	defer t.stop()
+	received, acknowledge := context.WithCancel(ctx)
+	defer acknowledge()
+	var stderr outputBuffer
+	writer := &transferWriter{transfer: t, to: to, skip: offset, missing: size - offset, onComplete: acknowledge}
+	args, streams := []string{"send", path}, kube.Streams{Out: writer, Err: &stderr}
+	if canSeek {
+		args, writer.skip = append(args, fmt.Sprint(offset)), 0
+		streams.In = io.MultiReader(blockingReader(received.Done()), strings.NewReader("\n"))
+	}
+	code, err := p.stream(ctx, args, streams)
+	missing, writeErr := writer.close()
+	switch offset = size - missing; {
+	case writeErr != nil || missing <= 0:
+		return offset, writeErr
+	case err == nil && code == 1:
+		return offset, &CommandError{ExitCode: code, Output: stderr.String(), command: "the download", pod: p.String()}
+	}
+	return offset, p.interruptedError(fmt.Sprintf("the download (%d of %d bytes)", offset, size),
+		cmp.Or(context.Cause(ctx), err, errEndedEarly))
+}
+
+// blockingReader is empty, and ends when the channel is closed.
+type blockingReader <-chan struct{}
+
+func (r blockingReader) Read([]byte) (int, error) {
+	<-r
+	return 0, io.EOF
+}
+
+// CopyFrom streams a file from another pod, which may be in another cluster, through this process. Both connections resume.
 func (p *Pod) CopyFrom(ctx context.Context, path string, from *Pod, fromPath string) error {
 	want, err := from.Stat(ctx, fromPath)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	reader, writer := io.Pipe()
-	// A blocked write to the pipe does not notice the context.
-	defer context.AfterFunc(ctx, func() { reader.CloseWithError(context.Cause(ctx)) })()
-	var download sync.WaitGroup
-	download.Go(func() {
-		if err := from.Download(ctx, fromPath, writer, want); err != nil {
-			cancel(err)
-		}
+	var downloads sync.WaitGroup
+	defer downloads.Wait()
+	return p.upload(ctx, path, want, func(ctx context.Context, offset int64) io.Reader {
+		reader, writer := io.Pipe()
+		context.AfterFunc(ctx, func() { _ = reader.Close() }) // a blocked write to the pipe does not notice the context
+		downloads.Go(func() { writer.CloseWithError(from.download(ctx, fromPath, writer, offset, want.Size)) })
+		return reader
 	})
-	err = p.Upload(ctx, path, reader, want)
-	if cause := context.Cause(ctx); err != nil && cause != nil {
-		err = cause
-	}
-	cancel(nil)
-	download.Wait()
-	return err
 }
 
 // transfer cancels its context when no bytes have moved for stallTimeout.
@@ -142,20 +250,21 @@ func (r transferReader) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	r.watchdog.Reset(stallTimeout)
 	if err != nil && !errors.Is(err, io.EOF) {
-		r.cancel(err)
+		r.cancel(sourceError{err})
 	}
 	return n, err
 }
 
-// transferWriter hashes what it writes. The exec client only logs write errors, and may write after it has returned.
+// transferWriter counts what it writes. The exec client only logs write errors, and may write after it has returned.
 type transferWriter struct {
 	transfer
-	mutex  sync.Mutex
-	to     io.Writer
-	hash   hash.Hash
-	size   int64
-	err    error
-	closed bool
+	mutex sync.Mutex
+	to    io.Writer
+	// skip is the number of leading bytes that an earlier attempt has written, and missing the number still to write.
+	skip, missing int64
+	onComplete    func()
+	err           error
+	closed        bool
 }
 
 func (w *transferWriter) Write(p []byte) (int, error) {
@@ -165,18 +274,21 @@ func (w *transferWriter) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	w.watchdog.Stop() // a slow consumer is not a stalled connection
-	if _, w.err = w.to.Write(p); w.err != nil {
+	skipped := min(w.skip, int64(len(p)))
+	if _, w.err = w.to.Write(p[skipped:]); w.err != nil {
 		w.cancel(w.err)
 	}
 	w.watchdog.Reset(stallTimeout)
-	w.hash.Write(p)
-	w.size += int64(len(p))
+	w.skip -= skipped
+	if w.missing -= int64(len(p)) - skipped; w.missing <= 0 {
+		w.onComplete()
+	}
 	return len(p), nil
 }
 
-func (w *transferWriter) close() (File, error) {
+func (w *transferWriter) close() (missing int64, err error) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	w.closed = true
-	return File{Size: w.size, Digest: fmt.Sprintf("sha256:%x", w.hash.Sum(nil))}, w.err
+	return w.missing, w.err
 }

@@ -5,22 +5,17 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/cmd/internal/podtools"
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
 const purposeVerify = "verify"
-
-// verifyBump is added to the revision, because a real restore also bumps it.
-const verifyBump = 1_000_000_000
 
 // ScratchClient is the part of a kube.Cluster that a Verification needs.
 type ScratchClient interface {
@@ -86,7 +81,7 @@ func (t *Template) VerifyInNamespace(ctx context.Context, client Client, p kusto
 	if err != nil {
 		return err
 	}
-	v := Verification{Scratch: kube.Scratch{Name: name}, snapshots: Snapshots{Pod: pod, Profile: p}}
+	v := Verification{snapshots: Snapshots{Pod: pod, Profile: p}}
 	_, err = v.restoreAndRead(ctx, path, digest, silent)
 	return errors.Join(err, pod.Delete(ctx))
 }
@@ -97,22 +92,7 @@ func (v *Verification) restoreAndRead(ctx context.Context, path, digest string, 
 	if err := s.Pod.UploadFile(ctx, SnapshotPath, path, digest); err != nil {
 		return regions.SnapshotInfo{}, err
 	}
-	progress("restoring the snapshot")
-	info, err := s.Status(ctx, SnapshotPath)
-	if err != nil {
-		return info, err
-	}
-	entry := s.Profile.Members.ListEntry("localhost", s.Profile.SeedPort)
-	name, _, _ := strings.Cut(entry, "=")
-	if _, err := s.Restore(ctx, Member{Name: name, MemberList: entry, Token: v.Scratch.Name, Bump: verifyBump}); err != nil {
-		return info, err
-	}
-	progress("starting the database on the restored data")
-	served, err := v.readRestoredData(ctx)
-	if err == nil && served.Revision < info.Revision+verifyBump {
-		err = fmt.Errorf("the restored database is at revision %d, but should be at revision %d", served.Revision, info.Revision+verifyBump)
-	}
-	return regions.SnapshotInfo{Revision: info.Revision, Keys: served.Keys}, err
+	return s.TryRestore(ctx, progress)
 }
 
 // start returns once the pod runs on a volume without data.
@@ -123,7 +103,7 @@ func (v *Verification) start(ctx context.Context, progress func(string)) error {
 	}
 	err := poll(ctx, time.Minute, func() (string, error) {
 		err := pod.Create(ctx)
-		if err != nil && strings.Contains(err.Error(), `serviceaccount "default" not found`) {
+		if isServiceAccountMissing(err, "default") {
 			return "Kubernetes to create the default ServiceAccount in namespace " + v.Scratch.Name, nil
 		}
 		return "", err
@@ -149,24 +129,6 @@ func (v *Verification) start(ctx context.Context, progress func(string)) error {
 		}
 		return "", err
 	})
-}
-
-func (v *Verification) readRestoredData(ctx context.Context) (regions.SnapshotInfo, error) {
-	s, read := v.snapshots, v.snapshots.Profile.Snapshots.Server.Read
-	server, err := s.StartServer(ctx, s.Pod.DataDir)
-	if err != nil {
-		return regions.SnapshotInfo{}, err
-	}
-	output, readErr := s.run(ctx, read.Hook, hooks.SnapshotArguments{})
-	if err := server.Stop(ctx); err != nil { // if the server has exited, its error is the cause
-		return regions.SnapshotInfo{}, err
-	}
-	if readErr != nil {
-		return regions.SnapshotInfo{}, readErr
-	}
-	revision, revisionErr := s.captureNumber(read.Revision, output)
-	keys, keysErr := s.captureNumber(read.Keys, output)
-	return regions.SnapshotInfo{Revision: revision, Keys: keys}, errors.Join(revisionErr, keysErr)
 }
 
 // CleanUp deletes the namespace, and its PV if that was provisioned for it. Cancelling ctx ends only the wait for the deletion.

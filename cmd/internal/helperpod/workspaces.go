@@ -1,10 +1,12 @@
 package helperpod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -17,8 +19,11 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// purposeRestore is the purpose of the pods of Workspaces.
-const purposeRestore = "restore"
+// The purposes of the pods of Workspaces. A separate reader has its own, so that the anti-affinity of the others does not select it.
+const (
+	purposeRestore = "restore"
+	purposeRead    = "restore-read"
+)
 
 // StagingClient is the part of a kube.Cluster that Workspaces needs.
 type StagingClient interface {
@@ -26,6 +31,7 @@ type StagingClient interface {
 	EnsureStagingPVC(ctx context.Context, scope kube.Scope, staged regions.RetainedVolumeRef, template corev1.PersistentVolumeClaim) error
 	ReadStagingPVC(ctx context.Context, scope kube.Scope, staged regions.RetainedVolumeRef) (kube.StagingPVC, error)
 	MarkStagingPVCEmpty(ctx context.Context, scope kube.Scope, staged regions.RetainedVolumeRef, volume string) error
+	ReadPV(ctx context.Context, name string) (*corev1.PersistentVolume, error)
 }
 
 // Workspaces implements rollout.Workspaces for one run. It is safe for concurrent use on different workspaces.
@@ -39,10 +45,20 @@ type Workspaces struct {
 	// SnapshotFile is the path of the user's snapshot. SnapshotDigest is the digest that it had when it was checked.
 	SnapshotFile, SnapshotDigest string
 
-	pods sync.Map // *Pod by workspaceKey
+	pods sync.Map // workspacePods by workspaceKey
 }
 
-var _ rollout.Workspaces = (*Workspaces)(nil)
+var (
+	_ rollout.Workspaces      = (*Workspaces)(nil)
+	_ rollout.WorkspaceTester = (*Workspaces)(nil)
+)
+
+// workspacePods are the pod that mounts the staging PVC and the pod that reads the source volume. They are the same, unless no node can
+// mount both volumes: a StorageClass with Immediate binding chooses the availability zone regardless of the pod.
+type workspacePods struct{ staging, reader *Pod }
+
+// maxReaderStorage is the most ephemeral storage that a pod can request on GKE Autopilot.
+const maxReaderStorage = 10 << 30
 
 type workspaceKey struct{ cluster, claim, source string }
 
@@ -55,39 +71,106 @@ func (ws *Workspaces) Start(ctx context.Context, w rollout.Workspace) error {
 	if ws.Profile.Snapshots == nil {
 		return fmt.Errorf("profile %q cannot restore snapshots. Use the database's own restore procedure", ws.Profile.Name)
 	}
-	key := keyOf(w)
-	client, scope := ws.Cluster(key.cluster)
-	template, err := NewTemplate(ws.Topology, ws.Desired[key.cluster], w.Staged.Replica)
-	if err != nil {
-		return err
-	}
-	pod, err := template.NewPod(client, Options{Name: key.claim, Purpose: purposeRestore, Claim: key.claim, Source: w.Source})
-	if err != nil {
-		return err
-	}
-	claim, err := template.ClaimTemplate()
+	client, scope := ws.Cluster(w.Staged.Replica.Cluster)
+	pods, claim, err := ws.newPods(ctx, w, false)
 	if err != nil {
 		return err
 	}
 	if err := client.EnsureStagingPVC(ctx, scope, w.Staged, claim); err != nil {
 		return err
 	}
-	stored, _ := ws.pods.LoadOrStore(key, pod)
-	pod, _ = stored.(*Pod)
-	return pod.Create(ctx)
+	stored, _ := ws.pods.LoadOrStore(keyOf(w), pods)
+	pods, _ = stored.(workspacePods)
+	return pods.create(ctx)
+}
+
+// newPods also returns the template of the staging PVC. The reader runs where the source volume is, even if it does not mount it yet, so
+// that the staging volume is provisioned there.
+func (ws *Workspaces) newPods(
+	ctx context.Context, w rollout.Workspace, separate bool,
+) (pods workspacePods, claim corev1.PersistentVolumeClaim, err error) {
+	key := keyOf(w)
+	client, _ := ws.Cluster(key.cluster)
+	template, err := NewTemplate(ws.Topology, ws.Desired[key.cluster], w.Staged.Replica)
+	if err != nil {
+		return pods, claim, err
+	}
+	if claim, err = template.ClaimTemplate(); err != nil {
+		return pods, claim, err
+	}
+	o := Options{Name: key.claim, Purpose: purposeRestore, Claim: key.claim}
+	if separate {
+		if pods.staging, err = template.NewPod(client, o); err != nil {
+			return pods, claim, err
+		}
+		storage := min(claim.Spec.Resources.Requests.Storage().Value()+storageOverhead, maxReaderStorage)
+		o = Options{Name: "read-" + key.claim, Purpose: purposeRead, Storage: storage}
+	}
+	o.Source = w.Source
+	if pods.reader, err = template.NewPod(client, o); err != nil {
+		return pods, claim, err
+	}
+	pods.staging = cmp.Or(pods.staging, pods.reader)
+	pods.staging.replacesPod, pods.reader.replacesPod = true, true
+	nodes, err := nodesOfVolumes(ctx, client, w.SourceVolume)
+	pods.reader.requireNodes(nodes)
+	return pods, claim, err
+}
+
+// nodesOfVolumes returns the nodes that can mount all of these PVs. It ignores empty names.
+func nodesOfVolumes(ctx context.Context, client StagingClient, names ...string) (nodes nodeTerms, err error) {
+	for _, name := range names {
+		if name == "" {
+			continue
+		}
+		pv, err := client.ReadPV(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		nodes = nodes.intersect(nodesOfPV(pv))
+	}
+	return nodes, nil
+}
+
+func (p workspacePods) all() []*Pod { return slices.Compact([]*Pod{p.staging, p.reader}) }
+
+func (p workspacePods) create(ctx context.Context) error {
+	for _, pod := range p.all() {
+		err := pod.Create(ctx)
+		if account := &pod.Object.Spec.ServiceAccountName; isServiceAccountMissing(err, *account) { // a trial precedes the overlay's apply
+			wanted := *account
+			*account = ""
+			err = pod.Create(ctx)
+			*account = wanted
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isServiceAccountMissing(err error, name string) bool {
+	return err != nil && strings.Contains(err.Error(), fmt.Sprintf("serviceaccount %q not found", name))
+}
+
+func (ws *Workspaces) startedPods(w rollout.Workspace) (workspacePods, error) {
+	stored, _ := ws.pods.Load(keyOf(w))
+	if pods, started := stored.(workspacePods); started {
+		return pods, nil
+	}
+	return workspacePods{}, fmt.Errorf("internal error: the helper pod for %s was not started. Report this bug in quorate",
+		w.Staged.Replica)
 }
 
 func (ws *Workspaces) snapshots(w rollout.Workspace) (Snapshots, error) {
-	stored, _ := ws.pods.Load(keyOf(w))
-	if pod, started := stored.(*Pod); started {
-		return Snapshots{Pod: pod, Profile: ws.Profile}, nil
-	}
-	return Snapshots{}, fmt.Errorf("internal error: the helper pod for %s was not started. Report this bug in quorate", w.Staged.Replica)
+	pods, err := ws.startedPods(w)
+	return Snapshots{Pod: pods.staging, Profile: ws.Profile}, err
 }
 
-// Status reports what the pod or its PVC waits for.
+// Status reports what the pods or the PVC wait for. It replaces a pod that cannot mount both of its volumes with two pods.
 func (ws *Workspaces) Status(ctx context.Context, w rollout.Workspace) (rollout.WorkspaceStatus, error) {
-	s, err := ws.snapshots(w)
+	pods, err := ws.startedPods(w)
 	if err != nil {
 		return rollout.WorkspaceStatus{}, err
 	}
@@ -96,14 +179,52 @@ func (ws *Workspaces) Status(ctx context.Context, w rollout.Workspace) (rollout.
 	if err != nil {
 		return rollout.WorkspaceStatus{}, err
 	}
-	pending, err := s.Pod.Pending(ctx)
-	switch {
-	case err != nil || pending != "":
-		return rollout.WorkspaceStatus{Pending: pending}, err
-	case pvc.Volume == "":
+	for _, pod := range pods.all() {
+		pending, err := pod.Pending(ctx)
+		if pending != "" && pods.staging == pods.reader && pvc.Volume != "" && w.SourceVolume != "" {
+			err = ws.separateIfUnschedulable(ctx, w, pvc.Volume)
+		}
+		if err != nil || pending != "" {
+			return rollout.WorkspaceStatus{Pending: pending}, err
+		}
+	}
+	if pvc.Volume == "" {
 		return rollout.WorkspaceStatus{Pending: "PVC " + w.Staged.RetainedPVCName() + " to be bound"}, nil
 	}
 	return rollout.WorkspaceStatus{Volume: pvc.Volume}, nil
+}
+
+func (ws *Workspaces) separateIfUnschedulable(ctx context.Context, w rollout.Workspace, stagingVolume string) error {
+	client, _ := ws.Cluster(w.Staged.Replica.Cluster)
+	nodes, err := nodesOfVolumes(ctx, client, w.SourceVolume, stagingVolume)
+	if err != nil || !nodes.isUnsatisfiable() {
+		return err
+	}
+	pods, _, err := ws.newPods(ctx, w, true)
+	if err != nil {
+		return err
+	}
+	ws.pods.Store(keyOf(w), pods)
+	return pods.create(ctx)
+}
+
+// TestTools exports and restores an empty database on the staging volume.
+func (ws *Workspaces) TestTools(ctx context.Context, w rollout.Workspace) error {
+	s, err := ws.writableSnapshots(ctx, w)
+	if err != nil {
+		return err
+	}
+	return s.TryTools(ctx)
+}
+
+// TestSnapshot starts the database on a temporary restore of the loaded snapshot.
+func (ws *Workspaces) TestSnapshot(ctx context.Context, w rollout.Workspace) error {
+	s, err := ws.writableSnapshots(ctx, w)
+	if err == nil {
+		s.trial = true
+		_, err = s.TryRestore(ctx, func(string) {})
+	}
+	return err
 }
 
 // writableSnapshots checks that the staging volume has no data from elsewhere. Kubernetes binds a new PVC to any available PV, including
@@ -143,13 +264,15 @@ func (ws *Workspaces) Export(ctx context.Context, w rollout.Workspace) (regions.
 	if err != nil {
 		return regions.VolumeReport{}, err
 	}
+	pods, _ := ws.startedPods(w) // checked above
+	s.Pod = pods.reader
 	return s.Export(ctx)
 }
 
 // Load copies a snapshot into the workspace, and checks it.
 func (ws *Workspaces) Load(ctx context.Context, w rollout.Workspace, from *rollout.Workspace) (regions.SnapshotInfo, error) {
 	s, err := ws.writableSnapshots(ctx, w)
-	if err == nil && (from == nil || keyOf(*from) != keyOf(w)) {
+	if err == nil {
 		err = ws.transfer(ctx, s, from)
 	}
 	if err != nil {
@@ -159,17 +282,20 @@ func (ws *Workspaces) Load(ctx context.Context, w rollout.Workspace, from *rollo
 }
 
 func (ws *Workspaces) transfer(ctx context.Context, to Snapshots, from *rollout.Workspace) error {
+	var source workspacePods
+	if from != nil {
+		var err error
+		if source, err = ws.startedPods(*from); err != nil || source.reader == to.Pod {
+			return err
+		}
+	}
 	if err := to.Reset(ctx); err != nil {
 		return err
 	}
 	if from == nil {
 		return to.Pod.UploadFile(ctx, SnapshotPath, ws.SnapshotFile, ws.SnapshotDigest)
 	}
-	source, err := ws.snapshots(*from)
-	if err != nil {
-		return err
-	}
-	return to.Pod.CopyFrom(ctx, SnapshotPath, source.Pod, SnapshotPath)
+	return to.Pod.CopyFrom(ctx, SnapshotPath, source.reader, SnapshotPath)
 }
 
 // UploadFile uploads a local file that must have this digest.
@@ -206,7 +332,7 @@ func (ws *Workspaces) Stop(ctx context.Context, cluster string) (gone bool, err 
 	pods, err := client.ListHelperPods(ctx, scope.Namespace, scope.Deployment)
 	gone = err == nil
 	for i := range pods {
-		if pods[i].Labels[kube.HelperPurposeLabel] == purposeRestore {
+		if purpose := pods[i].Labels[kube.HelperPurposeLabel]; purpose == purposeRestore || purpose == purposeRead {
 			gone, err = false, errors.Join(err, client.DeleteHelperPod(ctx, &pods[i]))
 		}
 	}

@@ -7,72 +7,16 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/iotest"
 	"testing/synctest"
 	"time"
 
 	"gotest.tools/v3/assert"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions/kube"
 )
-
-// cutWriter discards everything after the first bytes, like a connection that ends without an error.
-type cutWriter struct {
-	to   io.Writer
-	left int
-}
-
-func (w *cutWriter) Write(p []byte) (int, error) {
-	n, _ := w.to.Write(p[:min(len(p), w.left)])
-	w.left -= n
-	return len(p), nil
-}
-
-func TestTransferBetweenPodsIsVerified(t *testing.T) {
-	t.Parallel()
-	content := strings.Repeat("0123456789", 20_000)
-	for name, tamper := range map[string]func(command string, s *kube.Streams){
-		"intact": nil,
-		"download ends early": func(command string, s *kube.Streams) {
-			if command == "send" {
-				s.Out = &cutWriter{s.Out, 100_000}
-			}
-		},
-		"upload ends early": func(command string, s *kube.Streams) {
-			if command == "receive" {
-				s.In = io.LimitReader(s.In, 100_000)
-			}
-		},
-		"upload is altered": func(command string, s *kube.Streams) {
-			if command == "receive" {
-				_, _ = s.In.Read(make([]byte, 1))
-				s.In = io.MultiReader(strings.NewReader("x"), s.In)
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := newWorkspaceFixture(t, "/var/lib/etcd/data")
-			mustWriteFile(t, f.clusters["c1"].path(SnapshotPath), content)
-			for _, c := range f.clusters {
-				c.tamper = func(command string, s *kube.Streams) bool {
-					if tamper != nil {
-						tamper(command, s)
-					}
-					return true
-				}
-			}
-			err := f.pod(t, f.c2).CopyFrom(t.Context(), SnapshotPath, f.pod(t, f.c1), SnapshotPath)
-			copied, readErr := os.ReadFile(f.clusters["c2"].path(SnapshotPath))
-			if tamper == nil {
-				assert.Assert(t, err == nil && string(copied) == content, err)
-			} else {
-				assert.Assert(t, err != nil && errors.Is(readErr, os.ErrNotExist), "%v, %v", err, readErr)
-			}
-		})
-	}
-}
 
 func TestLoadRefusesFileThatChangedAfterItsCheck(t *testing.T) {
 	t.Parallel()
@@ -81,13 +25,15 @@ func TestLoadRefusesFileThatChangedAfterItsCheck(t *testing.T) {
 	mustWriteFile(t, f.SnapshotFile, "changed")
 	_, err := f.Load(t.Context(), f.c1, nil)
 	assert.ErrorIs(t, err, ErrMismatch)
+	_, err = os.Stat(f.clusters["c1"].path(SnapshotPath))
+	assert.ErrorIs(t, err, os.ErrNotExist)
 }
 
 func TestLocalErrorsEndATransfer(t *testing.T) {
 	t.Parallel()
 	f, failure := newWorkspaceFixture(t, "/var/lib/etcd/data"), errors.New("local disk failed")
 	pod := f.pod(t, f.c1)
-	assert.Assert(t, pod.Upload(t.Context(), SnapshotPath, iotest.ErrReader(failure), fileOf("data")) != nil)
+	assert.ErrorIs(t, pod.Upload(t.Context(), SnapshotPath, (*os.File)(nil), fileOf("data")), os.ErrInvalid)
 	assert.NilError(t, pod.Upload(t.Context(), SnapshotPath, strings.NewReader("data"), fileOf("data")))
 	reader, writer := io.Pipe()
 	reader.CloseWithError(failure)
@@ -151,7 +97,15 @@ func TestUnusedOrDamagedVolumeIsAProblem(t *testing.T) {
 func TestEnvironmentFailureIsNotAProblemOfTheData(t *testing.T) {
 	t.Parallel()
 	assert.Assert(t, (&CommandError{ExitCode: 2, Output: "panic: freepages"}).isCausedByData())
-	for _, e := range []CommandError{{ExitCode: 137}, {ExitCode: 127}, {ExitCode: 1, Output: "write: no space left on device"}} {
+	for _, e := range []CommandError{
+		{ExitCode: 137},
+		{ExitCode: 127},
+		{ExitCode: 1, Output: "write: no space left on device"},
+		{ExitCode: 2, Output: "flag provided but not defined: -max-learners\nUsage:"},
+		{ExitCode: 1, Output: "Error: unknown flag: --bump-revision"},
+		{ExitCode: 1, Output: `unknown helper command "new"`},
+		{ExitCode: 3, Output: "open member/wal: permission denied"},
+	} {
 		assert.Check(t, !e.isCausedByData(), e)
 	}
 }
@@ -191,4 +145,87 @@ func TestStopSparesBackupPods(t *testing.T) {
 		assert.Assert(t, err == nil && gone == want)
 	}
 	assert.Assert(t, len(c.pods) == 1 && c.pods[0].Name == "backup")
+}
+
+func TestDeniedPodIsMadeMoreLikeAReplica(t *testing.T) {
+	t.Parallel()
+	cpu := func(p *corev1.Pod) int64 { return p.Spec.Containers[0].Resources.Requests.Cpu().MilliValue() }
+	for name, tt := range map[string]struct {
+		denies       func(*corev1.Pod) bool
+		cpu          int64 // 0 if the pod is never admitted
+		doNotDisrupt string
+	}{
+		"no policy":            {func(*corev1.Pod) bool { return false }, 50, "true"},
+		"minimum CPU":          {func(p *corev1.Pod) bool { return cpu(p) < 500 }, 4000, "true"},
+		"forbidden annotation": {func(p *corev1.Pod) bool { return p.Annotations[annotationDoNotDisrupt] != "" }, 50, ""},
+		"no bare pods":         {func(*corev1.Pod) bool { return true }, 0, ""},
+	} {
+		f := newWorkspaceFixture(t, "/var/lib/etcd/data")
+		c := f.clusters["c1"]
+		c.pods, c.admit = nil, func(p *corev1.Pod) error {
+			if tt.denies(p) {
+				return apierrors.NewBadRequest("admission webhook denied the request")
+			}
+			return nil
+		}
+		if err := f.Start(t.Context(), f.c1); tt.cpu == 0 {
+			assert.Check(t, kube.IsDenied(err), name)
+		} else {
+			assert.Check(t, err == nil && cpu(&c.pods[0]) == tt.cpu &&
+				c.pods[0].Annotations["karpenter.sh/do-not-disrupt"] == tt.doNotDisrupt, "%s: %v", name, err)
+		}
+	}
+}
+
+func TestTrialPodRunsBesideItsSourceBeforeTheOverlayIsApplied(t *testing.T) {
+	t.Parallel()
+	f := newWorkspaceFixture(t, "/var/lib/etcd/data")
+	c := f.clusters["c1"]
+	f.c1.Source, c.zones = "", map[string]string{"source": "a"}
+	c.admit = func(p *corev1.Pod) error {
+		if p.Spec.ServiceAccountName != "" {
+			return apierrors.NewForbidden(corev1.Resource("pods"), p.Name, errors.New(`serviceaccount "db" not found`))
+		}
+		return nil
+	}
+	assert.NilError(t, f.Start(t.Context(), f.c1))
+	required := c.pods[0].Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	assert.DeepEqual(t, nodeTerms(required.NodeSelectorTerms), nodesWith(corev1.LabelTopologyZone, "a"))
+	assert.DeepEqual(t, lists.Map(c.pods, mountedPVCs), [][]string{{"staged-data-db-0-v1"}})
+}
+
+func mountedPVCs(pod corev1.Pod) (names []string) {
+	for _, v := range pod.Spec.Volumes {
+		if v.PersistentVolumeClaim != nil {
+			names = append(names, v.PersistentVolumeClaim.ClaimName)
+		}
+	}
+	return names
+}
+
+func TestVolumesInDifferentZonesGetSeparatePods(t *testing.T) {
+	t.Parallel()
+	const staged = "staged-data-db-0-v1"
+	for zone, want := range map[string][][]string{"": {{staged, "kept"}}, "a": {{staged, "kept"}}, "b": {{staged}, {"kept"}}} {
+		f := newWorkspaceFixture(t, "/var/lib/etcd/data")
+		c := f.clusters["c1"]
+		c.zones = map[string]string{"source": "a", "pv": zone}
+		for range 2 {
+			_, err := f.Status(t.Context(), f.c1)
+			assert.NilError(t, err)
+			assert.DeepEqual(t, lists.Map(c.pods, mountedPVCs), want)
+		}
+		_, err := f.Stop(t.Context(), "c1")
+		assert.Assert(t, err == nil && len(c.pods) == 0)
+	}
+}
+
+func TestRegionalDiskSharesNodesWithEachOfItsZones(t *testing.T) {
+	t.Parallel()
+	var labelled corev1.PersistentVolume
+	labelled.Labels = map[string]string{corev1.LabelFailureDomainBetaZone: "a__b"}
+	inZone := func(zone string) nodeTerms { return nodesWith(corev1.LabelTopologyZone, zone) }
+	for _, regional := range []nodeTerms{nodesOfPV(&labelled), append(inZone("a"), inZone("b")...)} {
+		assert.Check(t, !regional.intersect(inZone("b")).isUnsatisfiable() && regional.intersect(inZone("c")).isUnsatisfiable())
+	}
 }

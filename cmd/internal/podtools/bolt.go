@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"strconv"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -88,6 +89,46 @@ func boltNumber(s streams, args []string) error {
 	})
 	if err == nil {
 		_, err = fmt.Fprint(s.out, number)
+	}
+	return err
+}
+
+// boltText prints a value, or nothing if the key is missing.
+func boltText(s streams, args []string) error {
+	return withBucket(args[0], args[1], false, func(b *bbolt.Bucket) error {
+		_, err := s.out.Write(b.Get([]byte(args[2])))
+		return err
+	})
+}
+
+// boltCountLive reads a bucket as a log of changes, and prints how many names exist at its end. Each value is a protobuf message whose
+// first field is the name. A key of the given length is a tombstone. Empty values are ignored.
+func boltCountLive(s streams, args []string) error {
+	tombstone, err := strconv.Atoi(args[2])
+	if err != nil {
+		return err
+	}
+	live := map[string]struct{}{}
+	err = withBucket(args[0], args[1], false, func(b *bbolt.Bucket) error {
+		return b.ForEach(func(key, value []byte) error {
+			if len(value) == 0 {
+				return nil
+			}
+			const firstFieldTag = 1<<3 | 2 // field 1, length-delimited
+			length, n := binary.Uvarint(value[1:])
+			if value[0] != firstFieldTag || n <= 0 || length > uint64(len(value)-1-n) {
+				return fmt.Errorf("cannot decode record %x of the database file", key)
+			}
+			if name := string(value[1+n:][:length]); len(key) == tombstone {
+				delete(live, name)
+			} else {
+				live[name] = struct{}{}
+			}
+			return nil
+		})
+	})
+	if err == nil {
+		_, err = fmt.Fprint(s.out, len(live))
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	"quorate.dev/quorate/atomicfile"
 )
@@ -51,16 +52,80 @@ func printDigest(s streams, args []string) error {
 	return err
 }
 
-// send writes a file to standard output.
+// printSize prints a file's size, or 0 if it is missing.
+func printSize(s streams, args []string) error {
+	var size int64
+	if info, err := os.Stat(args[0]); err == nil {
+		size = info.Size()
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	_, err := fmt.Fprint(s.out, size)
+	return err
+}
+
+// acknowledgeTimeout keeps a lost client from holding the pod.
+const acknowledgeTimeout = 10 * time.Minute
+
+// send writes a file to standard output. With an offset, it exits only when standard input delivers a byte or ends, because a container
+// runtime may drop the buffered output of a process that has exited.
 func send(s streams, args []string) error {
 	file, err := os.Open(args[0])
 	if err != nil {
 		return err
 	}
 	defer func() { _ = file.Close() }()
-	_, err = io.Copy(s.out, file)
+	if len(args) > 1 {
+		if err := seek(file, args[1]); err != nil {
+			return err
+		}
+	}
+	if _, err = io.Copy(s.out, file); err != nil || len(args) == 1 {
+		return err
+	}
+	acknowledged := make(chan struct{})
+	go func() {
+		_, _ = s.in.Read(make([]byte, 1))
+		close(acknowledged)
+	}()
+	select {
+	case <-acknowledged:
+	case <-time.After(acknowledgeTimeout):
+	}
+	return nil
+}
+
+func seek(file *os.File, offset string) error {
+	n, err := strconv.ParseInt(offset, 10, 64)
+	if err == nil {
+		_, err = file.Seek(n, io.SeekStart)
+	}
 	return err
 }
+
+// receiveAt writes a number of bytes from standard input at an offset, and keeps what has arrived if the input ends early. It does not
+// append, because the process of a broken connection may still be writing the same bytes.
+func receiveAt(s streams, args []string) error {
+	length, err := strconv.ParseInt(args[2], 10, 64)
+	if err := errors.Join(err, os.MkdirAll(filepath.Dir(args[0]), 0o700)); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := seek(file, args[1]); err != nil {
+		return errors.Join(err, file.Close())
+	}
+	written, err := writeAndClose(file, io.LimitReader(s.in, length))
+	if err == nil && written != length {
+		err = fmt.Errorf("%s %d of %d bytes", StreamEnded, written, length)
+	}
+	return err
+}
+
+// StreamEnded starts the error of a command whose standard input ended early.
+const StreamEnded = "the stream ended after"
 
 // receive stores a number of bytes from standard input, and prints their size and digest. It does not wait for the end of the input,
 // which some proxies do not forward.
@@ -76,7 +141,7 @@ func receive(s streams, args []string) error {
 	}
 	written, err := writeFile(partial, io.TeeReader(io.LimitReader(s.in, size), hash))
 	if err == nil && written != size {
-		err = fmt.Errorf("the stream ended after %d of %d bytes", written, size)
+		err = fmt.Errorf("%s %d of %d bytes", StreamEnded, written, size)
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(partial))
@@ -94,6 +159,10 @@ func writeFile(path string, from io.Reader) (size int64, err error) {
 	if err != nil {
 		return 0, err
 	}
+	return writeAndClose(file, from)
+}
+
+func writeAndClose(file *os.File, from io.Reader) (size int64, err error) {
 	defer func() { err = errors.Join(err, file.Close()) }()
 	for {
 		n, err := io.CopyN(file, from, syncEvery)
@@ -141,6 +210,9 @@ func copyDirectory(_ streams, args []string) error {
 			info, err := fs.Stat(source, name)
 			return err == nil && info.Size() > 0
 		}) {
+			if _, err := fs.Stat(source, pattern); errors.Is(err, fs.ErrPermission) { // Glob ignores errors
+				return err
+			}
 			return unreadable(fmt.Errorf("the data directory has no readable %s", pattern))
 		}
 	}

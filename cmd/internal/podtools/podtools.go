@@ -12,7 +12,11 @@ import (
 const Name = "helper"
 
 // Protocol is the argument of install that identifies the commands and their output. Increase it with every incompatible change.
+// A new command is compatible if its caller handles UnknownCommand, because spec.helperImage may be an earlier release.
 const Protocol = "1"
+
+// UnknownCommand starts the error for a command that was added in a later release.
+const UnknownCommand = "unknown helper command"
 
 // ExitMarker starts the last line of standard output, and is followed by the exit code. An exec stream can end early without an error,
 // so a command has only finished if this line arrives. Only send omits it.
@@ -46,23 +50,27 @@ type command struct {
 
 func commands() map[string]command {
 	return map[string]command{
-		"install":        {"DIRECTORY PROTOCOL", 2, install},
-		"wait":           {"IDLE-TIMEOUT", 1, waitUntilIdle},
-		"run":            {"TIMEOUT [NAME=VALUE...] -- COMMAND...", 3, runChild},
-		"serve":          {"[NAME=VALUE...] -- COMMAND...", 2, serveChild},
-		"certificate":    {"DIRECTORY USER", 2, writeCertificate},
-		"digest":         {"FILE", 1, printDigest},
-		"send":           {"FILE", 1, send},
-		"receive":        {"FILE SIZE", 2, receive},
-		"copy":           {"FROM TO [REQUIRED-PATTERN...]", 2, copyDirectory},
-		"move":           {"FROM TO KEEP", 3, moveDirectory},
-		"empty":          {"DIRECTORY...", 1, emptyDirectories},
-		"check-empty":    {"DIRECTORY", 1, checkEmpty},
-		"remove":         {"PATH...", 1, remove},
-		"sync":           {"DIRECTORY", 1, syncTree},
-		"bolt-clear":     {"FILE BUCKET", 2, boltClear},
-		"bolt-has-empty": {"FILE BUCKET", 2, boltHasEmpty},
-		"bolt-number":    {"FILE BUCKET KEY", 3, boltNumber},
+		"install":         {"DIRECTORY PROTOCOL", 2, install},
+		"wait":            {"IDLE-TIMEOUT", 1, waitUntilIdle},
+		"run":             {"TIMEOUT [NAME=VALUE...] -- COMMAND...", 3, runChild},
+		"serve":           {"[NAME=VALUE...] -- COMMAND...", 2, serveChild},
+		"certificate":     {"DIRECTORY USER", 2, writeCertificate},
+		"digest":          {"FILE", 1, printDigest},
+		"send":            {"FILE [OFFSET]", 1, send},
+		"size":            {"FILE", 1, printSize},
+		"receive-at":      {"FILE OFFSET LENGTH", 3, receiveAt},
+		"receive":         {"FILE SIZE", 2, receive},
+		"copy":            {"FROM TO [REQUIRED-PATTERN...]", 2, copyDirectory},
+		"move":            {"FROM TO KEEP", 3, moveDirectory},
+		"empty":           {"DIRECTORY...", 1, emptyDirectories},
+		"check-empty":     {"DIRECTORY", 1, checkEmpty},
+		"remove":          {"PATH...", 1, remove},
+		"sync":            {"DIRECTORY", 1, syncTree},
+		"bolt-clear":      {"FILE BUCKET", 2, boltClear},
+		"bolt-has-empty":  {"FILE BUCKET", 2, boltHasEmpty},
+		"bolt-number":     {"FILE BUCKET KEY", 3, boltNumber},
+		"bolt-text":       {"FILE BUCKET KEY", 3, boltText},
+		"bolt-count-live": {"FILE BUCKET TOMBSTONE-KEY-LENGTH", 3, boltCountLive},
 	}
 }
 
@@ -89,7 +97,7 @@ func dispatch(s streams, args []string) error {
 	c, known := commands()[args[0]]
 	switch {
 	case !known:
-		return fmt.Errorf("unknown helper command %q: set spec.helperImage to an image of the quorate version that you run", args[0])
+		return fmt.Errorf("%s %q: set spec.helperImage to an image of the quorate version that you run", UnknownCommand, args[0])
 	case len(args)-1 < c.minArgs:
 		return fmt.Errorf("usage: quorate helper %s %s", args[0], c.usage)
 	}

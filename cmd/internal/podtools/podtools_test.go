@@ -56,3 +56,17 @@ func TestWaitExitsOnlyWhenIdle(t *testing.T) {
 		assert.Equal(t, time.Since(start), time.Hour+time.Minute)
 	})
 }
+
+func TestSendWaitsForTheAcknowledgement(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "file")
+		assert.NilError(t, os.WriteFile(file, []byte("abcdef"), 0o600))
+		in, client := io.Pipe()
+		time.AfterFunc(time.Minute, func() { _ = client.Close() })
+		var out strings.Builder
+		start := time.Now()
+		assert.Equal(t, Main([]string{"send", file, "2"}, in, &out, io.Discard), 0)
+		assert.Assert(t, out.String() == "cdef" && time.Since(start) == time.Minute)
+	})
+}

@@ -225,13 +225,34 @@ envFlagConflict:
     alreadyDone: 'etcdserver: authentication (is not enabled|failed)'
     timeout: 15s
 
-# etcd.io, "Disaster recovery". These commands run in a helper pod. Tested with v3.6.16 and v3.7.3.
+# etcd.io, "Disaster recovery". These commands run in a helper pod. Tested with v3.5.37, v3.6.16 and v3.7.3.
 snapshots:
   # The bbolt file, followed by its SHA-256 digest (etcdutl/snapshot/v3_snapshot.go, hasChecksum).
   checksum: {format: sha256-trailer, blockSize: 512}
   save:
     argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://{host}:{port}", snapshot, save, "{file}"]
     timeout: 2h
+  size:
+    argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://{host}:{port}", endpoint, status, --write-out=json]
+    value: '"dbSize":(\d+)'
+    timeout: 15s
+  # In v3.5, totalKey counts every record of every bucket. A record's key is a 17-byte revision, and a tombstone has one more byte
+  # (server/storage/mvcc/revision.go).
+  countKeys:
+    argv: ["{helper}", helper, bolt-count-live, "{file}", key, "18"]
+    timeout: 1h
+  # etcdutl restores a snapshot of any version, and v3.5 even starts on the data of a later one.
+  versions:
+    image:
+      argv: [/usr/local/bin/etcd, --version]
+      value: 'etcd Version: (\d+\.\d+)'
+      timeout: 1m
+    data:
+      argv: ["{helper}", helper, bolt-text, "{file}", cluster, clusterVersion]
+      value: '^(\d+\.\d+)'
+      timeout: 5m
+    # server/storage/schema/schema.go and server/etcdserver/version/downgrade.go
+    rejected: '(?:"error":"version \\"|invalid downgrade.*?-cluster-version":")(\d+\.\d+)'
   status:
     argv: [/usr/local/bin/etcdutl, snapshot, status, "{file}", --write-out=json]
     timeout: 1h
@@ -270,14 +291,14 @@ snapshots:
         - "--trusted-ca-file={tls}/tls.crt"
         - --client-cert-auth
         - --quota-backend-bytes=-1
-        - --max-learners=100
         # No lease expires within 2.5 election timeouts of the election (lease/lessor.go), which leaves time to start the snapshot.
         - --heartbeat-interval=500
         - --election-timeout=5000
       timeout: 1h
     # Even with --force-new-cluster, etcd dials its previous peers until it has applied their removal. Peer connections use the proxy
-    # (client/pkg/transport/transport.go), and nothing listens on this port.
-    env: ["HTTP_PROXY=http://127.0.0.1:1", "HTTPS_PROXY=http://127.0.0.1:1"]
+    # (client/pkg/transport/transport.go), and nothing listens on this port. v3.5 has no --max-learners, and ignores the variable.
+    env: ["HTTP_PROXY=http://127.0.0.1:1", "HTTPS_PROXY=http://127.0.0.1:1", ETCD_MAX_LEARNERS=100]
+    trialArguments: [--initial-cluster-state=new, --heartbeat-interval=20, --election-timeout=200]
     user: root
     status:
       argv: [/usr/local/bin/etcdctl, "--cacert={tls}/tls.crt", "--cert={tls}/tls.crt", "--key={tls}/tls.key", --endpoints=https://127.0.0.1:12379, endpoint, status, --write-out=json]
