@@ -99,7 +99,9 @@ func (s *Server) clusterMetrics() []*dto.MetricFamily {
 	age := newGaugeFamily("quorate_dns_cluster_last_contact_age_seconds", "Seconds since the last contact with the cluster's API server.")
 	pods := newGaugeFamily("quorate_dns_cluster_pods", "Last known number of pods in the cluster that have an IP address.")
 	for _, c := range s.Status() {
-		add := func(f *dto.MetricFamily, v float64) { f.Metric = append(f.Metric, newSample(v, "cluster", c.Cluster)) }
+		add := func(f *dto.MetricFamily, v float64) { // a scraper may set its own cluster label
+			f.Metric = append(f.Metric, newSample(v, "cluster", c.Cluster, "quorate_cluster", c.Cluster))
+		}
 		add(synced, boolToFloat(c.Synced))
 		add(watched, boolToFloat(c.Synced && c.Err == nil))
 		add(pods, float64(c.Pods))

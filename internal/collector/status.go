@@ -87,9 +87,14 @@ func (c Collector) collectStatusReports(ctx context.Context, in planner.Input, l
 // collectStatusPlacement leaves the placement unknown unless the database reports it. After a multi-region expansion, that counts against
 // the fault tolerance even if the query is forbidden.
 func (c Collector) collectStatusPlacement(ctx context.Context, in planner.Input, limits StatusLimits) planner.Input {
-	if planner.PlacementQuery(in) == nil {
+	hook := planner.PlacementQuery(in)
+	if hook == nil {
 		return in
 	}
+	c.Database = c.Database.WithReusableOutput(func(stdout string) bool { // misplaced ranges are queried again, so that the alert resolves
+		placement, err := answers.ReadPlacement(*hook, stdout)
+		return err == nil && placement == regions.RangePlacement{}
+	})
 	if limits.Placement > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = c.Database.Clock.WithTimeout(ctx, limits.Placement)
@@ -112,7 +117,8 @@ func (c Collector) ClusterSizes(ctx context.Context, hooks kustomize.Hooks, stat
 	var out Sizes
 	var disksErr, quotasErr error
 	if spec := hooks.Stores; spec != nil {
-		disksErr = c.Database.StorageUsage(ctx, state, spec.Show, func(stdout string) (err error) {
+		db := c.Database.WithReusableOutput(func(stdout string) bool { _, err := answers.ReadDisks(*spec, stdout); return err == nil })
+		disksErr = db.StorageUsage(ctx, state, spec.Show, func(stdout string) (err error) {
 			out.Disks, err = answers.ReadDisks(*spec, stdout)
 			return err
 		})
@@ -131,6 +137,11 @@ func (c Collector) OwnQuotaUsage(ctx context.Context, hooks kustomize.Hooks, sta
 	return c.Database.OwnQuotaUsage(ctx, states, hooks)
 }
 
+// PartialQuotaUsage is OwnQuotaUsage for the replicas that respond and have a leader.
+func (c Collector) PartialQuotaUsage(ctx context.Context, hooks kustomize.Hooks, states []regions.ClusterState) [][]answers.QuotaUsage {
+	return c.Database.PartialQuotaUsage(ctx, states, hooks)
+}
+
 // DatabaseBackupTime returns when the database's latest backup finished according to the database, or the zero time if there is none.
 func (c Collector) DatabaseBackupTime(ctx context.Context, in planner.Input) (time.Time, error) {
 	hook := in.EffectiveProfile().Hooks.Backup
@@ -138,7 +149,8 @@ func (c Collector) DatabaseBackupTime(ctx context.Context, in planner.Input) (ti
 		return time.Time{}, errors.New("the database profile has no command to find the latest backup. Set rollout.backupCommand in the " +
 			"topology")
 	}
-	stdout, err := c.Database.QueryAny(ctx, in, *hook)
+	db := c.Database.WithReusableOutput(func(stdout string) bool { _, err := answers.ReadBackupTime(*hook, stdout); return err == nil })
+	stdout, err := db.QueryAny(ctx, in, *hook)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("cannot query the database: %w", err)
 	}

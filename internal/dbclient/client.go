@@ -34,6 +34,27 @@ type Client struct {
 	Forbidden func(error) bool
 	// OnError is called when a query fails that a plan can do without. It may be nil.
 	OnError func(ctx context.Context, query, cluster string, err error)
+	// Schedule, if set, decides when and whether each command runs, and enforces its timeout. It may run a replica's commands one at a
+	// time, and may return before Exec does.
+	Schedule func(context.Context, Query) (answers.Output, error)
+
+	isReusable func(stdout string) bool
+}
+
+// Query is a command for Client.Schedule.
+type Query struct {
+	Replica regions.ReplicaID
+	Argv    []string
+	Timeout time.Duration
+	// IsReusable is set for an expensive query. It reports whether an output may be cached while no pod changes.
+	IsReusable func(stdout string) bool
+	Run        func(context.Context) (answers.Output, error)
+}
+
+// WithReusableOutput returns a client whose queries have Query.IsReusable.
+func (c Client) WithReusableOutput(isReusable func(stdout string) bool) Client {
+	c.isReusable = isReusable
+	return c
 }
 
 // Pod is a replica to run a command in, and the value of {host} for that command.
@@ -69,10 +90,15 @@ func (c Client) ReadyPods(state regions.ClusterState) []Pod {
 }
 
 // Run runs a command with the given timeout. An error is also recorded as the output's Failure.
-func (c Client) Run(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (answers.Output, error) {
-	ctx, cancel := c.Clock.WithTimeout(ctx, timeout)
-	defer cancel()
-	out, err := c.Exec(ctx, id, argv)
+func (c Client) Run(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (out answers.Output, err error) {
+	exec := func(ctx context.Context) (answers.Output, error) { return c.Exec(ctx, id, argv) }
+	if c.Schedule != nil {
+		out, err = c.Schedule(ctx, Query{id, argv, timeout, c.isReusable, exec})
+	} else {
+		ctx, cancel := c.Clock.WithTimeout(ctx, timeout)
+		defer cancel()
+		out, err = exec(ctx)
+	}
 	if err != nil {
 		out.Failure = err.Error()
 	}

@@ -55,6 +55,7 @@ func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p kustomize.Profi
 	}
 	identities := recording.queryIdentities(ctx, p, states)
 	var errs []error
+	mu.Lock() // a scheduled command may still be running
 	for _, state := range states {
 		isIdentified := func(r regions.ReplicaReport) bool { return r.Replica.Cluster == state.Cluster && r.DatabaseID != "" }
 		isServing := func(pod regions.PodState) bool { return pod.IsUp() && !quorum.IsOnFailedNode(state, pod) }
@@ -62,6 +63,7 @@ func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p kustomize.Profi
 			errs = append(errs, fmt.Errorf("%s: %w", state.Cluster, cmp.Or(execErrs[state.Cluster], errors.New("no replica reported one"))))
 		}
 	}
+	mu.Unlock()
 	ids := slices.Concat(
 		lists.Map(identities, func(r regions.ReplicaReport) string { return r.DatabaseID }),
 		lists.Map(states, func(s regions.ClusterState) string { return s.Record.Database.ClusterID }),
@@ -93,6 +95,7 @@ func (c Client) queryIdentities(ctx context.Context, p kustomize.Profile, states
 			pods = append(pods, pod)
 		}
 	}
+	c = c.WithReusableOutput(func(stdout string) bool { id, _ := p.Hooks.ClusterID.Extract(stdout); return id != "" })
 	return c.queryPods(pods, func(pod Pod) regions.ReplicaReport {
 		id, _ := p.Hooks.ClusterID.Extract(c.runReportHooks(ctx, pod, p.Hooks.ClusterID)[0].Stdout) // as above
 		return regions.ReplicaReport{Replica: pod.ID, DatabaseID: id}
@@ -129,6 +132,7 @@ func (c Client) queryPods(pods []Pod, query func(Pod) regions.ReplicaReport) []r
 // runReportHooks runs hooks concurrently, so that an unresponsive replica costs one timeout. A nil hook yields a failed output.
 func (c Client) runReportHooks(ctx context.Context, pod Pod, hooks ...*kustomize.Hook) []answers.Output {
 	outputs := make([]answers.Output, len(hooks))
+	c.Sequential = c.Sequential || c.Schedule != nil // keep the order, because a command that hangs blocks the later ones
 	c.RunConcurrently(len(hooks), 0, func(i int) {
 		if hooks[i] == nil {
 			outputs[i].Failure = "the profile has no such command"
@@ -145,9 +149,9 @@ func (c Client) runReportHooks(ctx context.Context, pod Pod, hooks ...*kustomize
 
 func (c Client) reportFromOwnStatus(ctx context.Context, p kustomize.Profile, pod Pod, all []regions.ClusterState) regions.ReplicaReport {
 	own := p.Hooks.OwnStatus
-	outputs := c.runReportHooks(ctx, pod, &own.Status, p.Hooks.Serves, &own.Members)
-	report := answers.ReadOwnStatus(*own, pod.ID, outputs[0], outputs[1])
-	report.Members = c.parseMembers(p, outputs[2], all)
+	outputs := c.runReportHooks(ctx, pod, &own.Status, &own.Members, p.Hooks.Serves)
+	report := answers.ReadOwnStatus(*own, pod.ID, outputs[0], outputs[2])
+	report.Members = c.parseMembers(p, outputs[1], all)
 	if report.Members == nil && report.HasQuorum() && !report.Learner { // older versions can list their members only with a quorum
 		report.Members = c.parseMembers(p, c.runReportHooks(ctx, pod, memberListHook(p))[0], all)
 	}
@@ -155,7 +159,7 @@ func (c Client) reportFromOwnStatus(ctx context.Context, p kustomize.Profile, po
 }
 
 func (c Client) reportFromQuorumHooks(ctx context.Context, p kustomize.Profile, pod Pod, all []regions.ClusterState) regions.ReplicaReport {
-	outputs := c.runReportHooks(ctx, pod, p.Hooks.Serves, p.Hooks.NoQuorum, p.Hooks.ClusterID, memberListHook(p))
+	outputs := c.runQuorumHooks(ctx, p, pod)
 	status := answers.ReadQuorum(p.Hooks, pod.ID, outputs[0], outputs[1])
 	report := regions.ReplicaReport{
 		Replica: pod.ID, Serves: status.Serves, NoLeader: !status.Serves && status.Problem == "", Problem: status.Problem,
@@ -166,6 +170,19 @@ func (c Client) reportFromQuorumHooks(ctx context.Context, p kustomize.Profile, 
 		report.DatabaseID, _ = p.Hooks.ClusterID.Extract(outputs[2].Stdout) // empty if the replica does not respond
 	}
 	return report
+}
+
+// runQuorumHooks returns the outputs of quorumRead, noQuorum, clusterID and the member list. If commands are scheduled, noQuorum runs
+// first: without a quorum the others may hang, and would block the only query that can report the loss.
+func (c Client) runQuorumHooks(ctx context.Context, p kustomize.Profile, pod Pod) []answers.Output {
+	if c.Schedule == nil {
+		return c.runReportHooks(ctx, pod, p.Hooks.Serves, p.Hooks.NoQuorum, p.Hooks.ClusterID, memberListHook(p))
+	}
+	noQuorum, skipped := c.runReportHooks(ctx, pod, p.Hooks.NoQuorum)[0], answers.Output{Failure: "the replica has no quorum"}
+	if answers.ReadQuorum(p.Hooks, pod.ID, skipped, noQuorum).Problem == "" {
+		return []answers.Output{skipped, noQuorum, skipped, skipped}
+	}
+	return slices.Insert(c.runReportHooks(ctx, pod, p.Hooks.Serves, p.Hooks.ClusterID, memberListHook(p)), 1, noQuorum)
 }
 
 func memberListHook(p kustomize.Profile) *kustomize.Hook {

@@ -43,7 +43,19 @@ func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, ho
 // Kubernetes cluster, in the order of states. It returns nil if hooks.quota.inOwnStatus is unset, or if any pod is not ready, cannot be
 // queried or reports no leader. The result would then be incomplete, or might contain a stale alarm.
 func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks kustomize.Hooks) [][]answers.QuotaUsage {
-	if hooks.Space == nil || !hooks.Space.InOwnStatus || hooks.OwnStatus == nil || slices.ContainsFunc(states, hasUnreadyPod) {
+	if slices.ContainsFunc(states, hasUnreadyPod) {
+		return nil
+	}
+	usage := c.PartialQuotaUsage(ctx, states, hooks)
+	if len(slices.Concat(usage...)) < len(c.possiblyRunningPods(states)) {
+		return nil
+	}
+	return usage
+}
+
+// PartialQuotaUsage is OwnQuotaUsage, but omits only the replicas that cannot be queried or report no leader.
+func (c Client) PartialQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks kustomize.Hooks) [][]answers.QuotaUsage {
+	if hooks.Space == nil || !hooks.Space.InOwnStatus || hooks.OwnStatus == nil {
 		return nil
 	}
 	pods := c.possiblyRunningPods(states)
@@ -51,12 +63,11 @@ func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState
 	c.RunConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
 		rows[i], usable[i] = c.forNodeOf(pods[i], states).queryOwnQuotaUsage(ctx, pods[i], hooks)
 	})
-	if slices.Contains(usable, false) {
-		return nil
-	}
 	byCluster := map[string][]answers.QuotaUsage{}
 	for i, pod := range pods {
-		byCluster[pod.ID.Cluster] = append(byCluster[pod.ID.Cluster], rows[i])
+		if usable[i] {
+			byCluster[pod.ID.Cluster] = append(byCluster[pod.ID.Cluster], rows[i])
+		}
 	}
 	return lists.Map(states, func(state regions.ClusterState) []answers.QuotaUsage { return byCluster[state.Cluster] })
 }

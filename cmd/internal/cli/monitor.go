@@ -30,7 +30,7 @@ type monitorCmd struct{ *app }
 
 func monitorCommand(a *app) *cobra.Command {
 	c := monitorCmd{a}
-	var o monitorOptions
+	o := monitorOptions{access: session.MonitorAccess{Limiter: &session.QueryLimiter{}}}
 	cmd := &cobra.Command{
 		Use: "monitor", SuggestFor: []string{"metrics", "exporter"},
 		Short: "Export fault tolerance and health as Prometheus metrics",
@@ -52,6 +52,8 @@ func monitorCommand(a *app) *cobra.Command {
 		"a third of it")
 	flags.BoolVar(&o.access.QueryDatabase, "query-database", false, "also query the replicas for health, quorum, disk and quota usage "+
 		"(needs the RBAC mode monitor-exec)")
+	flags.DurationVar(&o.access.Limiter.CacheTTL, "query-cache-ttl", 10*time.Minute, "how long to reuse the database's disk usage, "+
+		"backup time, ID and data placement while no pod changes; 0s disables the cache")
 	flags.BoolVar(&o.access.QueryKubelets, "query-kubelets", false, "also read volume usage from the kubelets (needs nodes/proxy, which "+
 		"no RBAC mode grants)")
 	return cmd
@@ -67,6 +69,9 @@ func (a monitorCmd) validateOptions(o monitorOptions) error {
 	}
 	if min(o.interval, o.timeout) < minRefreshPeriod {
 		return failure.InvalidInput(fmt.Errorf("--refresh-interval and --refresh-timeout must be at least %s", minRefreshPeriod))
+	}
+	if o.access.Limiter.CacheTTL < 0 {
+		return failure.InvalidInput(errors.New("--query-cache-ttl must not be negative; pass 0s to disable the cache"))
 	}
 	for _, path := range []string{a.session.File, a.session.Kubeconfig} {
 		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
@@ -100,7 +105,7 @@ func (a monitorCmd) serveMetrics(ctx context.Context, o monitorOptions) error {
 }
 
 // collectSnapshot observes the deployment as `quorate status` does, without reading Secrets or DNS records. It starts from the files and
-// opens new connections, so that no configuration, token, cached query or dead connection outlives a refresh.
+// opens new connections, so that no configuration, token or dead connection outlives a refresh.
 func (a monitorCmd) collectSnapshot(ctx context.Context, o monitorOptions) (monitor.Snapshot, error) {
 	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
@@ -115,6 +120,7 @@ func (a monitorCmd) collectSnapshot(ctx context.Context, o monitorOptions) (moni
 		return monitor.Snapshot{}, err
 	}
 	snapshot := monitor.Snapshot{Topology: w.Topology, States: planner.ReachableStates(observed), Expected: expectedData(w, o.access)}
+	o.access.Limiter.ObservePods(snapshot.States)
 	var queries sync.WaitGroup
 	if slices.Contains(snapshot.Expected, monitor.DataBackup) {
 		queries.Go(func() { snapshot.DatabaseBackup = w.QueryBackupTime(ctx, observed) })

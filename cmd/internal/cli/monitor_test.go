@@ -150,3 +150,34 @@ func TestMonitorRefreshReloadsFilesAndStaysWithinItsRole(t *testing.T) {
 	_, err := monitorCmd{a}.collectSnapshot(t.Context(), o)
 	assert.ErrorContains(t, err, "typo")
 }
+
+// `endpoint status --cluster` fails in every member while one is partitioned.
+func TestMonitorReportsTheQuotaOfMembersThatAreNotPartitioned(t *testing.T) {
+	t.Parallel()
+	servers := map[string]string{}
+	for _, name := range []string{"a", "b", "c"} {
+		member := etcdAPIServer{emptyAPIServer: emptyAPIServer{name, "region-" + name, "v1.35.0"}, voters: "abc", noLeader: name == "c"}
+		withSizes := member
+		withSizes.runCommand = func(argv []string) (string, bool) {
+			stdout, succeeded := member.runEtcdctl(argv)
+			const sizes = `"Endpoint":"http://127.0.0.1:2379","Status":{"dbSize":90,"dbSizeInUse":80,"dbSizeQuota":100,`
+			return strings.Replace(stdout, `"Status":{`, sizes, 1), succeeded
+		}
+		servers[name] = startAPIServer(t, withSizes)
+	}
+	a := &app{process: &process{env: func(string) string { return "" }, now: time.Now, err: io.Discard}, log: slog.New(slog.DiscardHandler)}
+	a.settings = viper.New()
+	a.settings.Set("file", writeTempFile(t, "topology.yaml", threeEtcdMembers))
+	a.settings.Set("kubeconfig", writeKubeconfig(t, servers))
+	o := monitorOptions{timeout: time.Hour, access: session.MonitorAccess{QueryDatabase: true, Limiter: &session.QueryLimiter{}}}
+	a.session = a.newSession("quorate monitor")
+	a.session.Monitor = &o.access
+	snapshot, err := monitorCmd{a}.collectSnapshot(t.Context(), o)
+	assert.NilError(t, err)
+	percent := map[string]int{}
+	for _, quota := range snapshot.Status.DiskUsage.Quotas {
+		percent[quota.ID.Cluster] = quota.Percent
+	}
+	assert.DeepEqual(t, percent, map[string]int{"a": 90, "b": 90})
+	assert.Equal(t, snapshot.Status.CheckSurvival().Result, safety.GoalNotMet)
+}

@@ -82,11 +82,11 @@ func startExampleMonitor(t *testing.T, root string, extraArgs ...string) running
 	return runningMonitor{p, t, p.WaitForSubmatch(t, regexp.MustCompile(`http://(127\.0\.0\.1:\d+)/metrics`))}
 }
 
-// scrape returns the samples without the deployment label, and the number of finished refreshes.
+// scrape returns the samples without the deployment label and the prefixed copies, and the number of finished refreshes.
 func (m runningMonitor) scrape() (samples map[string]float64, refreshes float64) {
 	m.t.Helper()
 	_, text := httpGet(m.t, "http://"+m.address+"/metrics")
-	samples = map[string]float64{}
+	samples, text = map[string]float64{}, regexp.MustCompile(`,quorate_\w+="[^"]*"`).ReplaceAllString(text, "")
 	for line := range strings.Lines(strings.NewReplacer(`{deployment="bank"}`, "", `deployment="bank",`, "").Replace(text)) {
 		if series, value, _ := strings.Cut(strings.TrimSpace(line), " "); series != "#" {
 			var err error
@@ -130,7 +130,8 @@ func startPrometheus(t *testing.T, target string) runningPrometheus {
 	dir := t.TempDir()
 	rules := regexp.MustCompile(`(?m)^( +for:) \w+$`).ReplaceAllString(mustReadFile(t, monitoringExamples+"alerts.yaml"), "$1 1s")
 	config := "global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [alerts.yaml]\n" +
-		"scrape_configs: [{job_name: quorate, static_configs: [{targets: ['" + target + "']}]}]\n"
+		"scrape_configs: [{job_name: quorate, static_configs: [{targets: ['" + target + "'], " +
+		"labels: {cluster: scraper, region: scraper, deployment: scraper, replica: scraper}}]}]\n"
 	for name, text := range map[string]string{"alerts.yaml": rules, "prometheus.yaml": config} {
 		assert.NilError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
@@ -156,7 +157,7 @@ func (p runningPrometheus) waitForAlerts(want ...string) {
 		}
 		var got []string
 		for _, r := range response.Data.Result {
-			got = append(got, strings.TrimSpace(strings.TrimPrefix(r.Metric["alertname"], "Quorate")+" "+r.Metric["cluster"]))
+			got = append(got, strings.TrimSpace(strings.TrimPrefix(r.Metric["alertname"], "Quorate")+" "+r.Metric["quorate_cluster"]))
 		}
 		if slices.Sort(got); !slices.Equal(got, want) {
 			return fmt.Sprint("firing: ", got)

@@ -28,7 +28,7 @@ func expectCurrent(t *testing.T, e *Exporter, current bool) {
 	e.ServeHTTP(response, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", http.NoBody))
 	text := response.Body.String()
 	mark := map[bool]string{true: "1", false: "0"}[current]
-	assert.Assert(t, strings.Contains(text, `quorate_monitor_data_current{deployment="db"} `+mark), text)
+	assert.Assert(t, strings.Contains(text, `quorate_monitor_data_current{deployment="db",quorate_deployment="db"} `+mark), text)
 	assert.Equal(t, strings.Contains(text, "quorate_survival_check"), current, text)
 }
 

@@ -34,6 +34,12 @@ func (m *metricSet) add(name, help string, value float64, labels ...string) {
 	for pair := range slices.Chunk(append([]string{"deployment", m.deployment}, labels...), 2) {
 		sample.Label = append(sample.Label, &dto.LabelPair{Name: &pair[0], Value: &pair[1]})
 	}
+	// Scrapers often set these labels themselves, and Prometheus then renames ours to exported_*. The alert rules use the copies.
+	for _, label := range slices.Clone(sample.Label) {
+		if slices.Contains([]string{"deployment", "cluster", "region", "replica"}, label.GetName()) {
+			sample.Label = append(sample.Label, &dto.LabelPair{Name: new("quorate_" + label.GetName()), Value: label.Value})
+		}
+	}
 	at := slices.IndexFunc(m.families, func(f *dto.MetricFamily) bool { return f.GetName() == name })
 	if at < 0 {
 		at, m.families = len(m.families), append(m.families, &dto.MetricFamily{Name: &name, Help: &help, Type: &kind})

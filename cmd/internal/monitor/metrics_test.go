@@ -136,7 +136,7 @@ func readFile(t *testing.T, path string) string {
 }
 
 func metricNamesIn(text string) []string {
-	return lists.SortedUnique(regexp.MustCompile(`\bquorate_[a-z_]+`).FindAllString(text, -1))
+	return lists.SortedUnique(regexp.MustCompile(`\bquorate_[a-z]+_[a-z_]+`).FindAllString(text, -1))
 }
 
 func TestAllMetrics(t *testing.T) {
@@ -159,7 +159,7 @@ func TestDocsAndRulesNameExportedMetrics(t *testing.T) {
 	assert.Assert(t, found)
 	assert.Equal(t, len(metricNamesIn(reference)), len(labels), "the reference lists every metric")
 	text := reference + readFile(t, docs+"guides/monitoring.md") + readFile(t, docs+"examples/monitoring/alerts.yaml")
-	for _, selector := range regexp.MustCompile(`\b(quorate_[a-z_]+)(\{[^}]*\})?`).FindAllStringSubmatch(text, -1) {
+	for _, selector := range regexp.MustCompile(`\b(quorate_[a-z]+_[a-z_]+)(\{[^}]*\})?`).FindAllStringSubmatch(text, -1) {
 		assert.Check(t, labels[selector[1]] != nil, "%s is not exported", selector[1])
 		for _, label := range regexp.MustCompile(`[{,] *(\w+)`).FindAllStringSubmatch(selector[2], -1) {
 			assert.Check(t, cmp.Contains(labels[selector[1]], label[1]), selector[0])
@@ -208,7 +208,8 @@ func TestUnknownValuesAreOmitted(t *testing.T) {
 		},
 		"the backup query failed": {queryFailed, []string{`{kind="backup"} 0`}, []string{"quorate_last_backup"}},
 	} {
-		text := strings.NewReplacer(`deployment="db",`, "", `deployment="db"`, "").Replace(formatMetrics(t, test.snapshot))
+		text := regexp.MustCompile(`,quorate_\w+="[^"]*"`).ReplaceAllString(formatMetrics(t, test.snapshot), "")
+		text = strings.NewReplacer(`deployment="db",`, "", `deployment="db"`, "").Replace(text)
 		for _, want := range test.present {
 			assert.Check(t, cmp.Contains(text, want), name)
 		}

@@ -43,7 +43,8 @@ type Clusters struct {
 	EphemeralCA   *EphemeralCA
 
 	stragglers       *stragglerDetector
-	sizePrefetches   sync.Map // sizePrefetch by sizeQueryKey
+	queryLimiter     *QueryLimiter // nil except in a monitor
+	sizePrefetches   sync.Map      // sizePrefetch by sizeQueryKey
 	replicationCache replicationCache
 	profileGuard     *profileGuard
 	caState          certissuer.SharedCAState
@@ -104,6 +105,9 @@ func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 	}
 	w := &Clusters{Deployment: d, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration, PartialInput: s.PlanOptions}
 	w.profileGuard = w.newProfileGuard()
+	if s.Monitor != nil {
+		w.queryLimiter = s.Monitor.Limiter
+	}
 	options := kube.Options{Version: s.Version, Logger: s.Log, ExecGuard: w.profileGuard}
 	options, w.skipKubelets = s.Monitor.restrictClients(options), s.Monitor != nil && !s.Monitor.QueryKubelets
 	options, w.stragglers = s.StatusTimeouts.configureClients(options), s.StatusTimeouts.newDetector()

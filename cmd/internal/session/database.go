@@ -15,6 +15,7 @@ func (w *Clusters) database() dbclient.Client { return w.databaseWithTimingGroup
 func (w *Clusters) databaseWithTimingGroup(group string) dbclient.Client {
 	return dbclient.Client{
 		Topology: w.Topology, Port: w.Profile.SeedPort, Timeout: w.stragglers.queryTimeout(dbQueryTimeout), Forbidden: isForbidden,
+		Schedule: w.queryLimiter.scheduler(),
 		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
 			return w.stragglers.exec(ctx, id, group+commandKey(id, argv), func(ctx context.Context) (answers.Output, error) {
 				result, err := PodsPort{w}.Exec(ctx, id, argv)

@@ -13,6 +13,8 @@ import (
 type MonitorAccess struct {
 	QueryDatabase bool // needs the RBAC mode monitor-exec
 	QueryKubelets bool // needs nodes/proxy
+	// Limiter is shared by all refreshes.
+	Limiter *QueryLimiter
 }
 
 // errQueriesDisabled counts as a missing permission (isForbidden), so the results are those of a user without pods/exec.

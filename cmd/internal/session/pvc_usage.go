@@ -50,9 +50,11 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 		group.Go(func() { readings[i].Nodes = w.queryKubelets(ctx, state) })
 	}
 	// hooks.quota.show may wait for each member of an unreachable cluster in turn, so `quorate status` queries each replica instead.
-	// The monitor does not, because it has no prefetched result to fall back on.
+	// The monitor always does, because a member can also be partitioned while its API server is reachable.
 	var ownUsage [][]answers.QuotaUsage
-	if w.stragglers != nil && len(states) < len(observed) {
+	if w.queryLimiter != nil {
+		ownUsage = w.collector().PartialQuotaUsage(ctx, hooks, states)
+	} else if w.stragglers != nil && len(states) < len(observed) {
 		ownUsage = collector.Collector{Database: w.databaseWithTimingGroup(sizeTimingGroup)}.OwnQuotaUsage(ctx, hooks, states)
 	}
 	for i, state := range states {

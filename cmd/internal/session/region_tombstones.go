@@ -155,7 +155,7 @@ func (w *Clusters) connectTombstonedCluster(c planner.TombstonedCluster, options
 	}
 	d := *w.Deployment
 	return tombstonedCluster{&Clusters{
-		Deployment: &d, ByName: opened, Now: w.Now, Log: w.Log, Narration: io.Discard,
+		Deployment: &d, ByName: opened, Now: w.Now, Log: w.Log, Narration: io.Discard, queryLimiter: w.queryLimiter,
 		PartialInput: planner.Input{ReadOnly: w.PartialInput.ReadOnly}, stragglers: w.stragglers.forTombstonedCluster(),
 	}, c.Tombstone}, nil
 }

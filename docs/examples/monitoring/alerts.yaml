@@ -2,199 +2,205 @@
 #
 # Replace https://git.example.com/quorate with the address at which your team reads quorate's documentation. The rules aggregate by
 # deployment, so several monitors of one deployment raise one alert. To test a change: promtool test rules alerts_test.yaml
+#
+# The rules use the labels with the prefix quorate_, because a scraper may overwrite deployment, cluster, region and replica.
 groups:
   - name: quorate-availability
     rules:
       - alert: QuorateQuorumLost
-        expr: max by (deployment) (quorate_quorum_state{state="lost"}) == 1
+        expr: max by (quorate_deployment) (quorate_quorum_state{state="lost"}) == 1
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Database {{ $labels.deployment }} has no quorum.
+          summary: Database {{ $labels.quorate_deployment }} has no quorum.
           runbook_url: https://git.example.com/quorate/docs/guides/region-outage.md#recover-from-quorum-loss
 
       - alert: QuorateSplitBrain
-        expr: max by (deployment) (quorate_state_info{state="split-brain"}) == 1
+        expr: max by (quorate_deployment) (quorate_state_info{state="split-brain"}) == 1
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Separate groups of replicas of {{ $labels.deployment }} each have a quorum.
+          summary: Separate groups of replicas of {{ $labels.quorate_deployment }} each have a quorum.
           runbook_url: https://git.example.com/quorate/docs/guides/disaster-recovery.md#split-brain
 
       # One monitor suffices, because the others may not reach the cluster that has returned.
       - alert: QuorateSplitBrainPossible
         expr: |
-          max by (deployment) (quorate_tombstone_replicas_unqueried) > 0
-            or max by (deployment) (quorate_survival_check_info{reason="tombstone-not-queried"}) == 1
+          max by (quorate_deployment) (quorate_tombstone_replicas_unqueried) > 0
+            or max by (quorate_deployment) (quorate_survival_check_info{reason="tombstone-not-queried"}) == 1
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Replicas of {{ $labels.deployment }} are running in a removed cluster, and may be serving as a second database.
+          summary: Replicas of {{ $labels.quorate_deployment }} are running in a removed cluster, and may be serving as a second database.
           runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
 
       - alert: QuorateSurvivalGoalNotMet
         expr: |
-          max by (deployment) (quorate_survival_check{result="not-met"}) == 1
-            unless on (deployment) quorate_survival_check_info{reason=~"evacuated|drill"}
+          max by (quorate_deployment) (quorate_survival_check{result="not-met"}) == 1
+            unless on (quorate_deployment) quorate_survival_check_info{reason=~"evacuated|drill"}
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Database {{ $labels.deployment }} does not meet its survival goal.
+          summary: Database {{ $labels.quorate_deployment }} does not meet its survival goal.
           runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
 
       - alert: QuoratePlannedOutageTooLong
-        expr: max by (deployment) (quorate_survival_check_info{reason=~"evacuated|drill"}) == 1
+        expr: max by (quorate_deployment) (quorate_survival_check_info{reason=~"evacuated|drill"}) == 1
         for: 4h
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: An evacuation or a drill has kept {{ $labels.deployment }} below its survival goal for hours.
+          summary: An evacuation or a drill has kept {{ $labels.quorate_deployment }} below its survival goal for hours.
           runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
 
       # Fires only if no monitor has a result, because one monitor may be cut off from the other regions.
       - alert: QuorateSurvivalGoalUnknown
         expr: |
-          min by (deployment) (quorate_survival_check{result="unknown"}) == 1
-            unless on (deployment) quorate_survival_check_info{reason="no-quorum-model"}
+          min by (quorate_deployment) (quorate_survival_check{result="unknown"}) == 1
+            unless on (quorate_deployment) quorate_survival_check_info{reason="no-quorum-model"}
         for: 10m
-        labels: {severity: critical}
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: No monitor can determine whether {{ $labels.deployment }} meets its survival goal.
+          summary: No monitor can determine whether {{ $labels.quorate_deployment }} meets its survival goal.
           runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
 
       - alert: QuorateClusterUnreachable
         expr: |
-          max by (deployment, cluster) (quorate_cluster_reachable) == 0
-            unless on (deployment, cluster) quorate_cluster_evacuated == 1
+          max by (quorate_deployment, quorate_cluster) (quorate_cluster_reachable) == 0
+            unless on (quorate_deployment, quorate_cluster) quorate_cluster_evacuated == 1
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: No monitor of {{ $labels.deployment }} can read cluster {{ $labels.cluster }}.
+          summary: No monitor of {{ $labels.quorate_deployment }} can read cluster {{ $labels.quorate_cluster }}.
           runbook_url: https://git.example.com/quorate/docs/guides/region-outage.md#operate-while-a-cluster-is-unreachable
 
       # A run takes replicas down on purpose, unless it is waiting.
       - alert: QuorateReplicasNotReady
         expr: |
-          max by (deployment, cluster) (quorate_cluster_replicas_desired - quorate_cluster_replicas_ready) > 0
-            unless on (deployment, cluster) quorate_cluster_evacuated == 1
-            unless on (deployment) (quorate_run_active == 1 unless on (deployment) quorate_run_waiting == 1)
+          max by (quorate_deployment, quorate_cluster) (quorate_cluster_replicas_desired - quorate_cluster_replicas_ready) > 0
+            unless on (quorate_deployment, quorate_cluster) quorate_cluster_evacuated == 1
+            unless on (quorate_deployment) (quorate_run_active == 1 unless on (quorate_deployment) quorate_run_waiting == 1)
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Cluster {{ $labels.cluster }} lacks {{ $value }} ready replicas of {{ $labels.deployment }}.
+          summary: Cluster {{ $labels.quorate_cluster }} lacks {{ $value }} ready replicas of {{ $labels.quorate_deployment }}.
           runbook_url: https://git.example.com/quorate/docs/guides/troubleshooting.md#messages-from-quorate-status
 
       # The other critical states of `quorate status`, such as a PVC that is being deleted.
       - alert: QuorateCriticalState
         expr: |
-          max by (deployment, state) (
+          max by (quorate_deployment, state) (
             quorate_state_info{level="critical", state!~"split-brain|no-quorum|exposed|silent|unknown|quorum-unknown"}
           ) == 1
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Deployment {{ $labels.deployment }} is in state {{ $labels.state }}.
+          summary: Deployment {{ $labels.quorate_deployment }} is in state {{ $labels.state }}.
           runbook_url: https://git.example.com/quorate/docs/guides/troubleshooting.md#messages-from-quorate-status
 
   - name: quorate-capacity-and-expiry
     rules:
       - alert: QuorateDiskFilling
-        expr: max by (deployment, cluster, replica) (quorate_disk_used_bytes / quorate_disk_capacity_bytes) >= 0.8
+        expr: max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_disk_used_bytes / quorate_disk_capacity_bytes) >= 0.8
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: A volume of {{ $labels.cluster }}/{{ $labels.replica }} is {{ $value | humanizePercentage }} full.
+          summary: >-
+            A volume of {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} is {{ $value | humanizePercentage }} full.
           runbook_url: https://git.example.com/quorate/docs/guides/storage.md#expand-pvcs
 
       - alert: QuorateQuotaFilling
-        expr: max by (deployment, cluster, replica) (quorate_quota_used_bytes / quorate_quota_limit_bytes) >= 0.8
+        expr: max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_quota_used_bytes / quorate_quota_limit_bytes) >= 0.8
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Replica {{ $labels.cluster }}/{{ $labels.replica }} uses {{ $value | humanizePercentage }} of its quota.
+          summary: >-
+            Replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} uses {{ $value | humanizePercentage }} of its quota.
           runbook_url: https://git.example.com/quorate/docs/guides/storage.md#raise-the-etcd-quota-nospace-alarm
 
       - alert: QuorateCertificateExpiring
-        expr: min by (deployment, cluster) (quorate_certificate_expiry_timestamp_seconds{limited_by="certificate"}) - time() < 30 * 86400
+        expr: |
+          min by (quorate_deployment, quorate_cluster) (quorate_certificate_expiry_timestamp_seconds{limited_by="certificate"})
+            - time() < 30 * 86400
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: A certificate of {{ $labels.deployment }} in {{ $labels.cluster }} expires within 30 days.
+          summary: A certificate of {{ $labels.quorate_deployment }} in {{ $labels.quorate_cluster }} expires within 30 days.
           runbook_url: https://git.example.com/quorate/docs/guides/certificates.md#renew-certificates
 
       - alert: QuorateCAExpiring
-        expr: min by (deployment) (quorate_certificate_expiry_timestamp_seconds{limited_by="ca"}) - time() < 90 * 86400
+        expr: min by (quorate_deployment) (quorate_certificate_expiry_timestamp_seconds{limited_by="ca"}) - time() < 90 * 86400
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: The CA of {{ $labels.deployment }} expires within 90 days.
+          summary: The CA of {{ $labels.quorate_deployment }} expires within 90 days.
           runbook_url: https://git.example.com/quorate/docs/guides/certificates.md#rotate-the-ca
 
       # A token lasts between a day and 90 days, and is renewed after 40 % of that time. Fires if a token expires within six hours, or
       # within a week if it was not renewed for twelve hours.
       - alert: QuorateDNSCredentialExpiring
         expr: |
-          min by (deployment, cluster, target_cluster) (quorate_dns_credential_expiry_timestamp_seconds) - time() < 6 * 3600
+          min by (quorate_deployment, quorate_cluster, target_cluster) (quorate_dns_credential_expiry_timestamp_seconds) - time() < 6 * 3600
           or (
-            min by (deployment, cluster, target_cluster) (quorate_dns_credential_expiry_timestamp_seconds)
-              == min by (deployment, cluster, target_cluster) (quorate_dns_credential_expiry_timestamp_seconds offset 12h)
+            min by (quorate_deployment, quorate_cluster, target_cluster) (quorate_dns_credential_expiry_timestamp_seconds)
+              == min by (quorate_deployment, quorate_cluster, target_cluster) (quorate_dns_credential_expiry_timestamp_seconds offset 12h)
           ) - time() < 7 * 86400
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: The DNS server in {{ $labels.cluster }} is not renewing its token for {{ $labels.target_cluster }}.
+          summary: The DNS server in {{ $labels.quorate_cluster }} is not renewing its token for {{ $labels.target_cluster }}.
           runbook_url: https://git.example.com/quorate/docs/guides/dns.md#credentials
 
   - name: quorate-operations
     rules:
       - alert: QuorateBackupTooOld
-        expr: time() - max by (deployment) (quorate_last_backup_timestamp_seconds) > 26 * 3600
+        expr: time() - max by (quorate_deployment) (quorate_last_backup_timestamp_seconds) > 26 * 3600
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Database {{ $labels.deployment }} has no backup from the last 26 hours.
+          summary: Database {{ $labels.quorate_deployment }} has no backup from the last 26 hours.
           runbook_url: https://git.example.com/quorate/docs/guides/backups.md#create-a-backup
 
       - alert: QuorateDrillOverdue
-        expr: time() - max by (deployment) (quorate_last_drill_timestamp_seconds) > 90 * 86400
+        expr: time() - max by (quorate_deployment) (quorate_last_drill_timestamp_seconds) > 90 * 86400
         for: 1h
-        labels: {severity: info}
+        labels: {severity: info, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Deployment {{ $labels.deployment }} has had no drill in the last 90 days.
+          summary: Deployment {{ $labels.quorate_deployment }} has had no drill in the last 90 days.
           runbook_url: https://git.example.com/quorate/docs/guides/drills.md#run-a-drill
 
       - alert: QuorateDrillNotPassed
-        expr: max by (deployment) (quorate_last_drill_passed) == 0
+        expr: max by (quorate_deployment) (quorate_last_drill_passed) == 0
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: The latest drill of {{ $labels.deployment }} failed or was inconclusive.
+          summary: The latest drill of {{ $labels.quorate_deployment }} failed or was inconclusive.
           runbook_url: https://git.example.com/quorate/docs/reference/drills.md#verdicts
 
       # Raise the threshold if a soak period or a decommission takes longer than an hour.
       - alert: QuorateRunStuck
         expr: |
-          time() - max by (deployment) (quorate_run_last_progress_timestamp_seconds) > 30 * 60
-            unless on (deployment) quorate_run_waiting == 1
+          time() - max by (quorate_deployment) (quorate_run_last_progress_timestamp_seconds) > 30 * 60
+            unless on (quorate_deployment) quorate_run_waiting == 1
         for: 30m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: A run of {{ $labels.deployment }} has recorded no progress for an hour.
+          summary: A run of {{ $labels.quorate_deployment }} has recorded no progress for an hour.
           runbook_url: https://git.example.com/quorate/docs/guides/troubleshooting.md#a-run-is-stuck-waiting
 
       - alert: QuorateRunWaiting
-        expr: max by (deployment, reason) (quorate_run_waiting{reason=~"paused|approval"}) == 1
+        expr: max by (quorate_deployment, reason) (quorate_run_waiting{reason=~"paused|approval"}) == 1
         for: 1h
-        labels: {severity: info}
+        labels: {severity: info, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: A run of {{ $labels.deployment }} is waiting for a user ({{ $labels.reason }}).
+          summary: A run of {{ $labels.quorate_deployment }} is waiting for a user ({{ $labels.reason }}).
           runbook_url: https://git.example.com/quorate/docs/guides/troubleshooting.md#a-run-is-stuck-waiting
 
       - alert: QuorateRunUnfinished
-        expr: max by (deployment) (quorate_run_unfinished) == 1
+        expr: max by (quorate_deployment) (quorate_run_unfinished) == 1
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: A run of {{ $labels.deployment }} ended early and left a change half done.
+          summary: A run of {{ $labels.quorate_deployment }} ended early and left a change half done.
           runbook_url: https://git.example.com/quorate/docs/guides/region-outage.md#resume-after-a-crash-or-release-a-stale-lock
 
   - name: quorate-monitor
@@ -202,27 +208,29 @@ groups:
       - alert: QuorateMonitorStale
         expr: quorate_monitor_data_current == 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: Monitor {{ $labels.instance }} has no current data about {{ $labels.deployment }}.
+          summary: Monitor {{ $labels.instance }} has no current data about {{ $labels.quorate_deployment }}.
           runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#metrics-are-stale-or-missing
 
       # Also fires for a day after you remove the last monitor of a deployment.
       - alert: QuorateNotMonitored
         expr: |
-          group by (deployment) (max_over_time(quorate_monitor_data_current[1d]))
-            unless on (deployment) quorate_monitor_data_current == 1
-          or absent_over_time(quorate_monitor_data_current[1d])
+          label_replace(
+            group by (quorate_deployment) (max_over_time(quorate_monitor_data_current[1d]))
+              unless on (quorate_deployment) quorate_monitor_data_current == 1,
+            "deployment", "$1", "quorate_deployment", "(.*)"
+          ) or absent_over_time(quorate_monitor_data_current{quorate_deployment!=""}[1d])
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: No monitor has current data about {{ or $labels.deployment "any deployment" }}, so its other alerts cannot fire.
+          summary: No monitor has current data about {{ or $labels.quorate_deployment "any deployment" }}, so no other alert can fire.
           runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#metrics-are-stale-or-missing
 
       - alert: QuorateDataUnavailable
-        expr: max by (deployment, kind, cluster) (quorate_data_available) == 0
+        expr: max by (quorate_deployment, kind, quorate_cluster) (quorate_data_available) == 0
         for: 1h
-        labels: {severity: warning}
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
-          summary: No monitor of {{ $labels.deployment }} can read data of kind {{ $labels.kind }}.
+          summary: No monitor of {{ $labels.quorate_deployment }} can read data of kind {{ $labels.kind }}.
           runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#metrics-are-stale-or-missing

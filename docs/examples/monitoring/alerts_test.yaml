@@ -7,20 +7,20 @@ tests:
   - name: a replica is down for 20 minutes, and two monitors see it
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_survival_check{deployment="bank", instance="a", result="not-met"}
+      - series: quorate_survival_check{quorate_deployment="bank", instance="a", result="not-met"}
         values: 0x1 1x19 0x9
-      - series: quorate_survival_check{deployment="bank", instance="b", result="not-met"}
+      - series: quorate_survival_check{quorate_deployment="bank", instance="b", result="not-met"}
         values: 0x1 1x19 0x9
-      - series: quorate_cluster_replicas_desired{deployment="bank", cluster="use1"}
+      - series: quorate_cluster_replicas_desired{quorate_deployment="bank", quorate_cluster="use1"}
         values: 3x30
-      - series: quorate_cluster_replicas_ready{deployment="bank", cluster="use1"}
+      - series: quorate_cluster_replicas_ready{quorate_deployment="bank", quorate_cluster="use1"}
         values: 3x1 2x19 3x9
-      - series: quorate_state_info{deployment="bank", state="exposed", level="critical"}
+      - series: quorate_state_info{quorate_deployment="bank", state="exposed", level="critical"}
         values: 1x30
     promql_expr_test:
-      - expr: &firing count without (alertstate, severity) (ALERTS{alertstate="firing"})
+      - expr: &firing count without (alertstate, severity, quorate_deployment) (ALERTS{alertstate="firing"})
         eval_time: 6m
         exp_samples: []
       - expr: *firing
@@ -31,7 +31,7 @@ tests:
         eval_time: 17m
         exp_samples:
           - {value: 1, labels: '{alertname="QuorateSurvivalGoalNotMet", deployment="bank"}'}
-          - {value: 1, labels: '{alertname="QuorateReplicasNotReady", deployment="bank", cluster="use1"}'}
+          - {value: 1, labels: '{alertname="QuorateReplicasNotReady", deployment="bank", quorate_cluster="use1"}'}
       - expr: *firing
         eval_time: 22m
         exp_samples: []
@@ -39,19 +39,19 @@ tests:
   - name: critical states
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_quorum_state{deployment="bank", state="lost"}
+      - series: quorate_quorum_state{quorate_deployment="bank", state="lost"}
         values: 1x9
-      - series: quorate_state_info{deployment="bank", state="no-quorum", level="critical"}
+      - series: quorate_state_info{quorate_deployment="bank", state="no-quorum", level="critical"}
         values: 1x9
-      - series: quorate_quorum_state{deployment="split", state="lost"}
+      - series: quorate_quorum_state{quorate_deployment="split", state="lost"}
         values: 0x9
-      - series: quorate_state_info{deployment="split", state="split-brain", level="critical"}
+      - series: quorate_state_info{quorate_deployment="split", state="split-brain", level="critical"}
         values: 1x9
-      - series: quorate_state_info{deployment="deleted", state="data-goes", level="critical"}
+      - series: quorate_state_info{quorate_deployment="deleted", state="data-goes", level="critical"}
         values: 1x9
-      - series: quorate_state_info{deployment="paused", state="paused", level="warning"}
+      - series: quorate_state_info{quorate_deployment="paused", state="paused", level="warning"}
         values: 1x9
     promql_expr_test:
       - expr: *firing
@@ -67,17 +67,17 @@ tests:
   - name: only one monitor sees a removed cluster return, or another reason hides it
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_survival_check_info{deployment="bank", instance="a", reason="tombstone-not-queried"}
+      - series: quorate_survival_check_info{quorate_deployment="bank", instance="a", reason="tombstone-not-queried"}
         values: _ _ 1x3 stale
-      - series: quorate_survival_check_info{deployment="bank", instance="b", reason=""}
+      - series: quorate_survival_check_info{quorate_deployment="bank", instance="b", reason=""}
         values: 1x9
-      - series: quorate_tombstone_replicas_unqueried{deployment="bank", instance="b"}
+      - series: quorate_tombstone_replicas_unqueried{quorate_deployment="bank", instance="b"}
         values: 0x9
-      - series: quorate_survival_check_info{deployment="evacuated", reason="evacuated"}
+      - series: quorate_survival_check_info{quorate_deployment="evacuated", reason="evacuated"}
         values: 1x9
-      - series: quorate_tombstone_replicas_unqueried{deployment="evacuated"}
+      - series: quorate_tombstone_replicas_unqueried{quorate_deployment="evacuated"}
         values: 0x1 2x3 0x3
     promql_expr_test:
       - expr: *firing
@@ -95,19 +95,19 @@ tests:
   - name: one monitor is cut off, and after 20 minutes both are
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_cluster_reachable{deployment="bank", instance="a", cluster="euw1"}
+      - series: quorate_cluster_reachable{quorate_deployment="bank", instance="a", quorate_cluster="euw1"}
         values: 0x40
-      - series: quorate_cluster_reachable{deployment="bank", instance="b", cluster="euw1"}
+      - series: quorate_cluster_reachable{quorate_deployment="bank", instance="b", quorate_cluster="euw1"}
         values: 1x19 0x20
-      - series: quorate_survival_check{deployment="bank", instance="a", result="unknown"}
+      - series: quorate_survival_check{quorate_deployment="bank", instance="a", result="unknown"}
         values: 1x40
-      - series: quorate_survival_check{deployment="bank", instance="b", result="unknown"}
+      - series: quorate_survival_check{quorate_deployment="bank", instance="b", result="unknown"}
         values: 0x19 1x20
-      - series: quorate_survival_check{deployment="generic", result="unknown"}
+      - series: quorate_survival_check{quorate_deployment="generic", result="unknown"}
         values: 1x40
-      - series: quorate_survival_check_info{deployment="generic", reason="no-quorum-model"}
+      - series: quorate_survival_check_info{quorate_deployment="generic", reason="no-quorum-model"}
         values: 1x40
     promql_expr_test:
       - expr: *firing
@@ -116,25 +116,25 @@ tests:
       - expr: *firing
         eval_time: 30m
         exp_samples:
-          - {value: 1, labels: '{alertname="QuorateClusterUnreachable", deployment="bank", cluster="euw1"}'}
+          - {value: 1, labels: '{alertname="QuorateClusterUnreachable", deployment="bank", quorate_cluster="euw1"}'}
           - {value: 1, labels: '{alertname="QuorateSurvivalGoalUnknown", deployment="bank"}'}
 
   - name: an evacuation raises only a late warning
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_survival_check{deployment="bank", result="not-met"}
+      - series: quorate_survival_check{quorate_deployment="bank", result="not-met"}
         values: 1x240
-      - series: quorate_survival_check_info{deployment="bank", reason="evacuated"}
+      - series: quorate_survival_check_info{quorate_deployment="bank", reason="evacuated"}
         values: 1x240
-      - series: quorate_cluster_evacuated{deployment="bank", cluster="euw1"}
+      - series: quorate_cluster_evacuated{quorate_deployment="bank", quorate_cluster="euw1"}
         values: 1x240
-      - series: quorate_cluster_reachable{deployment="bank", cluster="euw1"}
+      - series: quorate_cluster_reachable{quorate_deployment="bank", quorate_cluster="euw1"}
         values: 1x59 0x180
-      - series: quorate_cluster_replicas_desired{deployment="bank", cluster="euw1"}
+      - series: quorate_cluster_replicas_desired{quorate_deployment="bank", quorate_cluster="euw1"}
         values: 3x240
-      - series: quorate_cluster_replicas_ready{deployment="bank", cluster="euw1"}
+      - series: quorate_cluster_replicas_ready{quorate_deployment="bank", quorate_cluster="euw1"}
         values: 0x59
     promql_expr_test:
       - expr: *firing
@@ -151,37 +151,37 @@ tests:
   - name: runs
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_run_active{deployment="stuck"}
+      - series: quorate_run_active{quorate_deployment="stuck"}
         values: 1x70
-      - series: quorate_run_last_progress_timestamp_seconds{deployment="stuck"}
+      - series: quorate_run_last_progress_timestamp_seconds{quorate_deployment="stuck"}
         values: 0x70
-      - series: quorate_run_waiting{deployment="stuck", reason="approval"}
+      - series: quorate_run_waiting{quorate_deployment="stuck", reason="approval"}
         values: 0x70
-      - series: quorate_cluster_replicas_desired{deployment="stuck", cluster="use1"}
+      - series: quorate_cluster_replicas_desired{quorate_deployment="stuck", quorate_cluster="use1"}
         values: 3x70
-      - series: quorate_cluster_replicas_ready{deployment="stuck", cluster="use1"}
+      - series: quorate_cluster_replicas_ready{quorate_deployment="stuck", quorate_cluster="use1"}
         values: 2x70
-      - series: quorate_run_last_progress_timestamp_seconds{deployment="moving"}
+      - series: quorate_run_last_progress_timestamp_seconds{quorate_deployment="moving"}
         values: 0+60x70
-      - series: quorate_run_last_progress_timestamp_seconds{deployment="approval"}
+      - series: quorate_run_last_progress_timestamp_seconds{quorate_deployment="approval"}
         values: 0x70
-      - series: quorate_run_waiting{deployment="approval", reason="approval"}
+      - series: quorate_run_waiting{quorate_deployment="approval", reason="approval"}
         values: 1x70
-      - series: quorate_run_active{deployment="window"}
+      - series: quorate_run_active{quorate_deployment="window"}
         values: 1x70
-      - series: quorate_run_last_progress_timestamp_seconds{deployment="window"}
+      - series: quorate_run_last_progress_timestamp_seconds{quorate_deployment="window"}
         values: 0x70
-      - series: quorate_run_waiting{deployment="window", reason="window"}
+      - series: quorate_run_waiting{quorate_deployment="window", reason="window"}
         values: 1x70
-      - series: quorate_cluster_replicas_desired{deployment="window", cluster="use1"}
+      - series: quorate_cluster_replicas_desired{quorate_deployment="window", quorate_cluster="use1"}
         values: 3x70
-      - series: quorate_cluster_replicas_ready{deployment="window", cluster="use1"}
+      - series: quorate_cluster_replicas_ready{quorate_deployment="window", quorate_cluster="use1"}
         values: 2x70
-      - series: quorate_run_unfinished{deployment="killed"}
+      - series: quorate_run_unfinished{quorate_deployment="killed"}
         values: 1x70
-      - series: quorate_run_unfinished{deployment="moving"}
+      - series: quorate_run_unfinished{quorate_deployment="moving"}
         values: 0x70
     promql_expr_test:
       - expr: *firing
@@ -193,96 +193,96 @@ tests:
           - {value: 1, labels: '{alertname="QuorateRunStuck", deployment="stuck"}'}
           - {value: 1, labels: '{alertname="QuorateRunWaiting", deployment="approval", reason="approval"}'}
           - {value: 1, labels: '{alertname="QuorateRunUnfinished", deployment="killed"}'}
-          - {value: 1, labels: '{alertname="QuorateReplicasNotReady", deployment="window", cluster="use1"}'}
+          - {value: 1, labels: '{alertname="QuorateReplicasNotReady", deployment="window", quorate_cluster="use1"}'}
 
   - name: disks and quotas
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_disk_used_bytes{deployment="bank", cluster="use1", replica="bank-0"}
+      - series: quorate_disk_used_bytes{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0"}
         values: 80x15
-      - series: quorate_disk_capacity_bytes{deployment="bank", cluster="use1", replica="bank-0"}
+      - series: quorate_disk_capacity_bytes{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0"}
         values: 100x15
-      - series: quorate_disk_used_bytes{deployment="bank", cluster="use1", replica="bank-1"}
+      - series: quorate_disk_used_bytes{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-1"}
         values: 79x15
-      - series: quorate_disk_capacity_bytes{deployment="bank", cluster="use1", replica="bank-1"}
+      - series: quorate_disk_capacity_bytes{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-1"}
         values: 100x15
-      - series: quorate_quota_used_bytes{deployment="bank", cluster="use1", replica="bank-0"}
+      - series: quorate_quota_used_bytes{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0"}
         values: 79x15
-      - series: quorate_quota_limit_bytes{deployment="bank", cluster="use1", replica="bank-0"}
+      - series: quorate_quota_limit_bytes{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0"}
         values: 100x15
-      - series: quorate_quota_used_bytes{deployment="bank", cluster="use1", replica="bank-1"}
+      - series: quorate_quota_used_bytes{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-1"}
         values: 95x15
-      - series: quorate_quota_limit_bytes{deployment="bank", cluster="use1", replica="bank-1"}
+      - series: quorate_quota_limit_bytes{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-1"}
         values: 100x15
     promql_expr_test:
       - expr: *firing
         eval_time: 15m
         exp_samples:
-          - {value: 1, labels: '{alertname="QuorateDiskFilling", deployment="bank", cluster="use1", replica="bank-0"}'}
-          - {value: 1, labels: '{alertname="QuorateQuotaFilling", deployment="bank", cluster="use1", replica="bank-1"}'}
+          - {value: 1, labels: '{alertname="QuorateDiskFilling", deployment="bank", quorate_cluster="use1", quorate_replica="bank-0"}'}
+          - {value: 1, labels: '{alertname="QuorateQuotaFilling", deployment="bank", quorate_cluster="use1", quorate_replica="bank-1"}'}
 
   - name: certificates that expire in 29 and 31 days, and CAs that expire in 89 and 91 days
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_certificate_expiry_timestamp_seconds{deployment="bank", cluster="use1", limited_by="certificate"}
+      - series: quorate_certificate_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", limited_by="certificate"}
         values: 2505600x15
-      - series: quorate_certificate_expiry_timestamp_seconds{deployment="bank", cluster="usw1", limited_by="certificate"}
+      - series: quorate_certificate_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="usw1", limited_by="certificate"}
         values: 2678400x15
-      - series: quorate_certificate_expiry_timestamp_seconds{deployment="bank", cluster="euw1", limited_by="ca"}
+      - series: quorate_certificate_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="euw1", limited_by="ca"}
         values: 7689600x15
-      - series: quorate_certificate_expiry_timestamp_seconds{deployment="other", cluster="euw1", limited_by="ca"}
+      - series: quorate_certificate_expiry_timestamp_seconds{quorate_deployment="other", quorate_cluster="euw1", limited_by="ca"}
         values: 7862400x15
     promql_expr_test:
       - expr: *firing
         eval_time: 15m
         exp_samples:
-          - {value: 1, labels: '{alertname="QuorateCertificateExpiring", deployment="bank", cluster="use1"}'}
+          - {value: 1, labels: '{alertname="QuorateCertificateExpiring", deployment="bank", quorate_cluster="use1"}'}
           - {value: 1, labels: '{alertname="QuorateCAExpiring", deployment="bank"}'}
 
   - name: DNS server tokens
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x750
-      - series: quorate_dns_credential_expiry_timestamp_seconds{deployment="bank", cluster="use1", target_cluster="five-hours"}
+      - series: quorate_dns_credential_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", target_cluster="five-hours"}
         values: 18000x750
-      - series: quorate_dns_credential_expiry_timestamp_seconds{deployment="bank", cluster="use1", target_cluster="six-days"}
+      - series: quorate_dns_credential_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", target_cluster="six-days"}
         values: 518400x750
-      - series: quorate_dns_credential_expiry_timestamp_seconds{deployment="bank", cluster="use1", target_cluster="sixty-days"}
+      - series: quorate_dns_credential_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", target_cluster="sixty-days"}
         values: 5184000x750
-      - series: quorate_dns_credential_expiry_timestamp_seconds{deployment="bank", cluster="use1", target_cluster="renewed-daily"}
+      - series: quorate_dns_credential_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", target_cluster="renewed-daily"}
         values: 86400x575 120960x175
     promql_expr_test:
       - expr: *firing
         eval_time: 15m
         exp_samples:
-          - {value: 1, labels: '{alertname="QuorateDNSCredentialExpiring", deployment="bank", cluster="use1", target_cluster="five-hours"}'}
+          - {value: 1, labels: '{alertname="QuorateDNSCredentialExpiring", deployment="bank", quorate_cluster="use1", target_cluster="five-hours"}'}
       - expr: *firing
         eval_time: 12h30m
         exp_samples:
-          - {value: 1, labels: '{alertname="QuorateDNSCredentialExpiring", deployment="bank", cluster="use1", target_cluster="five-hours"}'}
-          - {value: 1, labels: '{alertname="QuorateDNSCredentialExpiring", deployment="bank", cluster="use1", target_cluster="six-days"}'}
+          - {value: 1, labels: '{alertname="QuorateDNSCredentialExpiring", deployment="bank", quorate_cluster="use1", target_cluster="five-hours"}'}
+          - {value: 1, labels: '{alertname="QuorateDNSCredentialExpiring", deployment="bank", quorate_cluster="use1", target_cluster="six-days"}'}
 
   - name: backups and drills
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_last_backup_timestamp_seconds{deployment="bank"}
+      - series: quorate_last_backup_timestamp_seconds{quorate_deployment="bank"}
         values: -97200x60
-      - series: quorate_last_backup_timestamp_seconds{deployment="other"}
+      - series: quorate_last_backup_timestamp_seconds{quorate_deployment="other"}
         values: -86400x60
-      - series: quorate_last_drill_timestamp_seconds{deployment="bank"}
+      - series: quorate_last_drill_timestamp_seconds{quorate_deployment="bank"}
         values: -7862400x60
-      - series: quorate_last_drill_passed{deployment="bank"}
+      - series: quorate_last_drill_passed{quorate_deployment="bank"}
         values: 1x60
-      - series: quorate_last_drill_timestamp_seconds{deployment="other"}
+      - series: quorate_last_drill_timestamp_seconds{quorate_deployment="other"}
         values: -7689600x60
-      - series: quorate_last_drill_passed{deployment="other"}
+      - series: quorate_last_drill_passed{quorate_deployment="other"}
         values: 0x60
     promql_expr_test:
       - expr: *firing
@@ -295,11 +295,11 @@ tests:
   - name: one monitor is stale, and after 20 minutes the other one stops
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 0x40
-      - series: quorate_monitor_data_current{deployment="bank", instance="b"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="b"}
         values: 1x19 stale
-      - series: quorate_monitor_data_current{deployment="other", instance="c"}
+      - series: quorate_monitor_data_current{quorate_deployment="other", instance="c"}
         values: 1x40
     promql_expr_test:
       - expr: *firing
@@ -324,16 +324,33 @@ tests:
   - name: data that no monitor can read
     interval: 1m
     input_series:
-      - series: quorate_monitor_data_current{deployment="bank", instance="a"}
+      - series: quorate_monitor_data_current{quorate_deployment="bank", instance="a"}
         values: 1x300
-      - series: quorate_data_available{deployment="bank", instance="a", kind="disk", cluster="use1"}
+      - series: quorate_data_available{quorate_deployment="bank", instance="a", kind="disk", quorate_cluster="use1"}
         values: 0x60
-      - series: quorate_data_available{deployment="bank", instance="a", kind="quota", cluster="use1"}
+      - series: quorate_data_available{quorate_deployment="bank", instance="a", kind="quota", quorate_cluster="use1"}
         values: 0x60
-      - series: quorate_data_available{deployment="bank", instance="b", kind="quota", cluster="use1"}
+      - series: quorate_data_available{quorate_deployment="bank", instance="b", kind="quota", quorate_cluster="use1"}
         values: 1x60
     promql_expr_test:
       - expr: *firing
         eval_time: 1h
         exp_samples:
-          - {value: 1, labels: '{alertname="QuorateDataUnavailable", deployment="bank", kind="disk", cluster="use1"}'}
+          - {value: 1, labels: '{alertname="QuorateDataUnavailable", deployment="bank", kind="disk", quorate_cluster="use1"}'}
+
+  - name: the scraper sets its own cluster and deployment labels
+    interval: 1m
+    input_series:
+      - series: quorate_monitor_data_current{cluster="ops", deployment="monitor", quorate_deployment="bank"}
+        values: 1x9
+      - series: quorate_cluster_reachable{cluster="ops", deployment="monitor", quorate_deployment="bank", quorate_cluster="use1"}
+        values: 1x9
+      - series: quorate_cluster_reachable{cluster="ops", deployment="monitor", quorate_deployment="bank", quorate_cluster="euw1"}
+        values: 0x9
+      - series: quorate_cluster_reachable{cluster="ops", deployment="monitor", quorate_deployment="shop", quorate_cluster="euw1"}
+        values: 1x9
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {value: 1, labels: '{alertname="QuorateClusterUnreachable", deployment="bank", quorate_cluster="euw1"}'}
