@@ -29,6 +29,7 @@ func harmlessSteps() map[string]string {
 		"it has the checks of the next step":  {HookEvacuated},
 		"it only writes the state ConfigMap": {
 			HookClusterID, HookAcceptID, HookStartRollbackWindow, HookRebuilt, HookApproveProfile, HookScaleIn, HookRestart, HookRestarted,
+			HookOwner,
 		},
 		"it changes a setting, and can be undone": {
 			HookReplication, HookPlacement, HookSettings, HookBlockFinalization, HookFinalize, HookDisarm,

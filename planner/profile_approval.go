@@ -38,7 +38,7 @@ func hasStateConfigMap(s regions.ClusterState) bool { return s.Record.Exists }
 // planProfileApproval describes a directory profile, and adds the steps that record its digest in the clusters that lack it.
 func planProfileApproval(ps *planState, b *planBuilder) {
 	profile, p := ps.Topology.ProfileSource, b.plan
-	runsNoCommands := p.Destroys || p.Discards || ps.ChangesTombstones()
+	runsNoCommands := p.Destroys || p.Discards || ps.ChangesTombstones() || isRequest[ownerRequest](p)
 	if profile == nil || runsNoCommands || !ps.approvesProfile && p.Empty() {
 		return
 	}

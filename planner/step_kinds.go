@@ -85,6 +85,7 @@ const (
 	HookPlacement           = "placement" // waits until every range tolerates the loss of a region
 	HookReload              = "reload"    // reloads certificates that the user has renewed
 	HookScaleIn             = "scaleIn"   // records the scale-in protection setting and the approved removal
+	HookOwner               = "owner"     // records the owner ID of a Terraform state
 	HookAcceptID            = "acceptID"  // replaces the recorded database ID
 	// HookApproveProfile records the digest of a directory profile.
 	HookApproveProfile = "approveProfile"
@@ -181,6 +182,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		News: regions.ChangeProfile,
 	},
 	{Kind: KindHook, Hook: HookApproveProfile, Everywhere: true, News: regions.ChangeProfile},
+	{Kind: KindHook, Hook: HookOwner, Everywhere: true, AsTheyWere: true, Completes: true},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
 	{Kind: KindHook, Hook: HookRestart, Serves: true, Everywhere: true, News: regions.ChangeRestarted},
 	{

@@ -159,6 +159,17 @@ func (t TopologyHistory) TextByID(id string) string {
 	return t.findText(id, topologyEntry.idMatchesText)
 }
 
+// Texts returns the intact topologies, newest first.
+func (t TopologyHistory) Texts() (texts []string) {
+	known, _ := t.decompress() // a corrupt history has no entries
+	for _, entry := range known.entries {
+		if found := decodeTopologyEntry(entry); found.idMatchesText() || found.redactedDigestMatches() {
+			texts = append(texts, found.Text)
+		}
+	}
+	return texts
+}
+
 // findText returns the text of the first valid entry with the ID.
 func (t TopologyHistory) findText(id string, isValid func(topologyEntry) bool) string {
 	known, _ := t.decompress()

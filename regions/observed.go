@@ -264,6 +264,8 @@ type StateConfigMap struct {
 	LoadBalancers *LoadBalancerRecord
 	// Restore is the latest restore or recovery, if any.
 	Restore *RestoreRecord
+	// Owner is the undecoded JSON document that names the Terraform state which manages the deployment, if any.
+	Owner string
 	// Damaged lists the keys on which safety checks depend and whose values cannot be decoded. Their fields are zero.
 	Damaged []string
 }

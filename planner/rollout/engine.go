@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/journal"
@@ -62,6 +63,8 @@ type RunConfig struct {
 	ByHand bool
 	// CheckTestWrite, if set, fails until the database has acknowledged one of a drill's test writes. A full restart waits for that.
 	CheckTestWrite func() error
+	// Owner, if set, stops the run unless the deployment belongs to this Terraform state once the lock is held.
+	Owner *ownership.Claim
 }
 
 // planExecution is one run of one plan.
@@ -169,7 +172,10 @@ func (x *planExecution) runPlan(parent context.Context) error {
 	background.Go(func() error { x.abortOnStatefulSetDrift(ctx, abort); return nil })
 	x.history.recordRunStart(ctx)
 	x.recordTrustedCAs(ctx)
-	err = x.markVerificationPending(ctx)
+	err = x.recordOwnerBeforeApply(ctx)
+	if err == nil {
+		err = x.markVerificationPending(ctx)
+	}
 	if err == nil {
 		err = x.runStepGraph(ctx)
 	}
@@ -221,7 +227,7 @@ func (x *planExecution) activeClusters() []string {
 // markInstalled records in every cluster that the first installation has finished. From then on the survival goal applies, even while no
 // replica serves.
 func (x *planExecution) markInstalled(ctx context.Context) error {
-	if x.plan.Promise.InForce || x.plan.Destroys || x.plan.Discards {
+	if x.plan.Promise.InForce || x.plan.Destroys || x.plan.Discards || x.onlyRecordsOwner() {
 		return nil // the apply step recorded it
 	}
 	if err := x.Journal.Append(journal.Entry{

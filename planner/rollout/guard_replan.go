@@ -14,7 +14,10 @@ import (
 // recheckPlanUnderLock repeats all safety checks before the first step, because another run may have finished since the plan was built.
 func (x *planExecution) recheckPlanUnderLock(ctx context.Context) error {
 	step := stepBase{run: x, step: planner.Step{ID: "recheck", Summary: "Repeat the safety checks under the deployment lock"}}
-	err := step.recheckPlan(ctx, true)
+	err := x.checkOwnerUnderLock(ctx)
+	if err == nil {
+		err = step.recheckPlan(ctx, true)
+	}
 	if refused, ok := errors.AsType[*CheckError](err); ok {
 		refused.Unchanged = !x.plan.HasStep(func(t planner.Traits) bool { return t.First })
 	}

@@ -46,6 +46,7 @@ func (a applyStep) recordInventory(ctx context.Context) error {
 			r.ForgetCluster(name)
 		}
 		r.ReplicaIDs = regions.UpdatedReplicaIDs(a.run.Topology, r.ReplicaIDs, v.sortedStates())
+		a.run.syncOwner(r, v)
 		syncTombstones(r, a.run.Topology, v)
 		return recordClusterUIDs(r, v)
 	})

@@ -55,6 +55,7 @@ func stepHandlers() []stepHandler {
 		{planner.KindHook, planner.HookRestart, func(b stepBase) stepAction { return recordRestartsStep{b} }},
 		{planner.KindHook, planner.HookRestarted, func(b stepBase) stepAction { return clearRestartsStep{b} }},
 		{planner.KindHook, planner.HookApproveProfile, newApproveProfileAction},
+		{planner.KindHook, planner.HookOwner, func(b stepBase) stepAction { return recordOwnerStep{b} }},
 		{planner.KindHook, planner.HookScaleIn, newScaleDownPolicyAction},
 		{planner.KindFault, "", newFaultAction},
 		{planner.KindHeal, "", newRevertFaultAction},

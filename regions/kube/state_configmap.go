@@ -127,7 +127,7 @@ func (r stateStore) decodeState(stored *corev1.ConfigMap) (regions.StateConfigMa
 	// A corrupt run history must not block a run, so it is decoded only by its readers.
 	state := regions.StateConfigMap{
 		Exists: stored.ResourceVersion != "", Runs: regions.RunHistory(stored.Data[stateKeyRuns]),
-		Topologies: regions.TopologyHistory(stored.BinaryData[stateKeyTopologies]),
+		Topologies: regions.TopologyHistory(stored.BinaryData[stateKeyTopologies]), Owner: stored.Data[stateKeyOwner],
 	}
 	for _, key := range stateKeys(&state) {
 		if stored.Data[key.name] == "" {
@@ -176,6 +176,9 @@ func encodeState(state regions.StateConfigMap, stored map[string]string) (map[st
 			return nil, err
 		}
 		data[key.name] = string(encoded)
+	}
+	if data[stateKeyOwner] = state.Owner; state.Owner == "" {
+		delete(data, stateKeyOwner)
 	}
 	if state.Runs != "" {
 		data[stateKeyRuns] = string(state.Runs)

@@ -51,9 +51,10 @@ func stateKeys(r *regions.StateConfigMap) []stateKey {
 	}
 }
 
-// Keys that are referenced elsewhere. The run history is decoded by its readers, and its topologies are in binaryData.
+// Keys that are referenced elsewhere. The run history and the owner are decoded by their readers. The topologies are in binaryData.
 const (
 	stateKeyDatabase   = "database.json"
+	stateKeyOwner      = "owner.json"
 	stateKeyRuns       = "runs.json"
 	stateKeyTopologies = "topologies.json.gz"
 )

@@ -83,6 +83,7 @@ func layerRules() []layerRule {
 		{"planner", layerPure, []string{
 			"regions", "regions/certificates", "dns", "kustomize", "kustomize/answers", "kustomize/startup", "internal/*",
 		}},
+		{"internal/ownership", layerPure, []string{"regions", "planner"}},
 		{"internal/safety", layerPure, []string{"regions", "planner", "internal/quorum", "internal/evidence"}},
 		{"planner/access", layerPure, []string{"regions"}},
 		{"planner/preflight", layerPure, []string{"regions", "regions/addresses", "internal/hostnetwork"}},

@@ -1,20 +1,26 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
 
-type applyCmd struct{ *app }
+type applyCmd struct {
+	*app
+	guards terraformGuards
+}
 
 func applyCommand(a *app) *cobra.Command {
-	c := applyCmd{a}
+	c := applyCmd{app: a}
 	var approval approvalOptions
 	var skipPreflight bool
 	cmd := &cobra.Command{
@@ -42,10 +48,14 @@ func applyCommand(a *app) *cobra.Command {
 			"  quorate apply --auto-approve --wait-for-sync",
 		Args: atMostOneArg("one topology file or saved plan"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.validateSyncTimeout(cmd); err != nil {
+			if err := cmp.Or(a.validateSyncTimeout(cmd), c.guards.configureSession(cmd, a.session)); err != nil {
 				return err
 			}
 			if len(args) == 1 && !isTopologyFile(args[0]) {
+				if c.guards != (terraformGuards{}) {
+					return failure.WithHint(failure.InvalidInput(errors.New("--owner and --expect-digest do not apply to a saved plan")),
+						"remove these flags, or pass a topology file")
+				}
 				return c.applySavedPlan(cmd.Context(), args[0], approval.dryRun, skipPreflight)
 			}
 			if err := a.useTopologyArg(cmd, args); err != nil {
@@ -59,6 +69,7 @@ func applyCommand(a *app) *cobra.Command {
 		"the plan with " +
 		"`quorate plan -o FILE` and run `quorate apply FILE`"
 	cmd.Flags().BoolVar(&skipPreflight, "skip-preflight", false, "skip the preflight checks before an installation")
+	c.guards.addFlags(cmd)
 	addPlanFlags(cmd, a)
 	addWaitForSyncFlags(cmd, a)
 	return cmd
@@ -89,11 +100,11 @@ func (a applyCmd) applyOnce(ctx context.Context, approval approvalOptions, skipP
 	err := a.planAndRun(ctx, changeRequest{
 		approvalOptions: approval,
 		buildPlan: func(ctx context.Context) (preparedPlan, error) {
-			w, observed, err := a.session.LoadAndObserve(ctx, true, a.allowExternalPrograms(!approval.dryRun))
+			w, observed, err := a.session.LoadAndObserveExpecting(ctx, a.guards.digest, true, a.allowExternalPrograms(!approval.dryRun))
 			if err != nil {
 				return preparedPlan{}, err
 			}
-			if err := w.ValidateExcludedRegions(observed); err != nil {
+			if err := cmp.Or(w.ValidateExcludedRegions(observed), a.session.CheckOwner(w, observed)); err != nil {
 				return preparedPlan{}, err
 			}
 			if !approval.dryRun {

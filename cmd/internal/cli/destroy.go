@@ -11,10 +11,14 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-type destroyCmd struct{ *app }
+type destroyCmd struct {
+	*app
+	// deployment replaces the topology file, if it is set.
+	deployment *session.Deployment
+}
 
 func destroyCommand(a *app) *cobra.Command {
-	c := destroyCmd{a}
+	c := destroyCmd{app: a}
 	var approval approvalOptions
 	var data string
 	cmd := &cobra.Command{
@@ -45,7 +49,7 @@ func (a destroyCmd) destroy(ctx context.Context, name string, deleteData bool, a
 	err := a.planAndRun(ctx, changeRequest{
 		approvalOptions: approval, prompt: "This uninstalls the database. To confirm, type the deployment name: ", confirmByName: true,
 		buildPlan: func(ctx context.Context) (p preparedPlan, err error) {
-			if w, p.observed, err = a.session.LoadAndObserve(ctx, false, session.IgnoreRemovedClusters); err != nil {
+			if w, p.observed, err = a.observeClusters(ctx); err != nil {
 				return p, err
 			}
 			if deployment := w.Topology.Metadata.Name; deleteData && name != deployment {
@@ -74,4 +78,11 @@ func (a destroyCmd) destroy(ctx context.Context, name string, deleteData bool, a
 		fmt.Fprintln(a.err, line)
 	}
 	return err
+}
+
+func (a destroyCmd) observeClusters(ctx context.Context) (*session.Clusters, []planner.Observation, error) {
+	if a.deployment == nil {
+		return a.session.LoadAndObserve(ctx, false, session.IgnoreRemovedClusters)
+	}
+	return a.session.ObserveForOwnedDestroy(ctx, a.deployment)
 }

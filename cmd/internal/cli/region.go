@@ -50,7 +50,7 @@ func regionEvacuateCommand(a *app) *cobra.Command {
 }
 
 func regionRestoreCommand(a *app) *cobra.Command {
-	c := applyCmd{a}
+	c := applyCmd{app: a}
 	var approval approvalOptions
 	cmd := &cobra.Command{
 		Use:   "restore REGION",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -24,7 +25,8 @@ import (
 type terraformCmd struct{ *app }
 
 func terraformCommand(a *app) *cobra.Command {
-	return newGroupCommand("terraform", "Integrate with Terraform and OpenTofu", terraformExternalCommand(a))
+	return newGroupCommand("terraform", "Integrate with Terraform and OpenTofu", terraformExternalCommand(a), terraformClaimCommand(a),
+		terraformDestroyCommand(a))
 }
 
 func terraformExternalCommand(a *app) *cobra.Command {
@@ -38,10 +40,14 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"Query keys (optional):\n\n" +
 			"    topology          path of the topology file (as --file)\n" +
 			"    kubeconfig        path of the kubeconfig file (as --kubeconfig)\n" +
-			"    offline           true to read no kubeconfig and contact no cluster\n\n" +
-			"Result keys that depend only on the deployment's files (use the three digests in triggers_replace):\n\n" +
+			"    offline           true to read no kubeconfig and contact no cluster\n" +
+			"    allow_missing     true to return empty values if the topology file is absent\n\n" +
+			"Result keys that depend only on the deployment's files (use digest in triggers_replace):\n\n" +
 			"    schema_version    1; later versions of quorate only add keys\n" +
 			"    deployment        name of the deployment\n" +
+			"    namespace         its namespace (spec.namespace)\n" +
+			"    clusters          JSON object with each cluster's context and namespace\n" +
+			"    digest            digest of the next three keys, for --expect-digest\n" +
 			"    wanted            digest of the topology and the built manifests\n" +
 			"    profile           digest of the profile\n" +
 			"    secret_keys       digest of the key names in the manifests' Secrets\n" +
@@ -90,6 +96,9 @@ func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 	if query["kubeconfig"] != "" {
 		a.session.Kubeconfig = expandHomeDir(query["kubeconfig"], a.env)
 	}
+	if _, err := os.Stat(a.session.File); errors.Is(err, os.ErrNotExist) && query["allow_missing"] == "true" {
+		return json.NewEncoder(a.out).Encode(terraform.MissingState())
+	}
 	d, err := a.session.LoadDeployment(ctx)
 	if err != nil {
 		return err
@@ -119,14 +128,16 @@ func readTerraformQuery(in io.Reader) (map[string]string, error) {
 	if err := json.Unmarshal(regions.ToUTF8(text), &query); err != nil {
 		return nil, explainQueryDecodeError(err, text)
 	}
-	known := []string{"kubeconfig", "offline", "topology"}
+	known := []string{"allow_missing", "kubeconfig", "offline", "topology"}
 	for _, key := range slices.Sorted(maps.Keys(query)) {
 		if !slices.Contains(known, key) {
 			return nil, fmt.Errorf("unknown key %q: %s", key, regions.SuggestName(key, known))
 		}
 	}
-	if offline := query["offline"]; offline != "" && offline != "true" && offline != "false" {
-		return nil, fmt.Errorf("the key \"offline\" must be \"true\" or \"false\", but is %q", offline)
+	for _, key := range []string{"allow_missing", "offline"} {
+		if !slices.Contains([]string{"", "true", "false"}, query[key]) {
+			return nil, fmt.Errorf("the key %q must be \"true\" or \"false\", but is %q", key, query[key])
+		}
 	}
 	return query, nil
 }

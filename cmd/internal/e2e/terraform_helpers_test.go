@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
@@ -98,6 +99,30 @@ func (tf *terraformWorkspace) mustRun(args ...string) string {
 	r := subprocess.Run(tf.deployment.t, tf.buildCommand(args...))
 	assert.Equal(tf.deployment.t, r.Code, 0, "%s\n%s", r.Stdout, r.Stderr)
 	return r.Stdout
+}
+
+// expectRefusal runs a command that must fail with a refusal code, or with the address of a resource.
+func (tf *terraformWorkspace) expectRefusal(code string, args ...string) {
+	tf.deployment.t.Helper()
+	r := subprocess.Run(tf.deployment.t, tf.buildCommand(args...))
+	assert.Assert(tf.deployment.t, r.Code != 0 && strings.Contains(r.Stderr, code), "want %s:\n%s\n%s", code, r.Stdout, r.Stderr)
+}
+
+// recordedOwner returns the owner ID in one cluster.
+func (d *testDeployment) recordedOwner(cluster string) string {
+	d.t.Helper()
+	state, err := d.sandbox.clients[cluster].CoreV1().ConfigMaps(d.settings.Name).Get(d.t.Context(), "quorate-"+d.settings.Name,
+		metav1.GetOptions{})
+	assert.NilError(d.t, err)
+	var owner struct{ ID string }
+	assert.NilError(d.t, json.Unmarshal([]byte(state.Data["owner.json"]), &owner))
+	return owner.ID
+}
+
+// takeOver sets take_over_from to the current owner.
+func (tf *terraformWorkspace) takeOver() {
+	tf.deployment.t.Helper()
+	tf.editFile("main.tf", "  source ", fmt.Sprintf("  take_over_from = %q\n  source ", tf.deployment.recordedOwner("use1")))
 }
 
 // expectPlan saves a plan as tfplan, and checks its actions by resource address, without the prefix module.bank. A data source is listed

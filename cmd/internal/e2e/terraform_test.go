@@ -14,16 +14,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"quorate.dev/quorate/cmd/internal/e2e/variants"
 )
 
 // The example in docs/examples/terraform-sandbox creates the clusters and the database in one apply, rolls out a changed patch file
-// despite an interrupt, and destroys the database before the clusters.
+// despite an interrupt, and destroys the database before the clusters: only as its owner, and without the topology file.
 func TestTerraformLifecycle(t *testing.T) {
 	t.Parallel()
 	tf := newTerraformSandboxExample(t)
 	d := tf.deployment
 	tf.expectPlan(map[string]string{
 		"terraform_data.clusters": "create", "terraform_data.deployment": "create", "terraform_data.rollout": "create",
+		"terraform_data.identity": "create", "terraform_data.claim": "create",
 	})
 	tf.mustRun("apply", "tfplan")
 	assert.NilError(t, d.sandbox.createClients())
@@ -40,6 +42,14 @@ func TestTerraformLifecycle(t *testing.T) {
 
 	tf.checkPatchRollsOutDespiteInterrupt()
 	tf.checkUpgradeFromReleasedModule()
+
+	tf.expectRefusal("[deletion-protection]", "destroy", "-auto-approve")
+	tf.expectRefusal("[wrong-owner]", "apply", "-auto-approve", "-var=deletion_protection=false")
+	tf.expectRefusal("[wrong-owner]", "destroy", "-auto-approve")
+	d.expectSteadyState()
+	tf.takeOver()
+	tf.mustRun("apply", "-auto-approve", "-var=deletion_protection=false")
+	assert.NilError(t, os.Remove(d.topologyPath()))
 
 	// quorate destroy fails if a cluster is unreachable, so success shows the order.
 	before := len(d.journalEntries())
@@ -85,9 +95,13 @@ func (tf *terraformWorkspace) checkPatchRollsOutDespiteInterrupt() {
 	}
 	tf.editFile("patch.yaml", "payments", "lending")
 	tf.expectPlan(map[string]string{
+		"terraform_data.identity": "no-op", "terraform_data.claim": "no-op",
 		"terraform_data.clusters": "no-op", "terraform_data.deployment": "no-op", "terraform_data.rollout": "delete,create",
 	})
-	interrupted := subprocess.Start(t, tf.buildCommand("apply", "tfplan"))
+	tf.editFile("patch.yaml", "lending", "unreviewed")
+	tf.expectRefusal("[files-changed]", "apply", "tfplan")
+	tf.editFile("patch.yaml", "unreviewed", "lending")
+	interrupted := subprocess.Start(t, tf.buildCommand("apply", "-auto-approve"))
 	d.waitForCondition("a replica to be updated", func(ctx context.Context) (bool, error) {
 		count, err := countPatchedPods(ctx)
 		return count > 0 || interrupted.HasExited(), err
@@ -121,24 +135,34 @@ module "bank" {
 }
 `
 
-// checkUpgradeFromReleasedModule manages the running database from a second workspace, whose state the released module writes. That
+// checkUpgradeFromReleasedModule takes over the running database from a second workspace, whose state the released module writes. That
 // module is the same in commits 15f7125 and 94c3d5b9.
 func (tf *terraformWorkspace) checkUpgradeFromReleasedModule() {
 	d, t := tf.deployment, tf.deployment.t
-	pods, journalLength := d.podUIDs(), len(d.journalEntries())
+	pods := d.podUIDs()
 	upgraded := tf.newWorkspace(d, "testdata/terraform-94c3d5b9")
 	upgraded.mustRun("apply", "-auto-approve")
 
 	upgraded.copyFiles(terraformModuleDir, "quorate", "main.tf")
 	upgraded.mustRun("init")
-	upgraded.expectPlan(map[string]string{"terraform_data.deployment": "no-op", "terraform_data.rollout": "delete,create"})
+	upgraded.takeOver()
+	upgraded.expectPlan(map[string]string{
+		"terraform_data.identity": "create", "terraform_data.claim": "create",
+		"terraform_data.deployment": "update", "terraform_data.rollout": "delete,create",
+	})
 	upgraded.mustRun("apply", "tfplan")
+	assert.DeepEqual(t, d.podUIDs(), pods)
+	if !variants.All {
+		return
+	}
+	journalLength := len(d.journalEntries())
 
 	// New paths update the deployment in place.
 	const report = `-a "b" 'c' $(d) ;*.json`
 	upgraded.writeFile("main.tf", fmt.Sprintf(terraformGeneratedTopology, d.dir, d.sandbox.kubeconfig, report))
 	upgraded.expectPlan(map[string]string{
 		"terraform_data.topology": "create", "data.external.desired": "read",
+		"terraform_data.identity": "no-op", "terraform_data.claim": "delete,create",
 		"terraform_data.deployment": "update", "terraform_data.rollout": "delete,create",
 	})
 	upgraded.mustRun("apply", "tfplan")
@@ -146,6 +170,7 @@ func (tf *terraformWorkspace) checkUpgradeFromReleasedModule() {
 
 	upgraded.editFile("main.tf", "  report ", "  triggers = { password = 2 }\n  report ")
 	upgraded.expectPlan(map[string]string{
+		"terraform_data.identity": "no-op", "terraform_data.claim": "no-op",
 		"terraform_data.topology": "no-op", "terraform_data.deployment": "no-op", "terraform_data.rollout": "delete,create",
 	})
 	upgraded.editFile("main.tf", `"euw1"`, `"euw1 --dry-run"`)

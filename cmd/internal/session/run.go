@@ -86,7 +86,7 @@ func (s *Session) RunPlan(
 		Former: w.PartialInput.Former, Stop: stop,
 		LeaseTTL: leaseTTL,
 		Term:     w.PlanInput(observed).LockTerm(), Trusted: planner.UnrecordedTrustBundles(w.PlanInput(observed)),
-		GoesOn: w.CanContinueWithout, ByHand: w.RequiresRerun, CheckTestWrite: w.Drill.checkTestWrite,
+		GoesOn: w.CanContinueWithout, ByHand: w.RequiresRerun, CheckTestWrite: w.Drill.checkTestWrite, Owner: s.Owner,
 	}
 	err = rollout.Run(ctx, ports, work, plan)
 	listener.End(err)

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"time"
 
+	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/planner"
 )
 
@@ -31,6 +32,8 @@ type Session struct {
 	DryRun bool
 	// Monitor is set only by `quorate monitor`.
 	Monitor *MonitorAccess
+	// Owner is set only if the command acts for a Terraform state.
+	Owner *ownership.Claim
 	// PlanOptions is the part of a plan's input that comes from the command line.
 	PlanOptions planner.Input
 	// StatusTimeouts is set only by commands that report a status. Plans and runs must not treat a slow cluster as unreachable.

@@ -3,6 +3,9 @@
 package terraform
 
 import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
 	"maps"
 	"strconv"
 	"strings"
@@ -20,7 +23,20 @@ func DesiredState(in planner.Input) map[string]string {
 		"schema_version": "1", "deployment": plan.Deployment,
 		"wanted": plan.Digest, "profile": in.Profile.Digest(), "secret_keys": secretKeysDigest(objects),
 	}
+	result["digest"] = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(result["wanted"]+result["profile"]+result["secret_keys"])))
+	clusters, _ := json.Marshal(Locations(in.Topology)) // strings can always be encoded
+	result["namespace"], result["clusters"] = in.Topology.Spec.Namespace, string(clusters)
 	maps.Copy(result, connectionDetails(in.Topology, in.Profile))
+	return result
+}
+
+// MissingState returns the keys of DesiredState with empty values, for a topology file that does not exist.
+func MissingState() map[string]string {
+	result := map[string]string{"schema_version": "1"}
+	const keys = "deployment namespace clusters digest wanted profile secret_keys endpoints region_endpoints port tls"
+	for key := range strings.FieldsSeq(keys) {
+		result[key] = ""
+	}
 	return result
 }
 

@@ -1,4 +1,4 @@
-package terraform
+package terraform_test
 
 import (
 	"maps"
@@ -11,6 +11,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/terraform"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 )
@@ -115,7 +116,7 @@ func loadEditedInput(t *testing.T, file, from, to string) planner.Input {
 
 func TestKeysThatEachEditChanges(t *testing.T) {
 	t.Parallel()
-	before := DesiredState(loadInput(t, deploymentFiles()))
+	before := terraform.DesiredState(loadInput(t, deploymentFiles()))
 	for name, c := range map[string]struct{ file, from, to, changed string }{
 		"base":                 {"base/db.yaml", "mydb:1.0", "mydb:1.1", "wanted"},
 		"generated ConfigMap":  {"base/db.conf", "cache=1", "cache=2", "wanted"},
@@ -147,7 +148,9 @@ func TestKeysThatEachEditChanges(t *testing.T) {
 		"component comment":       {"component/kustomization.yaml", "kind:", "# why\nkind:", ""},
 		"profile comment":         {"profile/profile.yaml", "hooks:", "# why\nhooks:", ""},
 	} {
-		after := DesiredState(loadEditedInput(t, c.file, c.from, c.to))
+		after := terraform.DesiredState(loadEditedInput(t, c.file, c.from, c.to))
+		assert.Check(t, (after["digest"] != before["digest"]) == (c.changed != ""), name)
+		delete(after, "digest")
 		changed := lists.Filter(slices.Sorted(maps.Keys(after)), func(key string) bool { return after[key] != before[key] })
 		assert.Check(t, strings.Join(changed, " ") == c.changed, "%s: changed %q, want %q", name, changed, c.changed)
 	}
@@ -155,20 +158,21 @@ func TestKeysThatEachEditChanges(t *testing.T) {
 
 func TestResultDoesNotDependOnGeneratedSecretValue(t *testing.T) {
 	t.Parallel()
-	want := DesiredState(loadInput(t, deploymentFiles()))
+	want := terraform.DesiredState(loadInput(t, deploymentFiles()))
 	positions := map[int]bool{}
 	for _, password := range []string{"a", "b", "c", "d", "e", "f"} {
 		in := loadEditedInput(t, "base/kustomization.yaml", "generated-password", password)
-		assert.DeepEqual(t, DesiredState(in), want)
+		assert.DeepEqual(t, terraform.DesiredState(in), want)
 
-		names := lists.Map(lists.Filter(in.Desired["e1"], isSecret), func(o map[string]any) string { return planner.RefOf(o).Name })
+		names := lists.Map(lists.Filter(in.Desired["e1"], terraform.IsSecret),
+			func(o map[string]any) string { return planner.RefOf(o).Name })
 		i := slices.IndexFunc(names, func(name string) bool { return name != "db-c" })
 		positions[i] = true
 		assert.Assert(t, names[i] != "db-HASH", "the input was modified")
 
 		plan := planner.Build(in)
 		plan.Refusals = []planner.Refusal{{Message: "Secret/" + names[i] + " was rejected"}}
-		assert.Equal(t, LiveState(plan)["refused"], "Secret/db-HASH was rejected")
+		assert.Equal(t, terraform.LiveState(plan)["refused"], "Secret/db-HASH was rejected")
 	}
 	assert.Equal(t, len(positions), 2, "the passwords must cover both orders of the Secrets")
 }
@@ -179,9 +183,9 @@ func TestBuiltinProfileChangesOnlyTheProfileKey(t *testing.T) {
 	d, err := (&session.Session{File: "../../../docs/examples/bank/topology.yaml"}).LoadDeployment(t.Context())
 	assert.NilError(t, err)
 	in := d.OfflinePlanInput()
-	before := DesiredState(in)
+	before := terraform.DesiredState(in)
 	in.Profile.Settings = in.Profile.Settings[1:]
-	after := DesiredState(in)
+	after := terraform.DesiredState(in)
 	assert.Equal(t, after["wanted"], before["wanted"])
 	assert.Assert(t, after["profile"] != before["profile"])
 }
@@ -190,19 +194,19 @@ func TestConnectionDetails(t *testing.T) {
 	t.Parallel()
 	const twoRegions = "    - {name: west, clusters: [{name: w1, replicas: 1}, {name: w2, replicas: 1}]}\n    - name: east"
 	in := loadEditedInput(t, "topology.yaml", "    - name: east", twoRegions)
-	assert.DeepEqual(t, connectionDetails(in.Topology, in.Profile), map[string]string{
+	assert.DeepEqual(t, terraform.ConnectionDetails(in.Topology, in.Profile), map[string]string{
 		"endpoints": "db-0.w1.db.example.com:7000,db-0.e1.db.example.com:7000,db-0.w2.db.example.com:7000," +
 			"db-1.e1.db.example.com:7000,db-2.e1.db.example.com:7000",
 		"region_endpoints": "west.db.example.com:7000,east.db.example.com:7000", "port": "7000", "tls": "false",
 	})
 
 	in.Profile.SeedPort = 7001
-	assert.Equal(t, connectionDetails(in.Topology, in.Profile)["port"], "7000")
+	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["port"], "7000")
 	in.Profile.Ports = nil
-	assert.Equal(t, connectionDetails(in.Topology, in.Profile)["port"], "7001")
+	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["port"], "7001")
 	in.Profile.SeedPort = 0
-	assert.Equal(t, connectionDetails(in.Topology, in.Profile)["region_endpoints"], "west.db.example.com,east.db.example.com")
+	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["region_endpoints"], "west.db.example.com,east.db.example.com")
 	in.Topology.Spec.DNS.Zone = ""
-	assert.DeepEqual(t, connectionDetails(in.Topology, in.Profile),
+	assert.DeepEqual(t, terraform.ConnectionDetails(in.Topology, in.Profile),
 		map[string]string{"endpoints": "", "region_endpoints": "", "port": "", "tls": "false"})
 }

@@ -4,12 +4,18 @@
 #   cd docs/examples/terraform-sandbox
 #   tofu init && tofu apply
 #   quorate status --kubeconfig kubeconfig
-#   tofu destroy
+#   tofu apply -var deletion_protection=false && tofu destroy
 
 variable "sandbox_name" {
   description = "Name of the sandbox to create. Destroying the configuration deletes it."
   type        = string
   default     = "terraform"
+}
+
+variable "deletion_protection" {
+  description = "Refuse to uninstall the database."
+  type        = bool
+  default     = true
 }
 
 # In production, your cloud provider's cluster resources and a kubeconfig file take the place of this resource.
@@ -37,6 +43,8 @@ module "bank" {
   source   = "../terraform"
   topology = "${path.module}/topology.yaml"
   report   = "${path.module}/run.html"
+
+  deletion_protection = var.deletion_protection
 
   # This reference orders the operations: the clusters are created before the database, and destroyed after it.
   kubeconfig = terraform_data.clusters.output.kubeconfig

@@ -5,6 +5,8 @@
 #     source     = "./quorate"
 #     topology   = "${path.module}/bank.yaml"
 #     kubeconfig = pathexpand("~/.kube/config")
+#
+#     deletion_protection = true
 #   }
 #
 # Each command uses exec, so that interrupting Terraform kills quorate instead of only its parent shell. The next apply can then resume
@@ -35,6 +37,20 @@ variable "quorate" {
   description = "Name or path of the quorate binary."
   type        = string
   default     = "quorate"
+}
+
+variable "deletion_protection" {
+  description = "Refuse to uninstall the database. To destroy it, first apply with this set to false."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
+variable "take_over_from" {
+  description = "Owner ID of another Terraform state, from which this one takes over the deployment. Set it for a single run."
+  type        = string
+  default     = ""
+  nullable    = false
 }
 
 variable "allow_removal" {
@@ -78,13 +94,24 @@ variable "triggers" {
 }
 
 # Reads only files. The query omits the kubeconfig, so that the result is known at plan time even if the clusters do not exist yet.
+# A missing topology fails the preconditions below instead, because they do not block a destroy.
 data "external" "desired" {
   program = [var.quorate, "terraform", "external"]
-  query   = { topology = var.topology, offline = "true" }
+  query   = { topology = var.topology, offline = "true", allow_missing = "true" }
 }
 
 locals {
-  desired = data.external.desired.result
+  desired  = data.external.desired.result
+  identity = terraform_data.identity.input
+
+  environment = {
+    QUORATE            = var.quorate
+    QUORATE_FILE       = var.topology
+    QUORATE_KUBECONFIG = var.kubeconfig
+    OWNER              = terraform_data.identity.id
+    DIGEST             = local.desired.digest
+  }
+  common_flags = "--auto-approve --owner \"$OWNER\" --expect-digest \"$DIGEST\""
 
   apply_flags = concat(
     formatlist("--allow-removal %s", var.allow_removal),
@@ -93,34 +120,89 @@ locals {
   )
 }
 
-# Represents the installed deployment. Never rename it or give it replacement triggers: replacing it runs quorate destroy.
-resource "terraform_data" "deployment" {
-  input = {
-    quorate    = var.quorate
-    topology   = var.topology
-    kubeconfig = var.kubeconfig
+# Keeps the name and namespace of the first apply. Its ID is the owner ID.
+resource "terraform_data" "identity" {
+  input = { name = local.desired.deployment, namespace = local.desired.namespace }
+
+  lifecycle {
+    ignore_changes = [input]
+
+    precondition {
+      condition     = local.desired.deployment != ""
+      error_message = "The topology file does not exist. If this configuration writes it, set depends_on on the module."
+    }
+  }
+}
+
+# Records the owner ID in a deployment that is already installed. It precedes terraform_data.deployment, so a state whose claim is
+# refused has nothing to destroy.
+resource "terraform_data" "claim" {
+  triggers_replace = { owner = terraform_data.identity.id, take_over_from = var.take_over_from }
+
+  lifecycle {
+    precondition {
+      condition     = local.desired.deployment == local.identity.name && local.desired.namespace == local.identity.namespace
+      error_message = <<-EOT
+        This state manages deployment ${local.identity.namespace}/${local.identity.name}, but the topology describes
+        ${local.desired.namespace}/${local.desired.deployment}. Check the workspace and the topology file. To leave the first deployment
+        running and manage the second, apply with -replace=module.NAME.terraform_data.identity.
+      EOT
+    }
   }
 
   provisioner "local-exec" {
-    when        = destroy
-    command     = "exec \"$QUORATE\" destroy --auto-approve"
-    environment = { QUORATE = self.input.quorate, QUORATE_FILE = self.input.topology, QUORATE_KUBECONFIG = self.input.kubeconfig }
+    command     = "exec \"$QUORATE\" terraform claim ${local.common_flags} --take-over-from \"$PREVIOUS\""
+    environment = merge(local.environment, { PREVIOUS = var.take_over_from })
+  }
+}
+
+# Represents the installed deployment. Never rename it or give it replacement triggers: replacing it uninstalls the database.
+resource "terraform_data" "deployment" {
+  input = {
+    quorate             = var.quorate
+    topology            = var.topology
+    kubeconfig          = var.kubeconfig
+    name                = local.identity.name
+    namespace           = local.identity.namespace
+    owner               = terraform_data.identity.id
+    clusters            = local.desired.clusters
+    deletion_protection = var.deletion_protection
+  }
+  depends_on = [terraform_data.claim]
+
+  provisioner "local-exec" {
+    when    = destroy
+    command = <<-EOT
+      exec "$QUORATE" terraform destroy --auto-approve --deletion-protection="$PROTECTED" \
+        --owner "$OWNER" --deployment "$NAME" --namespace "$NAMESPACE" --clusters "$CLUSTERS"
+    EOT
+    environment = {
+      QUORATE            = self.input.quorate
+      QUORATE_FILE       = self.input.topology
+      QUORATE_KUBECONFIG = self.input.kubeconfig
+
+      # A state that an earlier version of the module wrote lacks these until its next apply.
+      NAME      = try(self.input.name, "")
+      NAMESPACE = try(self.input.namespace, "")
+      OWNER     = try(self.input.owner, "")
+      CLUSTERS  = try(self.input.clusters, "")
+      PROTECTED = try(self.input.deletion_protection, false)
+    }
   }
 }
 
 # Runs a rollout whenever the desired state changes. If the rollout fails or is interrupted, the next `terraform apply` resumes it.
 resource "terraform_data" "rollout" {
   triggers_replace = {
-    wanted      = local.desired.wanted
-    profile     = local.desired.profile
-    secret_keys = local.desired.secret_keys
-    triggers    = var.triggers
+    digest     = local.desired.digest
+    claim      = terraform_data.claim.id
+    deployment = terraform_data.deployment.id
+    triggers   = var.triggers
   }
-  depends_on = [terraform_data.deployment]
 
   provisioner "local-exec" {
-    command     = join(" ", concat(["exec \"$QUORATE\" apply --auto-approve"], local.apply_flags))
-    environment = { QUORATE = var.quorate, QUORATE_FILE = var.topology, QUORATE_KUBECONFIG = var.kubeconfig, REPORT = var.report }
+    command     = join(" ", concat(["exec \"$QUORATE\" apply", local.common_flags], local.apply_flags))
+    environment = merge(local.environment, { REPORT = var.report })
   }
 }
 
@@ -129,6 +211,12 @@ resource "terraform_data" "rollout" {
 output "deployment" {
   description = "Name of the deployment."
   value       = local.desired.deployment
+  depends_on  = [terraform_data.rollout]
+}
+
+output "owner_id" {
+  description = "ID with which the clusters identify this Terraform state as the deployment's owner."
+  value       = terraform_data.identity.id
   depends_on  = [terraform_data.rollout]
 }
 

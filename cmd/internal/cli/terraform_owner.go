@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/terraform"
+	"quorate.dev/quorate/internal/ownership"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// terraformGuards holds the flags that restrict a command to the deployment and the files that Terraform planned.
+type terraformGuards struct{ owner, digest string }
+
+func (g *terraformGuards) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&g.owner, "owner", "", "owner `ID` of the Terraform state; a deployment with another owner is refused")
+	cmd.Flags().StringVar(&g.digest, "expect-digest", "", "refuse files whose `DIGEST` differs from that of \"quorate terraform external\"")
+}
+
+// configureSession rejects an empty flag, which would silently disable its guard.
+func (g terraformGuards) configureSession(cmd *cobra.Command, s *session.Session) error {
+	if cmd.Flags().Changed("expect-digest") && g.digest == "" {
+		return failure.WithHint(failure.InvalidInput(errors.New("--expect-digest is empty")),
+			"pass the key digest from the result of `quorate terraform external`")
+	}
+	if !cmd.Flags().Changed("owner") {
+		return nil
+	}
+	s.Owner = &ownership.Claim{ID: g.owner}
+	return validateOwnerID("--owner", g.owner)
+}
+
+func validateOwnerID(flag, id string) error {
+	if ownership.IsValidID(id) {
+		return nil
+	}
+	return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s %q is not an owner ID", flag, id)),
+		"pass the module's output owner_id: up to 128 letters, digits, dots, hyphens and underscores")
+}
+
+func terraformClaimCommand(a *app) *cobra.Command {
+	var approval approvalOptions
+	var guards terraformGuards
+	var previous string
+	cmd := &cobra.Command{
+		Use:   "claim",
+		Short: "Record a Terraform state as the owner of the deployment",
+		Long: "Record a Terraform state's owner ID in the clusters of an installed deployment. The Terraform module runs this command " +
+			"before its first rollout. No pod restarts.\n\nA deployment that has another owner is refused, unless --take-over-from names " +
+			"that owner. If the deployment is not installed, the command does nothing, and `quorate apply --owner` records the ID.",
+		Example: "  quorate terraform claim --owner prod-2 --take-over-from prod-1",
+		Args:    noArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			err := validateOwnerID("--owner", guards.owner)
+			if err == nil && previous != "" {
+				err = validateOwnerID("--take-over-from", previous)
+			}
+			if err == nil {
+				err = guards.configureSession(cmd, a.session)
+			}
+			if err != nil {
+				return err
+			}
+			a.session.Owner.Replaces = []string{"", previous}
+			return terraformCmd{a}.claimDeployment(cmd.Context(), guards, approval)
+		},
+	}
+	guards.addFlags(cmd)
+	cmd.Flags().StringVar(&previous, "take-over-from", "", "replace the current owner, which must have this `ID`")
+	addChangeFlags(cmd, &approval)
+	return cmd
+}
+
+func (a terraformCmd) claimDeployment(ctx context.Context, guards terraformGuards, approval approvalOptions) error {
+	w, observed, err := a.session.LoadAndObserveExpecting(ctx, guards.digest, false)
+	if err != nil {
+		return err
+	}
+	if err := a.session.CheckOwner(w, observed); err != nil {
+		return err
+	}
+	if votes := w.Ownership(observed); !votes.IsInstalled() || !slices.ContainsFunc(votes.States, func(s regions.ClusterState) bool {
+		return s.Record.Exists && ownership.RecordedID(s.Record) != guards.owner
+	}) {
+		fmt.Fprintf(a.err, "deployment %s has no other owner\n", w.Topology.Metadata.Name)
+		return nil
+	}
+	w.IsMaintenance = true
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		return preparePlan(ctx, w, observed, planner.BuildOwnerChange), nil
+	}})
+}
+
+type terraformDestroyOptions struct {
+	approvalOptions
+	identity        terraform.Identity
+	owner, clusters string
+	protected       bool
+}
+
+func terraformDestroyCommand(a *app) *cobra.Command {
+	var o terraformDestroyOptions
+	cmd := &cobra.Command{
+		Use:   "destroy",
+		Short: "Uninstall the deployment that a Terraform state owns",
+		Long: "Uninstall the deployment that a Terraform state owns, and retain its PVCs. The Terraform module runs this command.\n\n" +
+			"Unlike `quorate destroy`, it needs no topology file. It reads the state ConfigMaps in --clusters, which name the " +
+			"deployment's current clusters and objects. A deployment with another owner, or with none, is refused.\n\n" +
+			"A state from an earlier version of the module has no identity. Without --owner, --deployment, --namespace and --clusters, " +
+			"the command therefore uninstalls the deployment in the topology file, unless that has an owner.",
+		Example: "  quorate terraform destroy --owner prod-1 --deployment bank --namespace bank \\\n" +
+			"    --clusters '{\"use1\":{\"context\":\"use1\",\"namespace\":\"bank\"}}'",
+		Args: noArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error { return terraformCmd{a}.destroyOwned(cmd.Context(), o) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.owner, "owner", "", "owner `ID` of the Terraform state")
+	flags.StringVar(&o.identity.Name, "deployment", "", "`NAME` of the deployment")
+	flags.StringVar(&o.identity.Namespace, "namespace", "", "`NAMESPACE` of the deployment (spec.namespace)")
+	flags.StringVar(&o.clusters, "clusters", "", "last known clusters, as `JSON` from the key clusters of \"quorate terraform external\"")
+	flags.BoolVar(&o.protected, "deletion-protection", false, "refuse to uninstall the deployment")
+	addChangeFlags(cmd, &o.approvalOptions)
+	addGitOpsSuspendedFlag(cmd, a)
+	return cmd
+}
+
+// loadDeployment takes the deployment from the clusters, or from the topology file if the state has no identity.
+func (o terraformDestroyOptions) loadDeployment(ctx context.Context, s *session.Session) (*session.Deployment, error) {
+	id := o.identity
+	if o.owner+id.Name+id.Namespace+o.clusters == "" {
+		return s.LoadDeployment(ctx)
+	}
+	if err := validateOwnerID("--owner", o.owner); err != nil {
+		return nil, err
+	}
+	if json.Unmarshal([]byte(o.clusters), &id.Clusters) != nil || !id.IsComplete() {
+		return nil, failure.WithHint(failure.InvalidInput(errors.New("--deployment, --namespace or --clusters is missing or invalid")),
+			"pass the keys deployment, namespace and clusters from the result of `quorate terraform external`")
+	}
+	return s.LoadRecordedDeployment(ctx, id)
+}
+
+func (a terraformCmd) destroyOwned(ctx context.Context, o terraformDestroyOptions) error {
+	if o.protected {
+		return session.RefusalError(planner.Refusal{
+			Code: "deletion-protection", Message: "deployment " + o.identity.Name + " has deletion protection",
+			Hint: "to uninstall it, set deletion_protection = false and run `terraform apply` first. If you renamed the module's " +
+				"for_each key, restore the previous key and apply; then rename it with a moved block",
+		})
+	}
+	d, err := o.loadDeployment(ctx, a.session)
+	if errors.Is(err, session.ErrNeverInstalled) {
+		fmt.Fprintf(a.err, "nothing to uninstall: %v\n", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	// After an interruption, `quorate status` advises re-running the recorded command, which has no flags.
+	a.session.Owner, a.session.Command = &ownership.Claim{ID: o.owner}, "quorate destroy"
+	return destroyCmd{a.app, d}.destroy(ctx, "", false, o.approvalOptions)
+}

@@ -1,0 +1,6 @@
+package terraform
+
+var (
+	ConnectionDetails = connectionDetails
+	IsSecret          = isSecret
+)

@@ -1,0 +1,89 @@
+package terraform
+
+import (
+	"slices"
+
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// Identity is what Terraform's state knows about its deployment.
+type Identity struct {
+	Name, Namespace string
+	// Clusters are where to start looking for the deployment. Regions may have been added or removed since.
+	Clusters map[string]Location
+}
+
+// Location is the place of a deployment in one cluster.
+type Location struct {
+	Context   string `json:"context"`
+	Namespace string `json:"namespace"`
+}
+
+// IsComplete reports whether all fields are set. An empty context would select the kubeconfig's current one.
+func (id Identity) IsComplete() bool {
+	for _, at := range id.Clusters {
+		if at.Context == "" || at.Namespace == "" {
+			return false
+		}
+	}
+	return id.Name != "" && id.Namespace != "" && len(id.Clusters) > 0
+}
+
+// Matches reports whether a topology describes a deployment with this name and namespace.
+func (id Identity) Matches(t *regions.Topology) bool {
+	return t != nil && t.Metadata.Name == id.Name && t.Spec.Namespace == id.Namespace
+}
+
+// Locations returns the place of the deployment in each of the topology's clusters.
+func Locations(t *regions.Topology) map[string]Location {
+	out := map[string]Location{}
+	for _, c := range t.OrderedClusters() {
+		out[c.Name] = Location{c.Context, c.Namespace}
+	}
+	return out
+}
+
+// memberStates returns the states of the clusters in which the deployment was applied, and that were not removed since.
+func memberStates(states []regions.ClusterState) []regions.ClusterState {
+	return lists.Filter(regions.RecordedTombstones(states).RemainingClusters(states), func(s regions.ClusterState) bool {
+		return len(s.Record.Clusters) > 0
+	})
+}
+
+// RecordedTopology returns the newest topology that a majority of the members has recorded, or nil. It lacks the tombstoned clusters, and
+// includes those whose removal is unfinished. The contexts in Terraform's state take precedence, because renaming one causes no run.
+func (id Identity) RecordedTopology(states []regions.ClusterState) *regions.Topology {
+	members := memberStates(states)
+	t, _ := regions.Parse([]byte(newestAgreedText(members)), "") // it need not be valid: its Secret values are redacted
+	if !id.Matches(t) {
+		return nil
+	}
+	t = regions.WithRemovedClusters(t, regions.ClustersToRemove(t, members))
+	for _, region := range t.Spec.Regions {
+		for i := range region.Clusters {
+			c := &region.Clusters[i]
+			if c.Leaves = false; id.Clusters[c.Name].Context != "" {
+				c.Context = id.Clusters[c.Name].Context
+			}
+		}
+	}
+	return regions.WithoutClusters(t, lists.Map(regions.RecordedTombstones(states), func(t regions.Tombstone) string { return t.Name }))
+}
+
+// newestAgreedText returns the text that is the first to reach a majority when all histories are read from their newest entries.
+func newestAgreedText(members []regions.ClusterState) string {
+	histories := lists.Map(members, func(s regions.ClusterState) []string { return s.Record.Topologies.Texts() })
+	votes := map[string]int{}
+	for depth := 0; slices.ContainsFunc(histories, func(h []string) bool { return depth < len(h) }); depth++ {
+		for _, h := range histories {
+			if depth >= len(h) || slices.Index(h, h[depth]) < depth {
+				continue
+			}
+			if votes[h[depth]]++; 2*votes[h[depth]] > len(members) {
+				return h[depth]
+			}
+		}
+	}
+	return ""
+}
