@@ -39,13 +39,13 @@ func refuseReconciledRecovery(ps *planState, b *planBuilder) {
 	refuse := func(o Observation, danger, action string) {
 		if controller := clusterController(o); controller != "" && !ps.GitOpsSuspended {
 			b.addRefusal(Refusal{
-				Code: "gitops-not-suspended", Cluster: o.Cluster,
+				Code: codeGitOpsNotSuspended, Cluster: o.Cluster,
 				Message: fmt.Sprintf("%s manages the database in %s, and %s", controller, o.Cluster, danger),
-				Hint:    action + ", then re-run the command with --gitops-suspended" + hintRecoveryUnderGitOps,
+				Hint:    action + ". Then re-run the command with --gitops-suspended" + hintRecoveryUnderGitOps,
 			})
 		}
 	}
-	const detach = "suspend that cluster's Application or Kustomization permanently, or delete it without deleting its objects"
+	const detach = "suspend that cluster's Application or Kustomization, and never resume it"
 	for _, c := range ps.ClustersToCleanUp() {
 		refuse(c.Observed, "would recreate the StatefulSets that the clean-up deletes", detach)
 	}
@@ -54,8 +54,8 @@ func refuseReconciledRecovery(ps *planState, b *planBuilder) {
 		return
 	}
 	for _, l := range ps.lostClusters {
-		if slices.Contains(recovery.Stopped, l.Name) && isScaledByController(l.State) {
-			refuse(l.Observation, "would start the fenced replicas again, because it sets spec.replicas", detach)
+		if slices.Contains(recovery.Stopped, l.Name) && mayBeScaledByController(l.Observation) {
+			refuse(l.Observation, "could start the fenced replicas again by syncing spec.replicas", detach)
 		}
 	}
 	const suspend = "suspend reconciliation in every remaining cluster"
@@ -63,9 +63,9 @@ func refuseReconciledRecovery(ps *planState, b *planBuilder) {
 		switch o := s.observation; {
 		case clusterController(o) == "" || len(recovery.Members) == 0 && len(b.plan.Leavers) == 0:
 			continue
-		case recovery.ReplacesData && isScaledByController(s.state):
+		case recovery.ReplacesData && mayBeScaledByController(o):
 			refuse(o, "would start replicas while their volumes are exchanged, because it sets spec.replicas", suspend)
-		case len(recovery.Members) > 0 && len(conflictingGitOpsManagers(Input{Observed: []Observation{o}})) > 0:
+		case len(recovery.Members) > 0 && slices.ContainsFunc(s.objects, changesSyncedObject):
 			refuse(o, "would revert the objects that this plan changes", suspend)
 		}
 		recovery.Controller = clusterController(s.observation)
@@ -74,8 +74,17 @@ func refuseReconciledRecovery(ps *planState, b *planBuilder) {
 	}
 }
 
-func isScaledByController(state regions.ClusterState) bool {
-	return slices.ContainsFunc(state.StatefulSets, func(sts regions.StatefulSetState) bool {
-		return slices.ContainsFunc(sts.ReplicasManagers, isGitOpsManager)
+// changesSyncedObject does not rely on conflicts alone, because a controller owns no field whose value it has never had to apply.
+func changesSyncedObject(o regions.ObjectState) bool {
+	change := objectChange("", o)
+	return slices.ContainsFunc(conflictManagers(o.Conflicts), isGitOpsManager) ||
+		o.AppliedBy != "" && change != nil && len(change.Fields) > 0
+}
+
+// mayBeScaledByController assumes that Argo CD syncs spec.replicas in a lost cluster, whose annotations are not observed.
+func mayBeScaledByController(o Observation) bool {
+	return slices.ContainsFunc(o.State.StatefulSets, func(sts regions.StatefulSetState) bool {
+		object := findStatefulSetObject(o.Objects, sts.Name)
+		return object == nil && sts.AppliedBy == "Argo CD" || syncsReplicas(&sts, *cmp.Or(object, &regions.ObjectState{}))
 	})
 }

@@ -39,7 +39,23 @@ func TestRecoveryUnderGitOps(t *testing.T) {
 		"a rebuild that changes synced objects": {
 			func(f *recoveryFixture) { f.loseUnreachableMajority(); f.addConflict("euw1", "kustomize-controller") }, suspend, none,
 		},
+		"a change of a field that the controller does not own yet": {
+			func(f *recoveryFixture) {
+				f.requestRestore()
+				o := f.observation("euw1")
+				o.Objects = append(o.Objects, regions.ObjectState{
+					Ref: regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: "bank", Name: "tuning"}, AppliedBy: "Flux",
+					Live: map[string]any{"data": map[string]any{"a": "1"}}, After: map[string]any{"data": map[string]any{"a": "2"}},
+				})
+			}, suspend, none,
+		},
 		"fencing while replicas is synced": {func(f *recoveryFixture) { f.loseMajority(); setsReplicas(f, "use1") }, suspend, none},
+		"fencing under Argo CD, whose client-side apply need not own replicas": {
+			func(f *recoveryFixture) {
+				f.loseMajority()
+				f.observation("use1").Objects, f.state("use1").StatefulSets[0].AppliedBy = nil, "Argo CD"
+			}, suspend, none,
+		},
 		"a conflict with another client": {
 			func(f *recoveryFixture) { f.requestRestore(); f.addConflict("euw1", "helm") }, []string{"conflict"}, []string{"conflict"},
 		},

@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // A secure etcd runs behind load balancers, with in-cluster DNS and restricted Pod Security, while Flux reconciles it. Every command runs
@@ -24,6 +25,7 @@ import (
 func TestRecoveryInProduction(t *testing.T) {
 	d := newProductionDeployment(t)
 	d.as("apply").mustRunAndLog("apply", "--auto-approve")
+	d.grantRoles("volumes", "destroy-data") // for the clean-up; the CA's namespace exists now
 	d.commitAndResume()
 	d.putKeys("installed", 5)
 	file, revision := d.as("backup").createBackup()
@@ -98,9 +100,9 @@ func (d *productionDeployment) checkReturnWithRunningControllers(data map[string
 	}
 
 	cleanUp := []string{"apply", "--clean-up", "us1", "--clean-up", "ap1", "--auto-approve"}
-	assert.DeepEqual(t, d.as("clean-up").refusalCodes(cleanUp...), []string{"gitops-not-suspended"})
+	assert.DeepEqual(t, d.as("apply", "volumes", "destroy-data").refusalCodes(cleanUp...), []string{"gitops-not-suspended"})
 	d.suspend(lost...)
-	d.as("clean-up").mustRunAndLog(append(cleanUp, "--gitops-suspended")...)
+	d.as("apply", "volumes", "destroy-data").mustRunAndLog(append(cleanUp, "--gitops-suspended")...)
 	for _, cluster := range lost {
 		d.expectCleanedUp(cluster, 2) // the original volume and the restored one
 	}
@@ -109,18 +111,13 @@ func (d *productionDeployment) checkReturnWithRunningControllers(data map[string
 	d.as("plan").expectEmptyPlan()
 }
 
-// productionDeployment has one Flux process for each cluster, and one user for each set of roles.
+// productionDeployment has one Flux process for each cluster.
 type productionDeployment struct {
 	*networkDeployment
 	fluxBinary string
 	flux       map[string]*subprocess.Process
 	// connected are the clusters that receive commits.
 	connected []string
-}
-
-// productionRoles has the modes of `quorate rbac` that each user gets.
-var productionRoles = map[string][]string{
-	"plan": {"plan"}, "apply": {"apply"}, "backup": {"backup"}, "restore": {"restore"}, "clean-up": {"apply", "volumes", "destroy-data"},
 }
 
 func newProductionDeployment(t *testing.T) *productionDeployment {
@@ -152,34 +149,40 @@ func (d *etcdDeployment) mustKubectl(cluster string, args ...string) string {
 func (d *productionDeployment) prepareClusters() {
 	d.t.Helper()
 	for _, cluster := range d.connected {
-		documents := []string{fmt.Sprintf("apiVersion: v1\nkind: Namespace\nmetadata: {name: %s, labels: "+
-			"{pod-security.kubernetes.io/enforce: restricted}}\n", d.settings.Name)}
-		users := map[string][]string{}
-		for user, modes := range productionRoles {
-			for _, mode := range modes {
-				users[mode] = append(users[mode], "--user", user)
-			}
-		}
-		for mode, subjects := range users {
-			documents = append(documents, d.expectExit(0, append([]string{"rbac", "--mode", mode, "--cluster", cluster}, subjects...)...).Stdout)
-		}
-		file := filepath.Join(d.t.TempDir(), "access.yaml")
-		assert.NilError(d.t, os.WriteFile(file, []byte(strings.Join(documents, "---\n")), 0o600))
-		assert.Equal(d.t, failureOf(d.sandbox.kubectl(d.t, cluster, "apply", "--server-side", "--field-manager", "admin", "-f", file)), "")
+		d.applyAsAdministrator(cluster, fmt.Sprintf("apiVersion: v1\nkind: Namespace\nmetadata: {name: %s, labels: "+
+			"{pod-security.kubernetes.io/enforce: restricted}}\n", d.settings.Name))
+	}
+	d.grantRoles("plan", "apply", "backup", "restore")
+}
+
+// grantRoles binds each mode of `quorate rbac` to the group of the same name.
+func (d *productionDeployment) grantRoles(modes ...string) {
+	d.t.Helper()
+	for _, cluster := range d.connected {
+		d.applyAsAdministrator(cluster, strings.Join(lists.Map(modes, func(mode string) string {
+			return d.expectExit(0, "rbac", "--mode", mode, "--cluster", cluster, "--group", mode).Stdout
+		}), "---\n"))
 	}
 }
 
-// as returns the deployment as one of productionRoles runs quorate on it.
-func (d *productionDeployment) as(user string) *etcdDeployment {
+func (d *productionDeployment) applyAsAdministrator(cluster, objects string) {
+	d.t.Helper()
+	file := filepath.Join(d.t.TempDir(), "objects.yaml")
+	assert.NilError(d.t, os.WriteFile(file, []byte(objects), 0o600))
+	assert.Equal(d.t, failureOf(d.sandbox.kubectl(d.t, cluster, "apply", "--server-side", "--field-manager", "admin", "-f", file)), "")
+}
+
+// as returns the deployment for a user who has only these modes of `quorate rbac`.
+func (d *productionDeployment) as(modes ...string) *etcdDeployment {
 	d.t.Helper()
 	config, err := clientcmd.LoadFromFile(d.sandbox.kubeconfig)
 	assert.NilError(d.t, err)
 	for _, credentials := range config.AuthInfos {
-		credentials.Impersonate = user
+		credentials.Impersonate, credentials.ImpersonateGroups = "operator", modes
 	}
 	other := *d.etcdDeployment
 	other.sandbox = new(*d.sandbox)
-	other.sandbox.kubeconfig = filepath.Join(d.dir, user+".kubeconfig")
+	other.sandbox.kubeconfig = filepath.Join(d.dir, strings.Join(modes, "+")+".kubeconfig")
 	assert.NilError(d.t, clientcmd.WriteToFile(*config, other.sandbox.kubeconfig))
 	return &other
 }
