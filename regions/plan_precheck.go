@@ -29,8 +29,7 @@ type PlannedWrite struct {
 	ReclaimPolicy string         // WriteReclaimPolicy: the new policy
 }
 
-// Precheck is the result of dry-running a plan's writes in one cluster. A write that RBAC forbids is in none of the maps: permissions are
-// checked separately.
+// Precheck is the result of dry-running a plan's writes in one cluster.
 type Precheck struct {
 	// Denied has the API server's message for each write that admission denies, other than by a ResourceQuota.
 	Denied map[WriteKey]string

@@ -52,6 +52,8 @@ func (b *requirementsBuilder) addVolumeExpansion() {
 	b.addNamespaced("to check that the expanded PVCs fit the ResourceQuota", coreGroup, "resourcequotas", "", "list")
 	b.addVerbs("to report the CSI driver's error when an expansion fails", true, coreGroup, "events", b.cluster.Namespace, "", "list")
 	b.addVerbs("to check that a StorageClass exists", true, "storage.k8s.io", "storageclasses", "", "", "list")
+	b.addVerbs("to test with a dry run that a StatefulSet can be recreated (RBAC cannot restrict create by name)", true, appsGroup,
+		"statefulsets", b.cluster.Namespace, "", "create")
 	for _, o := range b.cluster.Objects {
 		if p := apiResourceOf(objectRefOf(o)); p.kind == "StatefulSet" && p.group == appsGroup {
 			b.addVerbs("to recreate the StatefulSet without deleting its pods, because volumeClaimTemplates is immutable", false, appsGroup,

@@ -33,6 +33,9 @@ func nextStepHint(err error) string {
 	if next := hintForErrorKind(err); next != "" {
 		return next
 	}
+	if failure.IsPermissionDenied(err) {
+		return "obtain the missing permissions; `quorate rbac --help` lists the RBAC mode of each command"
+	}
 	if isRunErr {
 		return "fix the cause shown above, then re-run the command. The new run skips the completed steps and continues from the " +
 			"current state of the clusters"

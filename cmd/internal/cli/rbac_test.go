@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"testing"
 
 	"gotest.tools/v3/assert"
@@ -19,4 +20,5 @@ func TestForbiddenChecksNameTheirRBACMode(t *testing.T) {
 	} {
 		assert.Check(t, cmp.Contains(nextStepHint(err), "quorate rbac --mode "+mode))
 	}
+	assert.Check(t, cmp.Contains(nextStepHint(errors.New(denied)), "quorate rbac"))
 }

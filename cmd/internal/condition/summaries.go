@@ -225,7 +225,7 @@ func (f Facts) recoveryHint() string {
 		return "run `quorate apply` to recreate the missing member list ConfigMap"
 	case f.canReplaceReplica():
 		return f.NeedReplacement[0].Next
-	case f.IncompleteRun != nil && f.IncompleteRun.ChangesMembership:
+	case f.IncompleteRun != nil && (f.IncompleteRun.ChangesMembership || f.IncompleteRun.Operation == RunningDrill):
 		return f.IncompleteRun.resumeHint()
 	case f.hasIncompleteVolumeChange():
 		return f.Volumes.Next
