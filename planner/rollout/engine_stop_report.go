@@ -106,6 +106,9 @@ func (x *planExecution) restartHint(v clusterSnapshot, cause error) string {
 
 // replaceHint names a replica that the run waited for in vain, and that may never start with its current volume.
 func (x *planExecution) replaceHint(v clusterSnapshot, cause error) string {
+	if r := x.plan.Recovery; r != nil && r.ReplacesData {
+		return "" // `quorate replace` needs a quorum, and is refused during a restore
+	}
 	_, waited := errors.AsType[waitTimeoutError](cause)
 	if _, broken := errors.AsType[podStartError](cause); !waited && !broken || !x.plan.Promise.InForce {
 		return ""
