@@ -32,6 +32,8 @@ type guidePage struct {
 	replacements []string
 	// exampleFiles writes the page's YAML blocks that start with a file name. They replace the topology that `quorate init` generated.
 	exampleFiles bool
+	// check must succeed after the page's last command, with the same role.
+	check string
 }
 
 // guidePages returns the guides in the order in which they run.
@@ -42,7 +44,7 @@ func guidePages() []guidePage {
 			"profile test", "profile test --dry-run", // takes minutes; see TestProfileTestOfCockroachDB
 		}},
 		{name: "planning"},
-		{name: "troubleshooting"},
+		{name: "troubleshooting", check: `quorate status -o json | grep '"state": *"unseen"'`},
 		{name: "upgrading"},
 		{name: "scaling"},
 		{name: "replacing-replicas"},
@@ -106,7 +108,8 @@ spec:
 END
 kubectl --context $c -n bank rollout status statefulset bank; done`
 
-// The commands of each guide run from top to bottom in a shell on a terminal, and the test answers quorate's prompts.
+// The commands of each guide run from top to bottom in a shell on a terminal, and the test answers quorate's prompts. Each command
+// has only the permissions that its guide names.
 //
 // This is the longest test, so it should start first. Go resumes parallel tests in reverse order, so the name of this file sorts last.
 func TestGuideCommandsRunAsWritten(t *testing.T) {
@@ -126,7 +129,7 @@ func TestGuideCommandsRunAsWritten(t *testing.T) {
 	}
 }
 
-// assertAllGuidesCovered checks that guidePages lists every guide that contains commands.
+// assertAllGuidesCovered checks that guidePages lists every guide that contains commands, and that each command has a role.
 func assertAllGuidesCovered(t *testing.T) {
 	t.Helper()
 	files, err := filepath.Glob("../../../docs/guides/*.md")
@@ -143,6 +146,11 @@ func assertAllGuidesCovered(t *testing.T) {
 		if found := len(extractShellCommands(string(text))); found > 0 && !typed {
 			t.Errorf("%s has %d untested commands: add it to guidePages", name, found)
 		}
+		for _, c := range extractGuideCommands(string(text)) {
+			if len(c.modes()) == 0 && c.role != roleAdministrator && c.role != roleNone {
+				t.Errorf("%s names no role for %q: write \"[RBAC mode](permissions.md#modes): `MODE`.\" above it", name, c.text)
+			}
+		}
 	}
 }
 
@@ -151,6 +159,7 @@ type guideRunner struct {
 	t         *testing.T
 	home, dir string
 	shell     *subprocess.Process
+	identity  guideIdentity
 }
 
 func newGuideRunner(t *testing.T, h *sandboxHandle) *guideRunner {
@@ -164,12 +173,13 @@ func newGuideRunner(t *testing.T, h *sandboxHandle) *guideRunner {
 	if err != nil {
 		t.Fatal(err)
 	}
+	identity := guideIdentity{h, filepath.Join(dir, "kubeconfig"), map[string]string{}}
 	shell := exec.Command("bash", "--norc", "--noprofile", "--noediting")
 	shell.Dir = dir
 	path := strings.Join([]string{filepath.Dir(testEnv.quorate), filepath.Dir(os.Getenv("QUORATE_KUBECTL")), os.Getenv("PATH")}, ":")
-	shell.Env = append(os.Environ(), "HOME="+dir, "XDG_STATE_HOME="+dir+"/state", "KUBECONFIG="+h.kubeconfig, "TERM=dumb", "PATH="+path,
-		"PS1=<exit $?>", "PS2=")
-	r := &guideRunner{t: t, home: dir, dir: dir, shell: subprocess.StartOnTerminal(t, shell, "")}
+	shell.Env = append(os.Environ(), "HOME="+dir, "XDG_STATE_HOME="+dir+"/state", "KUBECONFIG="+identity.kubeconfig, "TERM=dumb",
+		"PATH="+path, "PS1=<exit $?>", "PS2=")
+	r := &guideRunner{t: t, home: dir, dir: dir, shell: subprocess.StartOnTerminal(t, shell, ""), identity: identity}
 	r.waitForExitCode()
 	r.runCommand("stty -echo")
 	return r
@@ -236,16 +246,26 @@ func (r *guideRunner) runPage(t *testing.T, page guidePage) {
 	}
 	r.dir = filepath.Join(r.home, page.name)
 	r.mustRunCommand("mkdir ~/" + page.name + " && cd ~/" + page.name)
-	r.mustRunCommand(cmp.Or(page.setupCommand, sharedSetupCommand))
-	for _, command := range extractShellCommands(string(text)) {
-		if slices.ContainsFunc(skippedCommandPrefixes(), func(begin string) bool { return strings.HasPrefix(command, begin) }) {
-			continue
+	workDir, setup := r.dir, guideCommand{cmp.Or(page.setupCommand, sharedSetupCommand), roleAdministrator}
+	r.identity.assumeRole(t, setup, workDir)
+	r.mustRunCommand(setup.text)
+	for _, command := range extractGuideCommands(string(text)) {
+		r.identity.assumeRole(t, command, workDir)
+		begin := len(r.shell.Output())
+		r.mustRunCommand(strings.NewReplacer(page.replacements...).Replace(command.text))
+		if output := r.shell.Output()[begin:]; slices.Contains(command.modes(), "apply") && strings.Contains(output, "forbidden:") {
+			t.Errorf("%s do not allow all checks of: %s\n%s", command.role, command.text, output)
 		}
-		r.mustRunCommand(strings.NewReplacer(page.replacements...).Replace(command))
-		if page.exampleFiles && strings.HasPrefix(command, "quorate init") {
+		if dir, changed := strings.CutPrefix(command.text, "cd "); changed {
+			workDir = filepath.Join(workDir, dir)
+		}
+		if page.exampleFiles && strings.HasPrefix(command.text, "quorate init") {
 			r.writeExampleFiles(string(text))
 		}
 		r.shortenRolloutDelays()
+	}
+	if page.check != "" {
+		r.mustRunCommand(page.check)
 	}
 	if page.irreversible {
 		r.mustRunCommand("cp topology.yaml ~/first.yaml")
