@@ -3,6 +3,7 @@ package fleet
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -169,8 +170,12 @@ func TestRecoverySkipsUnmountableVolume(t *testing.T) {
 	runDisaster(t, 1, fiveMemberEtcd(), func(d *disaster) {
 		loseWithLaggingMember(func(d *disaster) { d.dataVolumeOf(east1).lostNode = "gone" })(d)
 		request := confirmUnfenced(recoverRequest(eastOnly...))
-		if d.prepareRecovery(request, "stuck").executePlan() == nil {
+		stopped, failed := errors.AsType[*rollout.StoppedError](d.prepareRecovery(request, "stuck").executePlan())
+		if !failed {
 			t.Fatal("the most recent volume was skipped silently")
+		}
+		if !strings.Contains(stopped.Next, "--skip-volume "+east1.String()) {
+			t.Errorf("the hint does not name the flag: %s", stopped.Next)
 		}
 		d.assertNothingStopped("east")
 		request.SkipVolumes = []regions.ReplicaID{east1}

@@ -191,12 +191,10 @@ func (s stageVolumesStep) startWorkspaces(ctx context.Context, all []Workspace) 
 				"allow the denied request, then re-run the command. A ResourceQuota must fit a second PVC and pod for every replica")
 		}
 	}
-	hint := ""
+	var awaited Workspace // kept across polls, because the timeout may interrupt the last one
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
-			hint = "find out why the helper pod does not start (kubectl describe pod), then re-run the command. If its staging PVC " +
-				"is in the wrong availability zone, first delete it with `quorate volumes delete`"
 			for i, w := range all {
 				status, err := s.run.Workspaces.Status(ctx, w)
 				if err != nil {
@@ -205,13 +203,18 @@ func (s stageVolumesStep) startWorkspaces(ctx context.Context, all []Workspace) 
 				if all[i].Staged.Volume = status.Volume; status.Pending == "" {
 					continue
 				}
-				if missing = append(missing, status.Pending); w.SourceVolume != "" && len(missing) == 1 {
-					hint += ". " + skipVolumeHint(w.Staged.Replica)
+				if missing = append(missing, status.Pending); len(missing) == 1 {
+					awaited = w
 				}
 			}
 			return missing, nil
 		},
 	})
+	hint := "find out why the helper pod does not start (kubectl describe pod), then re-run the command. The cluster must be able to " +
+		"pull spec.image and spec.helperImage. If the staging PVC is in the wrong availability zone, run `quorate volumes delete`"
+	if awaited.SourceVolume != "" {
+		hint += ". " + skipVolumeHint(awaited.Staged.Replica)
+	}
 	return withHintIfTimedOut(err, hint)
 }
 
