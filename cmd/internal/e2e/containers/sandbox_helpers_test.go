@@ -27,6 +27,7 @@ var spareClusters = []clusterSettings{{Name: "us2", Region: "us-west", Replicas:
 // containerSandbox is a running sandbox. Most tests share one, each with its own deployments.
 type containerSandbox struct {
 	name, kubeconfig       string
+	nodes                  int // per cluster
 	clients                map[string]kubernetes.Interface
 	podCIDRs, serviceCIDRs map[string][]string // by cluster: IPv4, then IPv6
 }
@@ -52,16 +53,16 @@ func sharedSandbox(t *testing.T) *containerSandbox {
 
 func newContainerSandbox(prefix string) *containerSandbox {
 	return &containerSandbox{
-		name: fmt.Sprintf("%s-%d", prefix, os.Getpid()), clients: map[string]kubernetes.Interface{},
+		name: fmt.Sprintf("%s-%d", prefix, os.Getpid()), nodes: 1, clients: map[string]kubernetes.Interface{},
 		podCIDRs: map[string][]string{}, serviceCIDRs: map[string][]string{},
 	}
 }
 
-// startClusters starts the clusters in clusterNames with one node each, and loads quorate's image. upFlags are passed to `sandbox up`.
+// startClusters starts the clusters in clusterNames, and loads quorate's image. upFlags are passed to `sandbox up`.
 func (f *containerSandbox) startClusters(upFlags ...string) error {
 	if _, err := f.runSandboxCLI(append([]string{
-		"up", "--runtime", "containers", "--nodes", "1", "--cluster", "eu1=eu-central", "--cluster", "us1=us-east", "--cluster",
-		"ap1=ap-south",
+		"up", "--runtime", "containers", "--nodes", fmt.Sprint(f.nodes), "--cluster", "eu1=eu-central", "--cluster", "us1=us-east",
+		"--cluster", "ap1=ap-south",
 	}, upFlags...)...); err != nil {
 		return err
 	}
@@ -126,8 +127,8 @@ func (f *containerSandbox) connectToCluster(cluster string) error {
 	if err != nil {
 		return err
 	}
-	if len(nodes.Items) != 1 {
-		return fmt.Errorf("%d nodes, want 1", len(nodes.Items))
+	if len(nodes.Items) != f.nodes {
+		return fmt.Errorf("%d nodes, want %d", len(nodes.Items), f.nodes)
 	}
 	services, err := client.NetworkingV1().ServiceCIDRs().Get(context.Background(), "kubernetes", metav1.GetOptions{})
 	if err != nil {
