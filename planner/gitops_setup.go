@@ -59,7 +59,19 @@ func gitOpsSetupWarnings(ps *planState, s *targetCluster, o regions.ObjectState)
 		out = append(out, "this plan may omit restarts, because only a server-side dry run shows the fields that a sync removes. Plan "+
 			"without --read-only, with the permissions of `quorate rbac --mode plan`")
 	}
+	if !ps.ExpectsSync && !ps.GitOpsSuspended && changesUnownedPodSpec(o) {
+		out = append(out, o.AppliedBy+" reverts this change of the pod template at its next sync, which can restart replicas without a "+
+			"quorum check. Commit the overlays, and run `quorate apply --wait-for-sync` instead")
+	}
 	return append(out, replicaCountWarnings(sts, o)...)
+}
+
+// changesUnownedPodSpec reports whether an apply replaces a synced value without a conflict. After a run under --gitops-suspended, the
+// controller finds nothing to apply, and so does not own the changed fields.
+func changesUnownedPodSpec(o regions.ObjectState) bool {
+	return len(o.Conflicts) == 0 && slices.ContainsFunc(diffObjects(comparableLiveObject(o), o.After), func(f FieldChange) bool {
+		return f.Before != nil && isPathPrefix("spec.template.spec", f.Path)
+	})
 }
 
 // missingDeletionProtection returns the annotation that would keep the object's controller from deleting it, or "".

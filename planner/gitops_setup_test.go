@@ -167,3 +167,16 @@ func TestDestroyAndClusterRemovalUnderGitOps(t *testing.T) {
 		}
 	}
 }
+
+func TestDirectChangeOfASyncedTemplateWarnsWithoutAConflict(t *testing.T) {
+	t.Parallel()
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout))
+	w.image = "B"
+	usual := w.buildPlan().Notes
+	w.clusters["use1"].edit = managedBy(t, "Flux", "StatefulSet", "{annotations: {"+fluxProtection+fluxMerge+"}}")
+	for suspended, want := range map[bool]int{false: 1, true: 0} {
+		in := w.buildInput()
+		in.GitOpsSuspended = suspended
+		assert.Equal(t, len(lists.Difference(planner.Build(in).Notes, usual)), want)
+	}
+}
