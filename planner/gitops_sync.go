@@ -154,7 +154,8 @@ func refuseRollbackOfSyncedFields(ps *planState, b *planBuilder, s *targetCluste
 			Code: "conflict", Cluster: s.name,
 			Message: fmt.Sprintf("%s: %s: cannot roll back %s, because %s would apply the current value again", s.name, o.Ref,
 				strings.Join(conflictFields(conflicts, manager), ", "), regions.GitOpsToolFromManager(manager)),
-			Hint: "revert the commit, and run `quorate apply --wait-for-sync` (docs/guides/gitops.md, \"Roll back\")",
+			Hint: "if a failed rollout has updated replicas, first pin the partitions with `quorate release --undo`. Then " +
+				"revert the commit, and run `quorate apply --wait-for-sync` (docs/guides/gitops.md, \"Roll back\")",
 		})
 	}
 	return len(managers) > 0

@@ -20,7 +20,8 @@ func repairReplicas(ps *planState, b *planBuilder) {
 	for _, r := range others {
 		repairReplica(b, r)
 	}
-	if restarted > 0 || len(others) < len(due.stuck) {
+	crashing := len(due.stuck) - len(others)
+	if restarted+crashing > 0 {
 		awaitQuorumRecovery(ps, b)
 	}
 	if ps.Profile.Members.StopsBeforeRemoval() {
@@ -39,7 +40,7 @@ func repairReplicas(ps *planState, b *planBuilder) {
 			"restarting any healthy replica")
 	}
 	if repaired > 0 || unverified != "" {
-		together := max(0, len(due.stuck)-len(others)-1) // those have had no soak of their own
+		together := max(0, crashing-1) // those have had no soak of their own
 		addSoak(b, "before", ps.soakDuration(ps.countUnverifiedUpdates(unverified)+due.countUpdatedByRepair()-together-1))
 	}
 }

@@ -61,7 +61,7 @@ func refuseReconciledRecovery(ps *planState, b *planBuilder) {
 	const suspend = "suspend reconciliation in every remaining cluster"
 	for _, s := range ps.clusters {
 		switch o := s.observation; {
-		case clusterController(o) == "" || len(recovery.Members) == 0 && len(b.plan.Leavers) == 0:
+		case clusterController(o) == "" || len(recovery.Members)+len(b.plan.Leavers) == 0:
 			continue
 		case recovery.ReplacesData && mayBeScaledByController(o):
 			refuse(o, "would start replicas while their volumes are exchanged, because it sets spec.replicas", suspend)
@@ -69,8 +69,8 @@ func refuseReconciledRecovery(ps *planState, b *planBuilder) {
 			refuse(o, "would revert the objects that this plan changes", suspend)
 		}
 		recovery.Controller = clusterController(s.observation)
-		addNoteOnce(b, "merge nothing during this run. If you have suspended "+recovery.Controller+", resume it only after you have "+
-			"committed the output of `quorate render` for the resulting deployment"+hintRecoveryUnderGitOps)
+		addNoteOnce(b, "merge nothing during this run. If you have suspended "+recovery.Controller+", resume it only after it has "+
+			"fetched a commit with the output of `quorate render` for the resulting deployment"+hintRecoveryUnderGitOps)
 	}
 }
 

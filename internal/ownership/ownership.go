@@ -137,7 +137,7 @@ func (claim Claim) Check(c Clusters) *planner.Refusal {
 	return &planner.Refusal{
 		Code: CodeOwnerUnknown, Message: "no majority of clusters agrees on the owner of deployment " + name + ": " + c.describeVotes(),
 		Hint: "re-run the command when all clusters are reachable. If they disagree, remove the key owner.json from ConfigMap " +
-			regions.StateConfigMapName(name) + " wherever it is wrong, and " + reclaim,
+			regions.StateConfigMapName(name) + " wherever it differs from the owning state's output owner_id, and " + reclaim,
 	}
 }
 

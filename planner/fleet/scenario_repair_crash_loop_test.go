@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -65,7 +66,7 @@ func TestCrashLoopRepairRestartsOnlyCrashingPods(t *testing.T) {
 	})
 }
 
-func TestCrashLoopRepairKeepsTheVersionChecks(t *testing.T) {
+func TestCrashLoopRepairKeepsItsChecks(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		w := threeMemberEtcd()
@@ -75,6 +76,14 @@ func TestCrashLoopRepairKeepsTheVersionChecks(t *testing.T) {
 		older := w.withImage("example.com/etcd:v3.5.30")
 		f.assertRefused(f.prepareApply(older, "downgrade"), "incompatible-image")
 		_, assumed := f.prepareApplyWithFlags(older, "assumed", func(in *planner.Input) { in.AssumeSafe = []string{"data-version"} })
+		checks := planner.AppliedChecks(assumed.input, assumed.plan)
+		for _, name := range []string{"volume-at-risk", "destructive-flags"} {
+			if !slices.ContainsFunc(checks, func(c planner.AppliedCheck) bool {
+				return c.Name == name && slices.Contains(c.Steps, "east/partition/bank-0")
+			}) {
+				t.Errorf("check %s does not protect the repair", name)
+			}
+		}
 		f.mustRun(assumed)
 	})
 }

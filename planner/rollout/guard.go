@@ -307,8 +307,7 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 	for _, id := range targets {
 		delete(others, id)
 	}
-	if g.allDownReplicasFailing(v, others, targets) || g.restartsHungReplicas(v, targets) ||
-		g.updatesCrashingReplica(v, targets) && g.allAwaitCrashRepair(v, others) {
+	if g.mayRepairWhileDown(v, others, targets) {
 		return repair, nil
 	}
 	budget := g.run.Topology.Spec.Rollout.MaxUnavailable
@@ -323,6 +322,12 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 	}
 	check.TakesDown, check.Unhealthy = targets, slices.Collect(maps.Keys(others))
 	return check, g.run.plan.NodeWaitConditions(g.step, v.sortedStates())
+}
+
+// mayRepairWhileDown reports whether the targets are repaired without waiting for the other replicas that are down.
+func (g disruptionGuard) mayRepairWhileDown(v clusterSnapshot, others map[regions.ReplicaID]string, targets []regions.ReplicaID) bool {
+	return g.allDownReplicasFailing(v, others, targets) || g.restartsHungReplicas(v, targets) ||
+		g.updatesCrashingReplica(v, targets) && g.allAwaitCrashRepair(v, others)
 }
 
 // plannedOutageBlockers lists the unhealthy replicas before a drill or an evacuation. A resumed evacuation does not wait for its own.

@@ -112,8 +112,8 @@ tests:
   - {test: dns/serve.TestNotifyWaitsForSyncDebouncesAndRetries, stage: test-names, took: 4, processor: 1}
   - {test: dns/stub.TestDelegationInCoreDNS, stage: test-names, took: 4, processor: 1}
   - {test: planner/fleet.TestRotateCAResumesAfterCrash, stage: test-wide, took: 4, processor: 1}
-  - {test: cmd/internal/e2e.TestPipelinesPassApprovalsAndSignals, stage: test-integration, took: 3, processor: 1}
   - {test: cmd/internal/e2e.TestPipelineSkipsUnrelatedChanges, stage: test-integration, took: 3, processor: 1}
+  - {test: cmd/internal/e2e.TestPipelinesPassApprovalsAndSignals, stage: test-integration, took: 3, processor: 1}
   - {test: cmd/internal/view.TestSanitizingWriterEscapesControlSequences, stage: test-unit, took: 3, processor: 1}
   - {test: dns/serve.TestNSDFallsBackFromUDPIXFRToTCP, stage: test-names, took: 3, processor: 1}
   - {test: regions/kube.TestOneOffPodKillLeavesNoJob, stage: test-integration, took: 3, processor: 1}

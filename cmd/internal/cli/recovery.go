@@ -174,8 +174,8 @@ func (r *recoveryRun) reportResult(ctx context.Context) {
 		lines = append(lines, "The database has a new CA. Give every client a new certificate and ca.crt with `quorate certs client NAME`.")
 	}
 	if recovery.Controller != "" && r.planOptions.GitOpsSuspended {
-		lines = append(lines, "Keep "+recovery.Controller+" suspended until you have committed the output of `quorate render` for the "+
-			"resulting deployment. See \"Under Argo CD or Flux\" in docs/guides/disaster-recovery.md.")
+		lines = append(lines, "Keep "+recovery.Controller+" suspended until it has fetched a commit with the output of `quorate render` "+
+			"for the resulting deployment. See \"Under Argo CD or Flux\" in docs/guides/disaster-recovery.md.")
 	}
 	if len(r.prepared.plan.Leavers) > 0 {
 		lines = append(lines, "Next: take a backup with `quorate backup create FILE`. Then replace the lost clusters in "+
