@@ -25,6 +25,8 @@ type RecoveryRequest struct {
 	Prompts bool
 	// SkipVolumes are the surviving replicas whose volumes are not read.
 	SkipVolumes []regions.ReplicaID
+	// SkipTrial stops the survivors without testing the helper pods, for which there may be no capacity until then.
+	SkipTrial bool
 	// DatabaseID is the ID that the user accepts in place of the recorded one, if any.
 	DatabaseID string
 	// finishedID is the finished restore that the approved plan only verifies. The run's own lock hides the signs of that from a new plan.

@@ -79,7 +79,11 @@ func (r *recoveryPlanner) rebuildFromSurvivors(ps *planState, b *planBuilder) {
 		return
 	}
 	if !op.isStaged() {
-		op.addTrialStep(b)
+		if r.SkipTrial {
+			b.addNote("the helper pods are not tested before the replicas stop, because you passed --skip-preflight")
+		} else {
+			op.addTrialStep(b)
+		}
 		op.addBeginStep(b)
 		noteExpectedRevision(ps, b)
 	}

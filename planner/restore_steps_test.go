@@ -319,3 +319,13 @@ func TestRecoveryEndsTheEvacuationOfTheOnlySurvivor(t *testing.T) {
 	assert.Assert(t, p.HasStep(func(t planner.Traits) bool { return t.Hook == planner.HookRestored }))
 	assert.Assert(t, p.Recovery.ReplacesData)
 }
+
+func TestRecoveryTrialCanBeSkipped(t *testing.T) {
+	t.Parallel()
+	for _, skip := range []bool{false, true} {
+		f := newRecoveryFixture(t, "etcd", threeMemberLayout)
+		f.loseUnreachableMajority()
+		f.request.SkipTrial = skip
+		assert.Equal(t, f.buildPlan().Steps[0].Payload.Trial, !skip)
+	}
+}

@@ -213,6 +213,9 @@ func (s stageVolumesStep) startWorkspaces(ctx context.Context, all []Workspace) 
 	hint := "find out why the helper pod does not start (kubectl describe pod), then re-run the command. The cluster must be able to " +
 		"pull spec.image and spec.helperImage. If the staging PVC is in the wrong availability zone, delete only that PVC with " +
 		"`quorate volumes delete CLUSTER/staged-…`. Keep the PVCs named kept-…, which have the original data"
+	if s.step.Payload.Trial {
+		hint += ". If there is no capacity for the pod until the replicas stop, pass --skip-preflight"
+	}
 	if awaited.SourceVolume != "" {
 		hint += ". " + skipVolumeHint(awaited.Staged.Replica)
 	}

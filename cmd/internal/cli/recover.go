@@ -52,6 +52,8 @@ func recoverCommand(a *app) *cobra.Command {
 		"that are fenced")
 	flags.BoolVar(&c.skipSnapshot, "skip-snapshot", false, "with --keep, save no snapshot of the fenced clusters; their "+
 		"volumes are still retained")
+	flags.BoolVar(&c.request.SkipTrial, "skip-preflight", false, "do not test the helper pods first; use this if the nodes or a "+
+		"ResourceQuota have no capacity for them until the replicas stop")
 	c.addFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("lost", "keep")
 	return cmd
