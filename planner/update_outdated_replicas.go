@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
@@ -59,6 +60,14 @@ func (ps *planState) outdatedReplicas() pendingUpdates {
 		}
 		all.stuck, all.update = append(all.stuck, here.stuck...), append(all.update, here.update...)
 	}
+	// A replica in which only a sidecar fails may have to keep voting until the others are repaired.
+	first := func(r stuckReplica) bool {
+		return slices.ContainsFunc(all.stuck, func(o stuckReplica) bool {
+			pod := o.pool.findPod(o.ordinal)
+			return o.pool == r.pool && (pod == nil || pod.Waiting == "" || replicas.IsCrashing(pod, ps.Now))
+		})
+	}
+	all.stuck = slices.Concat(lists.Filter(all.stuck, first), slices.DeleteFunc(slices.Clone(all.stuck), first))
 	return all
 }
 
@@ -74,7 +83,7 @@ func (p *pool) outdatedReplicasInPool(crashing []replica) pendingUpdates {
 		switch {
 		case !healthyAbove && slices.Contains(crashing, r):
 			out.stuck = append(out.stuck, stuckReplica{replica: r, lacksQuorum: true})
-		case !r.isStuck(), len(crashing) > 0 && !slices.Contains(crashing, r):
+		case !r.isStuck(), len(crashing) > 0 && p.findPod(ordinal).Running() && !slices.Contains(crashing, r):
 			out.update = append(out.update, r)
 			healthyAbove = healthyAbove || ordinal < p.liveReplicas()
 		case !healthyAbove && (len(out.stuck) == 0 || p.live.Parallel):

@@ -18,9 +18,11 @@ func IsStuck(set *regions.StatefulSetState, pod *regions.PodState) bool {
 	return pod.Waiting != "" || pod.Revision != set.CurrentRevision
 }
 
-// IsCrashing reports whether a pod's containers cannot start or keep exiting, even if one is running at this moment. pod may be nil.
+// IsCrashing reports whether a pod's database container cannot start or keeps exiting, even if it is running at this moment. A crashing
+// sidecar does not count, because the member may still vote. pod may be nil.
 func IsCrashing(pod *regions.PodState, now time.Time) bool {
-	return pod != nil && !pod.Terminating && (pod.Waiting != "" || now.Before(pod.CrashExpectedBy))
+	return pod != nil && !pod.Terminating &&
+		(pod.Waiting != "" && pod.Container != regions.ContainerRunning || now.Before(pod.CrashExpectedBy))
 }
 
 // FirstUp returns the first of the candidates whose pod is up.

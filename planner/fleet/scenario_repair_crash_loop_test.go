@@ -2,11 +2,13 @@ package fleet
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 )
 
 const etcdImagePatched = "example.com/etcd:v3.6.17"
@@ -85,5 +87,40 @@ func TestCrashLoopRepairKeepsItsChecks(t *testing.T) {
 			}
 		}
 		f.mustRun(assumed)
+	})
+}
+
+// crashSidecars makes the pods of an image appear as if another container crashed, while their members keep serving.
+func (f *testSimulator) crashSidecars(image string) {
+	f.mutateLocked(func() {
+		f.queries.editState = func(state *regions.ClusterState) {
+			state.Pods = slices.Clone(state.Pods)
+			for i := range state.Pods {
+				if pod := &state.Pods[i]; pod.Image == image && pod.Running() {
+					pod.Ready, pod.Waiting, pod.Container = false, reasonCrashLoop, regions.ContainerRunning
+				}
+			}
+		}
+	})
+}
+
+func TestCrashingSidecarsAreNotALostQuorum(t *testing.T) {
+	t.Parallel()
+	runDisaster(t, 1, threeMemberEtcd(), func(d *disaster) {
+		d.install()
+		corrected := d.file.withImage(etcdImagePatched)
+		d.crashSidecars(etcdImageV1)
+		d.crashOnImage(etcdImageV1, "north")
+		steps := slices.DeleteFunc(d.prepareApply(corrected, "plan").plan.Steps, func(s planner.Step) bool { return !s.Disruptive() })
+		if len(steps) != 3 || steps[0].Cluster != "north" ||
+			slices.ContainsFunc(steps, func(s planner.Step) bool { return s.Payload.Condition != planner.ConditionReady }) {
+			t.Errorf("want three restarts that wait for readiness, north first: %+v", steps)
+		}
+
+		d.loseRegions("north")
+		before := d.podUIDs()
+		if err := d.prepareApply(corrected, "outage").executePlan(); err == nil || !maps.Equal(d.podUIDs(), before) {
+			t.Errorf("a member that the quorum needs was restarted; the run ended with %v", err)
+		}
 	})
 }

@@ -308,14 +308,14 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 		delete(others, id)
 	}
 	if g.mayRepairWhileDown(v, others, targets) {
-		return repair, nil
+		return repair, g.describeNeededVotes(v, targets)
 	}
 	budget := g.run.Topology.Spec.Rollout.MaxUnavailable
 	if len(others)+len(targets) > budget || len(targets) == 0 && len(others) > 0 {
 		return check, sortedReasons(others)
 	}
 	if g.targetsAlreadyDown(v, targets) && (len(targets) > 0 || g.step.Disruptive()) {
-		return repair, nil
+		return repair, g.describeNeededVotes(v, targets)
 	}
 	if missing := describeStartingTargets(v, targets); len(missing) > 0 {
 		return check, missing

@@ -185,7 +185,7 @@ func toPodState(pod *corev1.Pod, id regions.ReplicaID, container string, zones m
 		state.Container = containerState(pod, name)
 	}
 	state.Waiting, state.WaitingMessage = podWaitingReason(pod)
-	observeCrashLoop(pod, &state)
+	observeCrashLoop(pod, databaseContainerName(pod, container), &state)
 	return state
 }
 

@@ -15,13 +15,14 @@ const crashMargin = 30 * time.Second
 
 // observeCrashLoop recognises the parts of a crash loop that the kubelet does not report as CrashLoopBackOff: the container has just
 // exited, or has just been started again. It requires that the pod has not been ready since the container's previous attempt began.
-func observeCrashLoop(pod *corev1.Pod, state *regions.PodState) {
+func observeCrashLoop(pod *corev1.Pod, databaseContainer string, state *regions.PodState) {
 	if state.Ready || state.Terminating || state.Waiting != "" {
 		return
 	}
 	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		previous := status.LastTerminationState.Terminated
-		if status.Ready || previous == nil || state.DownSince.After(previous.StartedAt.Time) {
+		isSidecar := status.Name != databaseContainer && state.Container == regions.ContainerRunning
+		if isSidecar || status.Ready || previous == nil || state.DownSince.After(previous.StartedAt.Time) {
 			continue
 		}
 		if exited := status.State.Terminated; exited != nil {
