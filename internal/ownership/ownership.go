@@ -107,30 +107,38 @@ type Claim struct {
 	ID string
 	// Replaces lists the other owners that are acceptable. An empty string stands for no owner.
 	Replaces []string
+	// MustBeRecorded means that the state already has a deployment, so empty clusters are the wrong ones.
+	MustBeRecorded bool
 }
 
 // Check returns why the claimant must not change the deployment, or nil. A deployment that is not installed accepts every claim, so that
-// a new Terraform state can reinstall it after a destroy.
+// a new Terraform state can reinstall it after a destroy, unless the claim must be recorded.
 func (claim Claim) Check(c Clusters) *planner.Refusal {
-	if c.hasMajorityFor(append([]string{claim.ID}, claim.Replaces...)...) ||
-		!c.IsInstalled() && c.quorumWithout(nil).IsMajority(namesOf(c.States)) {
+	isEmpty := !c.IsInstalled() && c.quorumWithout(nil).IsMajority(namesOf(c.States))
+	if c.hasMajorityFor(append([]string{claim.ID}, claim.Replaces...)...) || isEmpty && !claim.MustBeRecorded {
 		return nil
 	}
 	const (
-		verify  = "check that the workspace, topology and kubeconfig belong together. If this state should manage the deployment, "
+		verify  = "check that the workspace, topology and kubeconfig belong together: these may be another environment's clusters. "
 		reclaim = "run `terraform apply -replace=module.NAME.terraform_data.claim`"
-		forget  = ". If not, run `terraform state rm module.NAME`, which leaves the database running"
+		move    = "To manage the deployment in these clusters, and stop managing any previous one, " + reclaim
 	)
 	name := c.Topology.Metadata.Name
+	if isEmpty {
+		return &planner.Refusal{
+			Code: CodeWrongOwner, Hint: verify + move,
+			Message: "these clusters have no record that this Terraform state installed deployment " + name,
+		}
+	}
 	if owner := c.Owner(); owner != "" {
 		return &planner.Refusal{
 			Code: CodeWrongOwner, Message: fmt.Sprintf("deployment %s belongs to another Terraform state (owner ID %s)", name, owner),
-			Hint: fmt.Sprintf("%sset take_over_from = %q and %s%s", verify, owner, reclaim, forget),
+			Hint: verify + `To transfer a deployment between states, see "Ownership" in docs/guides/terraform.md`,
 		}
 	}
 	if c.hasMajorityFor("") {
 		return &planner.Refusal{
-			Code: CodeWrongOwner, Hint: verify + reclaim + forget,
+			Code: CodeWrongOwner, Hint: verify + move,
 			Message: "deployment " + name + " has no owner ID, so it may not be the one that this Terraform state manages",
 		}
 	}

@@ -39,7 +39,8 @@ func parseClusters(words string, installed bool) Clusters {
 
 func TestMajorityDecides(t *testing.T) {
 	t.Parallel()
-	strict, first, takeover := Claim{ID: "me"}, Claim{"me", []string{""}}, Claim{"me", []string{"", "other"}}
+	strict, first, takeover := Claim{ID: "me"}, Claim{"me", []string{""}, false}, Claim{"me", []string{"", "other"}, false}
+	later := Claim{ID: "me", MustBeRecorded: true}
 	for _, test := range []struct {
 		claim     Claim
 		clusters  string
@@ -55,6 +56,13 @@ func TestMajorityDecides(t *testing.T) {
 		{strict, "new new new", false, ""},
 		{strict, "other other other", false, ""},
 		{strict, "other unreachable unreachable", false, CodeOwnerUnknown},
+		{later, "new new new", false, CodeWrongOwner},
+		{later, "other other other", false, CodeWrongOwner},
+		{later, "none none none", false, CodeWrongOwner},
+		{later, "new unreachable unreachable", false, CodeOwnerUnknown},
+		{later, "me me me", false, ""},
+		{later, "me new new", true, ""},
+		{later, "me me unreachable", true, ""},
 		{first, "none none other", true, ""},
 		{first, "other new new", true, CodeWrongOwner},
 		{first, "other other none none", true, CodeOwnerUnknown},

@@ -67,6 +67,9 @@ func (a destroyCmd) destroy(ctx context.Context, name string, deleteData bool, a
 			p.clusters, p.plan = w, w.BuildPlan(ctx, p.observed, func(in planner.Input) *planner.Plan {
 				return planner.BuildDestroy(in, deleteData)
 			})
+			if a.deployment != nil {
+				adviseModuleVariables(p.plan)
+			}
 			return p, nil
 		},
 	})

@@ -26,7 +26,7 @@ type terraformCmd struct{ *app }
 
 func terraformCommand(a *app) *cobra.Command {
 	return newGroupCommand("terraform", "Integrate with Terraform and OpenTofu", terraformExternalCommand(a), terraformClaimCommand(a),
-		terraformDestroyCommand(a))
+		terraformCheckCommand(a), terraformDestroyCommand(a))
 }
 
 func terraformExternalCommand(a *app) *cobra.Command {
@@ -47,6 +47,7 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"    deployment        name of the deployment\n" +
 			"    namespace         its namespace (spec.namespace)\n" +
 			"    clusters          JSON object with each cluster's context and namespace\n" +
+			"    statefulsets      comma-separated names of its StatefulSets\n" +
 			"    digest            digest of the next three keys, for --expect-digest\n" +
 			"    wanted            digest of the topology and the built manifests\n" +
 			"    profile           digest of the profile\n" +

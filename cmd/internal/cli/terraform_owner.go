@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,10 +19,14 @@ import (
 )
 
 // terraformGuards holds the flags that restrict a command to the deployment and the files that Terraform planned.
-type terraformGuards struct{ owner, digest string }
+type terraformGuards struct {
+	owner, digest string
+	requireOwner  bool
+}
 
 func (g *terraformGuards) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&g.owner, "owner", "", "owner `ID` of the Terraform state; a deployment with another owner is refused")
+	cmd.Flags().BoolVar(&g.requireOwner, "require-owner", false, "with --owner, also refuse empty clusters that do not record that ID")
 	cmd.Flags().StringVar(&g.digest, "expect-digest", "", "refuse files whose `DIGEST` differs from that of \"quorate terraform external\"")
 }
 
@@ -31,10 +36,10 @@ func (g terraformGuards) configureSession(cmd *cobra.Command, s *session.Session
 		return failure.WithHint(failure.InvalidInput(errors.New("--expect-digest is empty")),
 			"pass the key digest from the result of `quorate terraform external`")
 	}
-	if !cmd.Flags().Changed("owner") {
+	if !cmd.Flags().Changed("owner") && !g.requireOwner {
 		return nil
 	}
-	s.Owner = &ownership.Claim{ID: g.owner}
+	s.Owner = &ownership.Claim{ID: g.owner, MustBeRecorded: g.requireOwner}
 	return validateOwnerID("--owner", g.owner)
 }
 
@@ -44,6 +49,31 @@ func validateOwnerID(flag, id string) error {
 	}
 	return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s %q is not an owner ID", flag, id)),
 		"pass the module's output owner_id: up to 128 letters, digits, dots, hyphens and underscores")
+}
+
+func terraformCheckCommand(a *app) *cobra.Command {
+	var guards terraformGuards
+	cmd := &cobra.Command{
+		Use:   "check",
+		Short: "Check that a Terraform state owns the deployment",
+		Long: "Check that the topology's clusters record a Terraform state's owner ID. The command is read-only. The Terraform module " +
+			"runs it before it stores new clusters or paths for a later destroy.",
+		Example: "  quorate terraform check --owner prod-1 --require-owner",
+		Args:    noArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := cmp.Or(validateOwnerID("--owner", guards.owner), guards.configureSession(cmd, a.session)); err != nil {
+				return err
+			}
+			a.session.PlanOptions.ReadOnly = true
+			w, observed, err := a.session.LoadAndObserveExpecting(cmd.Context(), guards.digest, false)
+			if err != nil {
+				return err
+			}
+			return a.session.CheckOwner(w, observed)
+		},
+	}
+	guards.addFlags(cmd)
+	return cmd
 }
 
 func terraformClaimCommand(a *app) *cobra.Command {
@@ -126,6 +156,7 @@ func terraformDestroyCommand(a *app) *cobra.Command {
 	flags.StringVar(&o.identity.Name, "deployment", "", "`NAME` of the deployment")
 	flags.StringVar(&o.identity.Namespace, "namespace", "", "`NAMESPACE` of the deployment (spec.namespace)")
 	flags.StringVar(&o.clusters, "clusters", "", "last known clusters, as `JSON` from the key clusters of \"quorate terraform external\"")
+	flags.StringSliceVar(&o.identity.StatefulSets, "statefulsets", nil, "`NAMES` of StatefulSets to check for if no state ConfigMap exists")
 	flags.BoolVar(&o.protected, "deletion-protection", false, "refuse to uninstall the deployment")
 	addChangeFlags(cmd, &o.approvalOptions)
 	addGitOpsSuspendedFlag(cmd, a)
@@ -167,4 +198,15 @@ func (a terraformCmd) destroyOwned(ctx context.Context, o terraformDestroyOption
 	// After an interruption, `quorate status` advises re-running the recorded command, which has no flags.
 	a.session.Owner, a.session.Command = &ownership.Claim{ID: o.owner}, "quorate destroy"
 	return destroyCmd{a.app, d}.destroy(ctx, "", false, o.approvalOptions)
+}
+
+// adviseModuleVariables replaces hints that name a flag, which the module's user cannot pass.
+func adviseModuleVariables(plan *planner.Plan) {
+	for i, refusal := range plan.Refusals {
+		if refusal.Code == "gitops-not-suspended" {
+			plan.Refusals[i].Hint = "follow \"Detach the controller\" in docs/guides/gitops.md, because simply deleting the " +
+				"Application or Kustomization can delete the PVCs. Then set gitops_suspended = true, run `terraform apply " +
+				"-target=module.NAME.terraform_data.deployment`, and re-run the destroy"
+		}
+	}
 }

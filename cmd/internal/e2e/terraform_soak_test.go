@@ -183,10 +183,11 @@ func TestTerraformDestroysRegionsAddedByTheCLI(t *testing.T) {
 	write := func(text string) { assert.NilError(t, os.WriteFile(d.topologyPath(), []byte(text), 0o600)) }
 	tf := tool.newWorkspace(d, terraformModuleDir)
 
-	// A first apply that installs nothing can be destroyed.
+	// A first apply that installs nothing can be destroyed, or corrected.
 	write(strings.Replace(twoRegions, "className: standard", "className: missing", 1))
-	tf.expectRefusal("terraform_data.rollout", "apply", "-auto-approve")
+	tf.expectRefusal("terraform_data.install", "apply", "-auto-approve")
 	tf.mustRun("destroy", "-auto-approve")
+	tf.expectRefusal("terraform_data.install", "apply", "-auto-approve")
 
 	write(twoRegions)
 	tf.mustRun("apply", "-auto-approve")

@@ -26,6 +26,7 @@ func TestTerraformLifecycle(t *testing.T) {
 	tf.expectPlan(map[string]string{
 		"terraform_data.clusters": "create", "terraform_data.deployment": "create", "terraform_data.rollout": "create",
 		"terraform_data.identity": "create", "terraform_data.claim": "create",
+		"terraform_data.owner_check": "create", "terraform_data.install": "create",
 	})
 	tf.mustRun("apply", "tfplan")
 	assert.NilError(t, d.sandbox.createClients())
@@ -48,7 +49,7 @@ func TestTerraformLifecycle(t *testing.T) {
 	tf.expectRefusal("[wrong-owner]", "destroy", "-auto-approve")
 	d.expectSteadyState()
 	tf.takeOver()
-	tf.mustRun("apply", "-auto-approve", "-var=deletion_protection=false")
+	tf.mustRun("apply", "-auto-approve", "-var=deletion_protection=false", "-replace=module.bank.terraform_data.claim")
 	assert.NilError(t, os.Remove(d.topologyPath()))
 
 	// quorate destroy fails if a cluster is unreachable, so success shows the order.
@@ -96,6 +97,7 @@ func (tf *terraformWorkspace) checkPatchRollsOutDespiteInterrupt() {
 	tf.editFile("patch.yaml", "payments", "lending")
 	tf.expectPlan(map[string]string{
 		"terraform_data.identity": "no-op", "terraform_data.claim": "no-op",
+		"terraform_data.owner_check": "no-op", "terraform_data.install": "no-op",
 		"terraform_data.clusters": "no-op", "terraform_data.deployment": "no-op", "terraform_data.rollout": "delete,create",
 	})
 	tf.editFile("patch.yaml", "lending", "unreviewed")
@@ -148,6 +150,7 @@ func (tf *terraformWorkspace) checkUpgradeFromReleasedModule() {
 	upgraded.takeOver()
 	upgraded.expectPlan(map[string]string{
 		"terraform_data.identity": "create", "terraform_data.claim": "create",
+		"terraform_data.owner_check": "create", "terraform_data.install": "create",
 		"terraform_data.deployment": "update", "terraform_data.rollout": "delete,create",
 	})
 	upgraded.mustRun("apply", "tfplan")
@@ -157,12 +160,13 @@ func (tf *terraformWorkspace) checkUpgradeFromReleasedModule() {
 	}
 	journalLength := len(d.journalEntries())
 
-	// New paths update the deployment in place.
+	// New paths update the deployment in place, and unsetting take_over_from does not repeat the claim.
 	const report = `-a "b" 'c' $(d) ;*.json`
 	upgraded.writeFile("main.tf", fmt.Sprintf(terraformGeneratedTopology, d.dir, d.sandbox.kubeconfig, report))
 	upgraded.expectPlan(map[string]string{
 		"terraform_data.topology": "create", "data.external.desired": "read",
-		"terraform_data.identity": "no-op", "terraform_data.claim": "delete,create",
+		"terraform_data.identity": "no-op", "terraform_data.claim": "no-op",
+		"terraform_data.owner_check": "delete,create", "terraform_data.install": "no-op",
 		"terraform_data.deployment": "update", "terraform_data.rollout": "delete,create",
 	})
 	upgraded.mustRun("apply", "tfplan")
@@ -171,6 +175,7 @@ func (tf *terraformWorkspace) checkUpgradeFromReleasedModule() {
 	upgraded.editFile("main.tf", "  report ", "  triggers = { password = 2 }\n  report ")
 	upgraded.expectPlan(map[string]string{
 		"terraform_data.identity": "no-op", "terraform_data.claim": "no-op",
+		"terraform_data.owner_check": "no-op", "terraform_data.install": "no-op",
 		"terraform_data.topology": "no-op", "terraform_data.deployment": "no-op", "terraform_data.rollout": "delete,create",
 	})
 	upgraded.editFile("main.tf", `"euw1"`, `"euw1 --dry-run"`)

@@ -65,13 +65,14 @@ func (s *Session) CheckOwner(w *Clusters, observed []planner.Observation) error 
 	return RefusalError(*refusal)
 }
 
-// ErrNeverInstalled means that all known clusters are reachable, and none has a record of the deployment.
+// ErrNeverInstalled means that all known clusters are reachable, and none has a record or a replica of the deployment.
 var ErrNeverInstalled = errors.New("no cluster has a record of the deployment")
 
 // LoadRecordedDeployment returns the deployment as its clusters describe it. The result is only fit for a destroy.
 //
-// The topology file is optional, and is ignored unless it matches the identity. It then confirms which objects outside the deployment's
-// namespace may be deleted (planner.OwnedObjects), and that an unreachable cluster which it omits is lost.
+// The topology file is optional, and is ignored unless it matches the identity and shares a cluster with the deployment. It then confirms
+// which objects outside the deployment's namespace may be deleted (planner.OwnedObjects), and that an unreachable cluster which it omits
+// is lost.
 func (s *Session) LoadRecordedDeployment(ctx context.Context, id terraform.Identity) (*Deployment, error) {
 	file, err := s.LoadDeployment(ctx)
 	hasFile := err == nil && id.Matches(file.Topology)
@@ -80,8 +81,9 @@ func (s *Session) LoadRecordedDeployment(ctx context.Context, id terraform.Ident
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case t == nil:
-		if err := explainMissingTopology(id, observed); !hasFile || errors.Is(err, ErrNeverInstalled) || UnreachableError(observed) != nil {
-			return nil, err
+		if !hasFile || !terraform.SharesLocation(file.Topology, id.Clusters) || !slices.ContainsFunc(observed, hasInventory) ||
+			UnreachableError(observed) != nil {
+			return nil, explainMissingTopology(id, observed)
 		}
 		return file, nil // the history is damaged; the owner check still applies
 	}
@@ -93,6 +95,9 @@ func (s *Session) LoadRecordedDeployment(ctx context.Context, id terraform.Ident
 
 // newRecordedDeployment accepts a nil file.
 func (s *Session) newRecordedDeployment(t *regions.Topology, file *Deployment, observed []planner.Observation) (_ *Deployment, err error) {
+	if file != nil && !terraform.SharesLocation(file.Topology, terraform.Locations(t)) {
+		file = nil // it describes another environment
+	}
 	// Only the file may name a local TSIG key, and the server for which it signs.
 	t.Spec.DNS.Publish = slices.DeleteFunc(t.Spec.DNS.Publish, usesDNSUpdate)
 	if file != nil && file.Topology.Spec.DNS.Zone == t.Spec.DNS.Zone {
@@ -129,13 +134,23 @@ func (s *Session) ObserveForOwnedDestroy(ctx context.Context, d *Deployment) (*C
 	return w, observed, s.CheckOwner(w, observed)
 }
 
+func hasInventory(o planner.Observation) bool { return len(o.State.Record.Inventory) > 0 }
+
 func explainMissingTopology(id terraform.Identity, observed []planner.Observation) error {
 	const manually = "run `quorate destroy` with the deployment's topology file, and then `terraform state rm module.NAME`"
 	if err := UnreachableError(observed); err != nil {
 		return failure.WithHint(fmt.Errorf("cannot find deployment %s: %w", id.Name, err),
 			"re-run the command when the clusters are reachable. If some are permanently lost, "+manually)
 	}
-	if !slices.ContainsFunc(observed, func(o planner.Observation) bool { return len(o.State.Record.Inventory) > 0 }) {
+	if !slices.ContainsFunc(observed, hasInventory) {
+		for _, o := range observed {
+			if len(o.State.StatefulSets)+len(o.State.Pods) > 0 {
+				return RefusalError(planner.Refusal{
+					Code: ownership.CodeOwnerUnknown, Hint: "if the deployment belongs to this Terraform state, " + manually,
+					Message: fmt.Sprintf("deployment %s has a StatefulSet or pods in %s, but no state ConfigMap", id.Name, o.Cluster),
+				})
+			}
+		}
 		return ErrNeverInstalled
 	}
 	return failure.WithHint(fmt.Errorf("no majority of clusters has recorded a topology of deployment %s in namespace %s", id.Name,
@@ -150,7 +165,7 @@ func (s *Session) discoverRecordedTopology(ctx context.Context, id terraform.Ide
 	var observed []planner.Observation
 	pending := id.Clusters
 	for range maxDiscoveryRounds {
-		observed = append(observed, s.readStateConfigMaps(ctx, id.Name, pending)...)
+		observed = append(observed, s.readStateConfigMaps(ctx, id, pending)...)
 		t := id.RecordedTopology(planner.ReachableStates(observed))
 		if t == nil {
 			break
@@ -166,8 +181,10 @@ func (s *Session) discoverRecordedTopology(ctx context.Context, id terraform.Ide
 	return nil, observed
 }
 
-// readStateConfigMaps treats a cluster whose context is missing as unreachable, because it may have been removed.
-func (s *Session) readStateConfigMaps(ctx context.Context, deployment string, all map[string]terraform.Location) []planner.Observation {
+// readStateConfigMaps treats a cluster whose context is missing as unreachable, because it may have been removed. Where there is no
+// inventory, it also reads the workloads.
+func (s *Session) readStateConfigMaps(ctx context.Context, id terraform.Identity, all map[string]terraform.Location,
+) []planner.Observation {
 	out := make([]planner.Observation, len(all))
 	var group sync.WaitGroup
 	for i, name := range slices.Sorted(maps.Keys(all)) {
@@ -177,7 +194,12 @@ func (s *Session) readStateConfigMaps(ctx context.Context, deployment string, al
 				kube.Options{Version: s.Version, Logger: s.Log})
 			if err == nil {
 				defer opened[name].CloseIdleConnections()
-				state.Record, err = opened[name].ReadState(ctx, state.Namespace, deployment)
+				state.Record, err = opened[name].ReadState(ctx, state.Namespace, id.Name)
+			}
+			if err == nil && len(state.Record.Inventory) == 0 {
+				state, err = opened[name].Observe(ctx, kube.Scope{
+					Deployment: id.Name, Namespace: state.Namespace, Pools: append([]string{id.Name}, id.StatefulSets...), ReadOnly: true,
+				})
 			}
 			state.UID = state.Record.Clusters[name]
 			if out[i] = (planner.Observation{Cluster: name, State: state}); err != nil {

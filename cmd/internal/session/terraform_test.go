@@ -37,4 +37,10 @@ spec:
 	assert.DeepEqual(t, d.ClusterNames(), []string{"listed", "added"})
 	assert.Equal(t, d.Topology.Spec.DNS.Publish[0].RFC2136.KeyFile, "local")
 	assert.DeepEqual(t, d.Desired["listed"], file.Desired["listed"])
+
+	file.Topology.Spec.Regions[0].Clusters[0].Context = "another-environment"
+	d, err = new(Session).newRecordedDeployment(parse("recorded"), file, observed)
+	assert.NilError(t, err)
+	assert.DeepEqual(t, d.ClusterNames(), []string{"listed", "added", "lost"})
+	assert.Equal(t, len(d.Topology.Spec.DNS.Publish), 0)
 }

@@ -1,6 +1,7 @@
 package terraform
 
 import (
+	"maps"
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
@@ -12,6 +13,8 @@ type Identity struct {
 	Name, Namespace string
 	// Clusters are where to start looking for the deployment. Regions may have been added or removed since.
 	Clusters map[string]Location
+	// StatefulSets are the names by which to find a deployment that has lost its state ConfigMaps.
+	StatefulSets []string
 }
 
 // Location is the place of a deployment in one cluster.
@@ -42,6 +45,17 @@ func Locations(t *regions.Topology) map[string]Location {
 		out[c.Name] = Location{c.Context, c.Namespace}
 	}
 	return out
+}
+
+// SharesLocation reports whether one of the topology's clusters is at one of the locations.
+func SharesLocation(t *regions.Topology, locations map[string]Location) bool {
+	known := slices.Collect(maps.Values(locations))
+	for _, at := range Locations(t) {
+		if slices.Contains(known, at) {
+			return true
+		}
+	}
+	return false
 }
 
 // memberStates returns the states of the clusters in which the deployment was applied, and that were not removed since.

@@ -35,7 +35,7 @@ func recordedState(t *testing.T, name, members string, topologies ...string) reg
 func TestRecordedTopology(t *testing.T) {
 	t.Parallel()
 	type states = []regions.ClusterState
-	id := Identity{"bank", "bank", map[string]Location{"a": {"renamed", "bank"}}}
+	id := Identity{"bank", "bank", map[string]Location{"a": {"renamed", "bank"}}, nil}
 	b, c := recordedState(t, "b", "abc", "abc"), recordedState(t, "c", "abc", "abc")
 	recovered, grown := recordedState(t, "a", "a", "abc"), recordedState(t, "a", "ade", "abc", "ade")
 	for _, lost := range []string{"b", "c"} {

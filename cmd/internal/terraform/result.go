@@ -26,6 +26,7 @@ func DesiredState(in planner.Input) map[string]string {
 	result["digest"] = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(result["wanted"]+result["profile"]+result["secret_keys"])))
 	clusters, _ := json.Marshal(Locations(in.Topology)) // strings can always be encoded
 	result["namespace"], result["clusters"] = in.Topology.Spec.Namespace, string(clusters)
+	result["statefulsets"] = strings.Join(in.Topology.PoolNames(), ",")
 	maps.Copy(result, connectionDetails(in.Topology, in.Profile))
 	return result
 }
@@ -33,7 +34,7 @@ func DesiredState(in planner.Input) map[string]string {
 // MissingState returns the keys of DesiredState with empty values, for a topology file that does not exist.
 func MissingState() map[string]string {
 	result := map[string]string{"schema_version": "1"}
-	const keys = "deployment namespace clusters digest wanted profile secret_keys endpoints region_endpoints port tls"
+	const keys = "deployment namespace clusters statefulsets digest wanted profile secret_keys endpoints region_endpoints port tls"
 	for key := range strings.FieldsSeq(keys) {
 		result[key] = ""
 	}

@@ -47,9 +47,16 @@ variable "deletion_protection" {
 }
 
 variable "take_over_from" {
-  description = "Owner ID of another Terraform state, from which this one takes over the deployment. Set it for a single run."
+  description = "Owner ID of another Terraform state, from which this one takes over the deployment. Only a new claim uses it."
   type        = string
   default     = ""
+  nullable    = false
+}
+
+variable "gitops_suspended" {
+  description = "Confirm that Argo CD or Flux no longer reconciles the StatefulSets. A destroy uses the value of the last apply."
+  type        = bool
+  default     = false
   nullable    = false
 }
 
@@ -103,6 +110,7 @@ data "external" "desired" {
 locals {
   desired  = data.external.desired.result
   identity = terraform_data.identity.input
+  target   = { clusters = local.desired.clusters, kubeconfig = var.kubeconfig, topology = var.topology }
 
   environment = {
     QUORATE            = var.quorate
@@ -116,6 +124,7 @@ locals {
   apply_flags = concat(
     formatlist("--allow-removal %s", var.allow_removal),
     formatlist("--assume-safe %s", var.assume_safe),
+    var.gitops_suspended ? ["--gitops-suspended"] : [],
     var.report == "" ? [] : ["--report \"$REPORT\""],
   )
 }
@@ -135,11 +144,14 @@ resource "terraform_data" "identity" {
 }
 
 # Records the owner ID in a deployment that is already installed. It precedes terraform_data.deployment, so a state whose claim is
-# refused has nothing to destroy.
+# refused has nothing to destroy. A claim accepts any unowned deployment and any empty clusters, so no variable may trigger it.
 resource "terraform_data" "claim" {
-  triggers_replace = { owner = terraform_data.identity.id, take_over_from = var.take_over_from }
+  input            = local.target
+  triggers_replace = { owner = terraform_data.identity.id }
 
   lifecycle {
+    ignore_changes = [input]
+
     precondition {
       condition     = local.desired.deployment == local.identity.name && local.desired.namespace == local.identity.namespace
       error_message = <<-EOT
@@ -156,6 +168,16 @@ resource "terraform_data" "claim" {
   }
 }
 
+# Checks a new target before terraform_data.deployment stores it for the destroy. Only the claim's target may be empty.
+resource "terraform_data" "owner_check" {
+  triggers_replace = local.target
+
+  provisioner "local-exec" {
+    command     = "exec \"$QUORATE\" terraform check --owner \"$OWNER\" --expect-digest \"$DIGEST\" --require-owner=\"$MOVED\""
+    environment = merge(local.environment, { MOVED = terraform_data.claim.input != local.target })
+  }
+}
+
 # Represents the installed deployment. Never rename it or give it replacement triggers: replacing it uninstalls the database.
 resource "terraform_data" "deployment" {
   input = {
@@ -166,15 +188,17 @@ resource "terraform_data" "deployment" {
     namespace           = local.identity.namespace
     owner               = terraform_data.identity.id
     clusters            = local.desired.clusters
+    statefulsets        = local.desired.statefulsets
     deletion_protection = var.deletion_protection
+    gitops_suspended    = var.gitops_suspended
   }
-  depends_on = [terraform_data.claim]
+  depends_on = [terraform_data.claim, terraform_data.owner_check]
 
   provisioner "local-exec" {
     when    = destroy
     command = <<-EOT
-      exec "$QUORATE" terraform destroy --auto-approve --deletion-protection="$PROTECTED" \
-        --owner "$OWNER" --deployment "$NAME" --namespace "$NAMESPACE" --clusters "$CLUSTERS"
+      exec "$QUORATE" terraform destroy --auto-approve --deletion-protection="$PROTECTED" --gitops-suspended="$SUSPENDED" \
+        --owner "$OWNER" --deployment "$NAME" --namespace "$NAMESPACE" --clusters "$CLUSTERS" --statefulsets "$SETS"
     EOT
     environment = {
       QUORATE            = self.input.quorate
@@ -186,8 +210,21 @@ resource "terraform_data" "deployment" {
       NAMESPACE = try(self.input.namespace, "")
       OWNER     = try(self.input.owner, "")
       CLUSTERS  = try(self.input.clusters, "")
+      SETS      = try(self.input.statefulsets, "")
       PROTECTED = try(self.input.deletion_protection, false)
+      SUSPENDED = try(self.input.gitops_suspended, false)
     }
+  }
+}
+
+# Runs the first rollout after a claim, which is the only one that may install into empty clusters. It is retried until it succeeds.
+resource "terraform_data" "install" {
+  triggers_replace = { claim = terraform_data.claim.id }
+  depends_on       = [terraform_data.deployment]
+
+  provisioner "local-exec" {
+    command     = join(" ", concat(["exec \"$QUORATE\" apply", local.common_flags], local.apply_flags))
+    environment = merge(local.environment, { REPORT = var.report })
   }
 }
 
@@ -195,13 +232,13 @@ resource "terraform_data" "deployment" {
 resource "terraform_data" "rollout" {
   triggers_replace = {
     digest     = local.desired.digest
-    claim      = terraform_data.claim.id
+    install    = terraform_data.install.id
     deployment = terraform_data.deployment.id
     triggers   = var.triggers
   }
 
   provisioner "local-exec" {
-    command     = join(" ", concat(["exec \"$QUORATE\" apply", local.common_flags], local.apply_flags))
+    command     = join(" ", concat(["exec \"$QUORATE\" apply --require-owner", local.common_flags], local.apply_flags))
     environment = merge(local.environment, { REPORT = var.report })
   }
 }
