@@ -125,7 +125,7 @@ locals {
     formatlist("--allow-removal %s", var.allow_removal),
     formatlist("--assume-safe %s", var.assume_safe),
     var.gitops_suspended ? ["--gitops-suspended"] : [],
-    var.report == "" ? [] : ["--report \"$REPORT\""],
+    ["$${REPORT:+--report \"$REPORT\"}"],
   )
 }
 
@@ -223,7 +223,11 @@ resource "terraform_data" "install" {
   depends_on       = [terraform_data.deployment]
 
   provisioner "local-exec" {
-    command     = join(" ", concat(["exec \"$QUORATE\" apply", local.common_flags], local.apply_flags))
+    # The marker file keeps the empty rollout that follows from overwriting the report.
+    command     = <<-EOT
+      [ -z "$REPORT" ] || touch -- "$REPORT.install"
+      exec "$QUORATE" apply ${local.common_flags} ${join(" ", local.apply_flags)}
+    EOT
     environment = merge(local.environment, { REPORT = var.report })
   }
 }
@@ -238,7 +242,10 @@ resource "terraform_data" "rollout" {
   }
 
   provisioner "local-exec" {
-    command     = join(" ", concat(["exec \"$QUORATE\" apply --require-owner", local.common_flags], local.apply_flags))
+    command     = <<-EOT
+      if [ -n "$REPORT" ] && rm -- "$REPORT.install" 2> /dev/null; then REPORT=; fi
+      exec "$QUORATE" apply --require-owner ${local.common_flags} ${join(" ", local.apply_flags)}
+    EOT
     environment = merge(local.environment, { REPORT = var.report })
   }
 }
