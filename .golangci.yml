@@ -177,7 +177,7 @@ linters:
       - path-except: ^(regions|dns|kustomize|planner|internal/hooks|internal/survival)/[^/]+\.go$
         linters: [forbidigo]
         text: a pure package has no clock
-      - path: ^cmd/(quorate|sandbox|devtools/times|internal/e2e/(certmanager|flux))/(.*/)?main\.go$
+      - path: ^cmd/(quorate|sandbox|internal/e2e/(certmanager|flux))/(.*/)?main\.go$
         linters: [forbidigo]
         text: only main exits
       # Tests are exempt from the complexity, global variable and style rules, but not from error checks.

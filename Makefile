@@ -1,8 +1,8 @@
 # Run `make` to list the targets. All targets need Go, git, make and bash. Targets with further dependencies install them through
 # `needs-…` if permitted, or list them before any slow step starts. The first run of a target downloads Go modules.
+# This file must work in make 3.81, the version in macOS, which ignores .SHELLFLAGS. Longer recipes are scripts in .ci.
 
-SHELL       := bash
-.SHELLFLAGS := -euo pipefail -c
+SHELL := bash -euo pipefail
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 .DELETE_ON_ERROR:
@@ -25,7 +25,6 @@ WHAT      ?= demo test ci
 
 BIN       := $(CURDIR)/bin
 SANDBOX   := $(BIN)/sandbox
-RESULTS   := $(BIN)/test-results
 MODULES   := . cmd/sandbox cmd/internal/e2e/certmanager cmd/internal/e2e/flux
 LDFLAGS   := -s -w -X quorate.dev/quorate/cmd/internal/cli.Version=$(VERSION)
 # Each group of tools has its own module, so that running tests does not build the linter.
@@ -33,12 +32,6 @@ LDFLAGS   := -s -w -X quorate.dev/quorate/cmd/internal/cli.Version=$(VERSION)
 # are analysers that are not enabled, so they are compiled without inlining.
 LINT      := go run -modfile=$(CURDIR)/.tools/lint/go.mod '-gcflags=github.com/...=-l -dwarf=false' \
 	github.com/golangci/golangci-lint/v2/cmd/golangci-lint
-FORMAT     = --format pkgname --format-hide-empty-pkg $(if $(TIMES),--jsonfile "$(TIMES)/$$(date +%s%N).json")
-RUN_TESTS  = go run -modfile=$(CURDIR)/.tools/test/go.mod $(1) gotest.tools/gotestsum $(FORMAT)
-GOTESTSUM  = $(call RUN_TESTS)
-# The race detector needs cgo. gotestsum does not, so reuse the binary that the other test targets build.
-RACE       = $(call RUN_TESTS,-exec 'env CGO_ENABLED=1')
-COUNT_AS  := $(CURDIR)/.ci/record $(RESULTS)
 
 # All targets and clones share the build cache: -trimpath removes paths, and only the race detector enables cgo.
 # Tests skip vet, which `make lint` runs: analysing client-go again takes minutes with a cold cache.
@@ -51,57 +44,20 @@ NO_INLINING        ?= quorate.dev k8s.io/api k8s.io/client-go github.com/google/
 NO_INLINING_FLAGS   = $(foreach module,$(NO_INLINING),'-gcflags=$(module)/...=-l -dwarf=false')
 INHERITED          := $(filter-out $(ALWAYS) $(NO_INLINING_FLAGS),$(shell go env GOFLAGS 2>/dev/null))
 export GOFLAGS      = $(strip $(INHERITED) $(ALWAYS) $(NO_INLINING_FLAGS))
-install dist dist-check bench microbench: export NO_INLINING :=
-# The directory in which `make test-times` logs test and compile times.
-TIMES ?=
+install image dist dist-check bench microbench: export NO_INLINING :=
 export CGO_ENABLED := 0
 # Less frequent garbage collection saves an eighth to a third of the compilers' CPU time, and uses up to 700 MB per compiler.
 GOGC ?= 400
 export GOGC
 # Property tests try the same cases in every run. `make soak` uses 0, which selects a random seed.
 export RAPID_SEED ?= 1
-soak: export RAPID_SEED := 0
-
-# The packages with tests that need no sandbox. Packages without tests are compiled as dependencies, or by `make lint`.
-TESTED      = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep -vE '/e2e(/containers)?$$'
-# The TESTED packages that start goroutines. Packages whose tests import client-go (slow to recompile with -race),
-# and packages that only use mutexes, run with the race detector in `make soak`.
-RACING      = go list -f '{{range .GoFiles}}{{$$.Dir}}/{{.}} {{end}}' \
-	$$(go list -test -f '{{.ImportPath}} {{.Deps}}' $$($(TESTED)) | grep '^[^ ]*\.test ' | grep -v k8s.io/client-go | cut -d' ' -f1 | sed 's/\.test$$//') | \
-	xargs grep -lE '^\s*go [a-z]|\.Go\(|errgroup"' | xargs -n 1 dirname | sort -u
-# The end-to-end tests that need third-party DNS servers.
-NAMED       := ^(TestDNSPropagationLatency|TestDNSRecordsSurviveAPIServerOutages|TestConcurrentDNSSyncsConverge|TestDNSRecordsPublishedToBIND|TestDNSSyncReloadsTSIGKey|TestChainedCoreDNSResolvesAllClusters)$$
-# Tests that run external programs bypass the test cache. With REUSE=1, cached results are used if those programs are unchanged too.
-FRESH        = $(if $(REUSE),-ldflags "-X quorate.dev/quorate.Inputs=$$($(CURDIR)/.ci/inputs $(1) || date +%s%N)",-count 1)
-SERVERS     := named knotd pdns_server nsd unbound
-EXPORT_TOOLS = tools="$$($(SANDBOX) build --print-path)"; \
-	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_KUBECTL="$$tools/kubectl" QUORATE_KUSTOMIZE="$$tools/kustomize"
-# Shell setup for end-to-end tests: exports the paths of their programs, and sets `without` to skip NAMED if DNS servers are missing.
-E2E_SETUP = $(EXPORT_TOOLS); \
-	QUORATE_TERRAFORM="$$(.ci/terraform)"; export QUORATE_TERRAFORM QUORATE_E2E=1; \
-	without=(); \
-	if .ci/packages names runc && $(SANDBOX) build --containers; then \
-		export QUORATE_NAMESERVERS=1 QUORATE_COREDNS="$$($(SANDBOX) build --containers --print-path)/coredns"; \
-	else \
-		echo "skipped: end-to-end DNS server tests: missing dependencies (see above)" | tee -a $(RESULTS); [ -z "$${CI:-}" ]; \
-		without=(-skip '$(NAMED)'); \
-	fi; \
-	if ! .ci/packages prometheus; then \
-		echo "skipped: end-to-end monitoring tests: missing dependencies (see above)" | tee -a $(RESULTS); [ -z "$${CI:-}" ]; \
-		without=(-skip "$${without[1]:+$${without[1]}|}^TestMonitorFiresAlerts|^TestAlertRules"); \
-	fi
-BUILD_CERT_MANAGER := go -C cmd/internal/e2e/certmanager build -o /dev/null .
-# The sandbox that the integration tests share. It is stopped on exit, even after a failure.
-SHARED      := make-test
-# Exits a stage that cannot run on this machine, and records it as skipped. In CI, the stage fails instead.
-SKIP         = { echo "skipped: $(1)" | tee -a $(RESULTS); [ -z "$${CI:-}" ]; exit; }
 
 .PHONY: help
 help: ## list the targets
 	@echo 'usage: make TARGET [VARIABLE=value]'
-	@awk -F ':.*## ' '/^##@ /{printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## /{printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ /{printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## /{printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-NEEDS := needs-cc needs-runc needs-containers needs-names needs-terminal needs-browser needs-chroot
+NEEDS := needs-cc needs-runc needs-containers needs-zookeeper needs-names needs-terminal needs-browser needs-chroot
 .PHONY: $(NEEDS)
 $(NEEDS): needs-%:
 	@.ci/packages $*
@@ -115,14 +71,14 @@ build-quorate:
 	go build -ldflags '$(LDFLAGS)' -o bin/quorate ./cmd/quorate
 
 build-sandbox:
-	cd cmd/sandbox && go build -ldflags '-s -w' -o $(SANDBOX) .
+	cd cmd/sandbox && go build -ldflags '-s -w' -o '$(SANDBOX)' .
 
 .PHONY: sandbox-binaries
 sandbox-binaries: build-sandbox ## build and cache the sandbox's Kubernetes binaries (about 10 minutes on two cores the first time)
-	$(SANDBOX) build
+	bin/sandbox build
 
 .PHONY: demo demo-down
-demo: build-quorate ## simulate a rollout, then run it on three local Kubernetes control planes (built on first use)
+demo: ## simulate a rollout, then run it on three local Kubernetes control planes (built on first use)
 	bash docs/examples/bank/demo.sh up
 
 demo-down: build-sandbox ## stop the demo and delete its files
@@ -136,7 +92,7 @@ demo-real-down: build-sandbox ## stop the demo-real sandbox and delete its files
 	bash docs/examples/etcd/demo.sh down
 
 container-binaries: needs-runc build-sandbox ## build and cache the binaries for the sandbox's containers runtime (about 3 more minutes the first time)
-	$(SANDBOX) build --containers
+	bin/sandbox build --containers
 
 ##@ Install and release
 
@@ -162,6 +118,13 @@ install-texts:
 uninstall: ## remove the files installed by `make install`; pass the same PREFIX and DESTDIR
 	rm -f '$(DESTDIR)$(PREFIX)/bin/quorate' '$(SHARE)/man/man1/quorate.1' '$(SHARE)'/man/man1/quorate-*.1 '$(BASH)' '$(ZSH)' '$(FISH)'
 
+.PHONY: image image-check
+image: ## build the container image for amd64 and arm64, and push it, without Docker: IMAGE=registry.example.com/quorate:TAG
+	@VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' .ci/image
+
+image-check: ## test `make image` against a registry on loopback
+	@.ci/image-check
+
 .PHONY: dist dist-check
 dist: ## build archives, .deb, .rpm, the container image, SBOMs and checksums in dist/: PLATFORMS='linux/amd64 …' (15 minutes for all, uncached)
 	@VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' .ci/dist $(PLATFORMS)
@@ -180,27 +143,12 @@ test: ## run the tests that need only Go, including full rollouts in the simulat
 test-unit test-wide: export GOGC := 1600
 test-unit test-wide: export GOMEMLIMIT := 1GiB
 
-# Some tests mostly wait for real timers, so oversubscribe a machine with one or two cores. There, GOMAXPROCS=1 reduces the CPU time of
-# the compiler and the linker, and -cpu 2 overrides it for the tests.
-FEW_CORES  = $(filter 1 2,$(shell getconf _NPROCESSORS_ONLN))
-UNIT_FLAGS = $(if $(FEW_CORES),-p 3 -cpu 2) -parallel 8 -timeout 20m
-ONE_THREAD = $(if $(FEW_CORES),GOMAXPROCS=1)
-
-# The sandbox is a separate module. Its tests run in the background, and their output is printed last. The main module's quick packages
-# go first, so that the slow ones do not compete with the sandbox's tests. --version builds gotestsum once, before both runs need it.
 test-unit:
-	@mkdir -p $(BIN); status=0; $(GOTESTSUM) --version > /dev/null; \
-	packages="./dns/... ./internal/... ./kustomize/... $$($(TESTED))"; \
-	(cd cmd/sandbox; packages="$$($(TESTED))"; \
-		$(ONE_THREAD) $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit/sandbox' -- \
-			$(UNIT_FLAGS) $(if $(FEW_CORES),-p 1) $$packages) > $(BIN)/sandbox-tests.out 2>&1 & sandbox=$$!; \
-	$(ONE_THREAD) $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit' -- $(UNIT_FLAGS) $$packages || status=1; \
-	wait $$sandbox || status=1; cat $(BIN)/sandbox-tests.out; exit $$status
+	@.ci/test-unit
 
 .PHONY: test-wide
 test-wide: ## rerun the tests that `make test` only samples, with more seeds, crash points and variants
-	@mkdir -p $(BIN); selection="$$(.ci/sampled $(UNIT_FLAGS))"; \
-	QUORATE_SAMPLE=wide $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) wide' -- -timeout 20m $$selection
+	@.ci/test-wide
 
 # The stages that `make test` skips, cheapest first.
 MORE := test-lock test-wide test-bugs test-race test-integration test-names test-browser test-containers test-sandbox
@@ -213,125 +161,59 @@ test-all: ## run all tests, including the race detector, real control planes, DN
 test-more: ## run only the tests that `make test` skips
 	@.ci/stages --more $(MORE)
 
-# Simulator tests with concurrency: Lease renewals, watches and competing runs. `make soak` runs all simulator tests with -race.
-BESIDE     := Lease|Renew|Watch|Evictions|Pause|Stop|Abort|Fenced|Runner|SecondRun|Interrupted|Goroutines
-# The race detector recompiles every package.
-.PHONY: test-race
+.PHONY: test-race test-integration test-names test-browser test-containers test-sandbox test-cgroup-v2 test-lock test-bugs
 test-race: needs-cc ## run the unit tests of quorate's concurrent packages with the race detector (needs cc)
-	@mkdir -p $(BIN); packages="$$($(RACING) | grep -v '/planner/fleet$$')"; status=0; \
-	$(RACE) --hide-summary skipped --post-run-command '$(COUNT_AS) race' -- -race -timeout 15m $$packages || status=1; \
-	$(RACE) --post-run-command '$(COUNT_AS) race/fleet' -- -race -timeout 15m -run '$(BESIDE)' ./planner/fleet || status=1; \
-	exit $$status
+	@.ci/test-race
 
-# A skipped test fails this stage, because it indicates a missing dependency. The first tests mostly wait, so the programs for the
-# end-to-end tests are compiled meanwhile. A failed background build is repeated in the foreground, which reports the error.
-.PHONY: test-integration
 test-integration: build sandbox-binaries ## run the integration tests against real control planes on loopback
-	@mkdir -p $(BIN); $(EXPORT_TOOLS); \
-	set -m; { nice -n 19 $(BUILD_CERT_MANAGER) && .ci/packages runc --check && nice -n 19 $(SANDBOX) build --containers; } \
-		< /dev/null > /dev/null 2>&1 & builds=$$!; set +m; \
-	trap '[ -z "$$builds" ] || kill -- -$$builds 2> /dev/null || true; $(SANDBOX) down --name $(SHARED)' EXIT; status=0; \
-	$(SANDBOX) up --name $(SHARED) --cluster one=test-region; \
-	QUORATE_TEST_KUBECONFIG="$$($(SANDBOX) kubeconfig --name $(SHARED))" \
-		$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration all' -- -p 1 $(call FRESH,quorate sandbox) -timeout 10m ./kustomize/build/... ./regions/kube/... || status=1; \
-	$(SANDBOX) down --name $(SHARED); \
-	echo 'Waiting for the builds of cert-manager and the containers runtime, which take minutes the first time.'; \
-	wait $$builds || $(BUILD_CERT_MANAGER); builds=; $(E2E_SETUP); \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/stories all' -- -p 1 -parallel 6 $(call FRESH,quorate sandbox containers-runtime $(SERVERS) prometheus) -timeout 40m "$${without[@]}" ./cmd/internal/e2e/... || status=1; \
-	exit $$status
+	@.ci/test-integration
 
-# Runs third-party DNS servers on loopback.
-.PHONY: test-names
 test-names: ## run the DNS tests against BIND, Knot, PowerDNS, NSD and Unbound, and print a compatibility matrix
-	@mkdir -p $(BIN); .ci/packages names runc || $(call SKIP,DNS server tests: missing dependencies); \
-	make --no-print-directory build-sandbox; \
-	$(SANDBOX) build --containers || $(call SKIP,DNS server tests: failed to build CoreDNS); \
-	export QUORATE_COREDNS="$$($(SANDBOX) build --containers --print-path)/coredns" QUORATE_NAMESERVERS=1 QUORATE_MATRIX=$(BIN)/matrix.txt; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) names all' -- $(call FRESH,"$$QUORATE_COREDNS" $(SERVERS)) -p 2 -parallel 4 -timeout 10m ./dns/...; \
-	[ ! -e $(BIN)/matrix.txt ] || cat $(BIN)/matrix.txt
+	@.ci/test-names
 
-.PHONY: test-browser
 test-browser: ## check HTML reports for layout and accessibility at phone and desktop widths (needs Chromium, npm)
-	@mkdir -p $(BIN); .ci/packages browser || $(call SKIP,browser tests: missing dependencies); \
+	@. .ci/lib.sh; .ci/packages browser || skip_stage 'browser tests: missing dependencies'; \
 	QUORATE_BROWSER="$$(command -v chromium)"; QUORATE_AXE="$$(.ci/axe)"; export QUORATE_BROWSER QUORATE_AXE; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) browser all' -- -count 1 -timeout 10m -run '^TestHTMLReportInBrowser$$' ./cmd/internal/report
+	go_test 'browser all' -count 1 -timeout 10m -run '^TestHTMLReportInBrowser$$' ./cmd/internal/report
 
-# The container tests often wait. Meanwhile, the snapshot tests run, and NATS is built for the last container tests.
-.PHONY: test-containers
 test-containers: ## run the tests that need real nodes and containers, in isolated namespaces (Linux, root)
-	@mkdir -p $(BIN); .ci/packages containers || $(call SKIP,container tests: missing dependencies); \
-	make --no-print-directory build; \
-	reason="$$($(SANDBOX) preflight --runtime containers 2>&1)" || $(call SKIP,container tests: $$(tr '\n' ' ' <<< "$$reason")); \
-	$(SANDBOX) build --containers; \
-	tools="$$($(SANDBOX) build --containers --print-path)"; \
-	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_COREDNS="$$tools/coredns" QUORATE_KUBECTL="$$tools/kubectl" QUORATE_CONTAINERS=1; \
-	{ QUORATE_CONTAINER_TOOLS="$$tools" $(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/snapshots all' -- $(VARIANTS) -run '^TestEtcd' ./cmd/internal/helperpod \
-		&& nice -n 19 $(SANDBOX) build --nats; } > $(BIN)/snapshot-tests.out 2>&1 & snapshots=$$!; status=0; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers all' -- $(call FRESH,quorate sandbox containers-runtime busybox) -timeout 45m $(VARIANTS) ./cmd/internal/e2e/containers || status=1; \
-	wait $$snapshots || status=1; cat $(BIN)/snapshot-tests.out; exit $$status
+	@.ci/test-containers containers -timeout 45m
 
 # Every end-to-end test uses the sandbox, so CI omits these tests. Run them after you change cmd/sandbox.
-.PHONY: test-sandbox
 test-sandbox: ## test the sandbox's own lifecycle, crash recovery and cleanup (Linux, root)
-	@mkdir -p $(BIN); .ci/packages containers || $(call SKIP,sandbox tests: missing dependencies); \
-	cd cmd/sandbox; QUORATE_SANDBOX_IT=1 QUORATE_CONTAINERS=1 \
-		$(GOTESTSUM) --post-run-command '$(COUNT_AS) sandbox all' -- -count 1 -timeout 40m -run '^Test(Sandbox|Containers)Lifecycle' .
+	@. .ci/lib.sh; .ci/packages containers || skip_stage 'sandbox tests: missing dependencies'; \
+	make --no-print-directory container-binaries; cd cmd/sandbox; \
+	QUORATE_SANDBOX_IT=1 QUORATE_CONTAINERS=1 go_test 'sandbox all' -count 1 -timeout $(SOAK_TIMEOUT) -run '^Test(Sandbox|Containers)Lifecycle' .
 
-.PHONY: test-lock
+test-cgroup-v2: container-binaries ## run the containers sandbox in a QEMU virtual machine that has only cgroup v2 (Debian, root)
+	@.ci/cgroup-v2
+
 test-lock: ## model-check the deployment lock, planner/rollout/lock.pml, with spin (needs cc)
-	@mkdir -p $(BIN); .ci/packages spin || $(call SKIP,lock model check: missing dependencies); \
-	.ci/lock-model
-
-.PHONY: test-times
-test-times: ## profile test and compile times of an uncached .ci/run (Linux, over an hour); RECORD=1 updates cmd/devtools/times/costs.yaml
-	go build -o $(BIN)/times ./cmd/devtools/times
-	rm -rf $(BIN)/noted; mkdir -p $(BIN)/noted
-	$(BIN)/times watch $(BIN)/noted/processor & watch=$$!; trap 'kill $$watch' EXIT; status=0; \
-	TIMES=$(BIN)/noted QUORATE_COMPILED=$(BIN)/noted/compiled GOFLAGS="$$GOFLAGS -toolexec=$(BIN)/times" \
-		$(MAKE) --no-print-directory bench-build WHAT=ci || status=$$?; \
-	[ $$status != 0 ] || export COSTS=$(if $(filter 1,$(RECORD)),cmd/devtools/times/costs.yaml); \
-	$(BIN)/times list $(BIN)/noted; exit $$status
+	@. .ci/lib.sh; .ci/packages spin || skip_stage 'lock model check: missing dependencies'; .ci/lock-model $(LOCK_MODEL)
 
 BUGS ?= 1
-.PHONY: test-bugs
 test-bugs: ## inject BUGS=1 bugs from cmd/devtools/seeded/bugs.yaml into the lock, safety checks and state code, and verify that tests catch them
-	QUORATE_BUGS=$(BUGS) $(GOTESTSUM) --post-run-command '$(COUNT_AS) bugs all' -- -count 1 -timeout 3h -run TestSeededBugsAreCaught ./cmd/devtools/seeded
+	@. .ci/lib.sh; QUORATE_BUGS=$(BUGS) go_test 'bugs all' -count 1 -timeout 3h -run TestSeededBugsAreCaught ./cmd/devtools/seeded
 
-.PHONY: soak
-soak: needs-cc soak-versions ## run soak-versions, then the randomised tests with many more seeds: SEEDS=5000 CHECKS=5000 (needs cc; takes hours)
-	.ci/packages spin && .ci/lock-model --all
-	$(MAKE) --no-print-directory dist-check
-	rm -f $(BIN)/figures.txt
-	QUORATE_FIGURES=$(BIN)/figures.txt QUORATE_SEEDS=$(SEEDS) RAPID_CHECKS=$(CHECKS) $(RACE) -- -race -count 1 -timeout 6h ./regions/... ./dns/... ./kustomize/... ./planner/... ./internal/...
-	QUORATE_SAMPLE=wide $(RACE) -- -race -timeout 1h ./cmd/...
-	cd cmd/sandbox; $(RACE) -- -race -timeout 15m ./...
-	$(MAKE) --no-print-directory soak-stories soak-containers test-sandbox
-	$(MAKE) --no-print-directory test-bugs BUGS=1000
-	cat $(BIN)/figures.txt
+SOAK_TIMEOUT ?= 30m
+RUN_SHARDS    = .ci/stages $(addprefix soak/,$(or $(SHARDS),$(shell .ci/soak --list $(1))))
 
-# One version per Kubernetes minor release for which the sandbox has module files.
-KUBERNETES ?= $(patsubst cmd/sandbox/components/kubernetes-%.mod,%,$(wildcard cmd/sandbox/components/kubernetes-*.mod))
-# Covers the full lifecycle, zone placement without API server support, and never-ready pods, which some controller versions do not replace.
-STORY      := ^(TestLifecycle|TestStatefulSetPerZone|TestBrokenImageStopsAfterOneReplica|TestRevertingImageRestartsOnlyUpdatedReplica|TestInstallRecoversFromBrokenImage)$$
+.PHONY: soak soak-stories soak-containers soak-versions
+soak: ## run the shards in .ci/shards, each within 30 minutes: SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
+	@$(call RUN_SHARDS)
 
-.PHONY: soak-stories
-soak-stories: build sandbox-binaries ## run every variant of the end-to-end scenarios (`make test-integration` runs a sample): STORIES=TestAdopt
-	@mkdir -p $(BIN); $(E2E_SETUP); \
-	$(GOTESTSUM) -- -tags soak -parallel 6 -count 1 -timeout 90m "$${without[@]}" -run '$(or $(STORIES),.)' ./cmd/internal/e2e
+soak/%:
+	@SEEDS='$(SEEDS)' CHECKS='$(CHECKS)' SOAK_TIMEOUT='$(SOAK_TIMEOUT)' .ci/soak '$*'
 
-.PHONY: soak-containers
-soak-containers: ## run every variant of the container scenarios (`make test-containers` runs a sample): STORIES=TestDrill
-	@mkdir -p $(BIN); .ci/packages zookeeper || $(call SKIP,container soak tests: missing dependencies); \
-	make --no-print-directory test-containers VARIANTS='-tags soak -count 1 -timeout 4h -run $(or $(STORIES),.)'
+soak-stories: sandbox-binaries ## run every variant of the end-to-end scenarios (`make test-integration` runs a sample): STORIES=TestAdopt
+	@$(if $(STORIES),.ci/test-stories soak/stories -tags soak -count 1 -timeout 90m -run '$(STORIES)',$(call RUN_SHARDS,stories))
 
-.PHONY: soak-versions
-soak-versions: build ## run full rollouts on older Kubernetes versions: KUBERNETES='v1.29 v1.35' (each is built on first use)
-	@mkdir -p $(BIN); status=0; for version in $(KUBERNETES); do \
-		echo "== Kubernetes $$version"; \
-		$(SANDBOX) build --kubernetes "$$version"; \
-		QUORATE_SANDBOX=$(SANDBOX) QUORATE_KUBERNETES="$$version" \
-			$(GOTESTSUM) -- -tags soak -parallel 6 -count 1 -timeout 60m -run '$(STORY)' ./cmd/internal/e2e || status=1; \
-	done; exit $$status
+soak-containers: needs-zookeeper ## run every variant of the container scenarios (`make test-containers` runs a sample): STORIES=TestDrill
+	@$(if $(STORIES),.ci/test-containers soak/containers -tags soak -count 1 -timeout 4h -run '$(STORIES)',$(call RUN_SHARDS,containers))
+
+soak-versions: SHARDS = $(KUBERNETES:v%=kubernetes-%)
+soak-versions: ## run full rollouts on older Kubernetes versions: KUBERNETES='v1.29 v1.35' (each is built on first use)
+	@$(call RUN_SHARDS,kubernetes)
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target in turn: FUZZTIME=20s
@@ -366,8 +248,8 @@ DEEP := staticcheck,govet,unparam,contextcheck,unused,modernize,exhaustive,nolin
 .PHONY: lint
 lint: ## run golangci-lint, built from source at the version in .tools/lint/go.mod (minutes the first time)
 	@for module in $(MODULES); do \
-		echo "== golangci-lint in $$module"; less=(); [[ $$module != cmd/internal/e2e/* ]] || less=(--disable '$(DEEP)'); \
-		(cd $$module && $(LINT) run --config $(CURDIR)/.golangci.yml "$${less[@]}" ./...) || exit 1; \
+		echo "== golangci-lint in $$module"; less=; [[ $$module != cmd/internal/e2e/* ]] || less=--disable=$(DEEP); \
+		(cd $$module && $(LINT) run --config $(CURDIR)/.golangci.yml $$less ./...) || exit 1; \
 	done
 
 .PHONY: format
@@ -388,4 +270,4 @@ pictures: needs-terminal needs-browser build sandbox-binaries ## regenerate the 
 
 .PHONY: clean
 clean: ## remove bin/ and dist/ (the sandbox's binaries stay in the cache)
-	rm -rf $(BIN) dist
+	rm -rf bin dist

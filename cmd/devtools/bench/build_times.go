@@ -94,7 +94,6 @@ func (o benchOptions) measureScenarioGroup(ctx context.Context, name string, pro
 		}
 		machineInfo := describeMachine() + describeLoadAverage()
 		line, err := w.timeCommand(ctx, clone, env, progress)
-		env = append(env, "TIMES=") // only the first scenario is profiled
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s, %s: %w", w.title, w.condition, err))
 		}

@@ -64,7 +64,7 @@ func TestSeededBugsAreCaught(t *testing.T) {
 	all := loadSeededBugs(t)
 	stride := max(1, len(all)/limit)
 	for i := stride / 2; i < len(all); i += stride {
-		t.Run(all[i].Bug, func(t *testing.T) { all[i].assertCaughtByTests(t) })
+		t.Run(strconv.Itoa(i)+": "+all[i].Bug, all[i].assertCaughtByTests) // .ci/shards selects by the number
 	}
 }
 

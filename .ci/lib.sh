@@ -1,0 +1,63 @@
+# shellcheck shell=bash
+# Shared by the test scripts, which make runs because it sets GOFLAGS. Like everything that `make test` runs, this must work in bash 3.2.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+root=$PWD results=$PWD/bin/test-results sandbox=$PWD/bin/sandbox
+dns_servers='named knotd pdns_server nsd unbound'
+mkdir -p bin
+
+# The race detector needs cgo. gotestsum does not, so it is built once, without it.
+gotestsum() {
+  local cgo=0
+  [[ " $* " != *' -race '* ]] || cgo=1
+  go run -modfile="$root/.tools/test/go.mod" -exec "env CGO_ENABLED=$cgo" gotest.tools/gotestsum "$@"
+}
+
+# go_test 'STAGE[ all]' ARGUMENT... runs `go test`, and records its counts. With "all", a skipped test fails the stage, because it indicates
+# a missing dependency. bin/test-logs has every test's output and duration.
+go_test() {
+  local stage=$1 name=${1% all}
+  shift
+  gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile "$root/bin/test-logs/${name//\//-}.json" \
+    --post-run-command "'$root/.ci/record' '$results' $stage" -- "$@"
+}
+
+# record_skip REASON records tests that cannot run on this machine. In CI, it fails the script instead.
+record_skip() {
+  echo "skipped: $1" | tee -a "$results"
+  [[ -z ${CI:-} ]] || exit 1
+}
+
+# skip_stage REASON is like record_skip, but always exits.
+skip_stage() {
+  record_skip "$1"
+  exit
+}
+
+# cache_flag PROGRAM... prints the `go test` flag for tests that run external programs. They bypass the test cache, unless REUSE=1 and those
+# programs are unchanged too.
+cache_flag() {
+  local digest
+  if [[ -n ${REUSE:-} ]] && digest=$("$root/.ci/inputs" "$@"); then
+    echo "-ldflags=-X quorate.dev/quorate.Inputs=$digest"
+  else
+    echo -count=1
+  fi
+}
+
+# unit_packages prints the current module's packages with tests that need no sandbox.
+unit_packages() {
+  go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep -vE '/e2e(/containers)?$'
+}
+
+# export_tools [--containers] exports the paths of the sandbox's programs, and sets `tools` to their directory.
+export_tools() {
+  tools=$("$sandbox" build --print-path "$@")
+  export QUORATE_SANDBOX=$sandbox QUORATE_KUBECTL=$tools/kubectl QUORATE_KUSTOMIZE=$tools/kustomize
+  [[ ! -e $tools/coredns ]] || export QUORATE_COREDNS=$tools/coredns
+}
+
+# Some unit tests mostly wait for real timers, so oversubscribe a machine with one or two cores.
+has_few_cores() { (($(getconf _NPROCESSORS_ONLN) <= 2)); }
+unit_flags='-parallel 8 -timeout 20m'
+! has_few_cores || unit_flags="-p 3 -cpu 2 $unit_flags"
