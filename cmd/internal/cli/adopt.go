@@ -56,11 +56,12 @@ func adoptCommand(a *app) *cobra.Command {
 			"Before writing any file, it checks that the pod addresses of the clusters do not overlap and that pods can connect across " +
 			"clusters. This check briefly runs a small --probe-image pod in each cluster.",
 		Example: "  # Adopt a database that runs in two clusters, and write the files to bank/\n" +
-			"  quorate adopt --namespace bank --zone bank.db.example.com -o bank \\\n    --cluster use1=prod-east@us-east1 --cluster " +
-			"usw1=prod-west@us-west1\n\n  # Verify the result: the plan should show no changes\n  quorate plan -f bank/topology.yaml\n\n" +
-			"  # Adopt without a prompt\n  quorate adopt --cluster use1=prod-east@us-east1 \\\n    --zone bank.db.example.com " +
+			"  quorate adopt --namespace bank --dns-zone bank.db.example.com -o bank \\\n" +
+			"    --cluster use1=prod-east@us-east1 --cluster usw1=prod-west@us-west1\n\n" +
+			"  # Verify the result: the plan should show no changes\n  quorate plan -f bank/topology.yaml\n\n" +
+			"  # Adopt without a prompt\n  quorate adopt --cluster use1=prod-east@us-east1 \\\n    --dns-zone bank.db.example.com " +
 			"--auto-approve\n\n  # Adopt, and prepare the expansion to two more regions\n" +
-			"  quorate adopt --cluster usw1=usw1@us-west1 --zone bank.db.example.com \\\n    --into use1=use1@us-east1 --into " +
+			"  quorate adopt --cluster usw1=usw1@us-west1 --dns-zone bank.db.example.com \\\n    --into use1=use1@us-east1 --into " +
 			"euw1=euw1@europe-west1 \\\n    --probe-image registry.example.com/quorate:v1.0.0",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.adopt(cmd.Context(), o) },
@@ -72,9 +73,9 @@ func adoptCommand(a *app) *cobra.Command {
 	flags.StringArrayVar(&o.options.Sets, "statefulset", nil, "`name` of the database's StatefulSet; required if the namespace has more "+
 		"than one")
 	flags.StringVar(&o.options.Name, "name", "", "`name` of the deployment (default: the name of the StatefulSet)")
-	flags.StringVar(&o.options.Zone, "zone", "", "DNS `zone` for the replicas' cross-cluster DNS names")
-	flags.StringArrayVar(&o.options.Authorities, "authority", nil, "authoritative DNS server for --zone, as `host:port`; required to "+
-		"run a plan, except in a sandbox")
+	flags.StringVar(&o.options.Zone, "dns-zone", "", "DNS `zone` for the replicas' cross-cluster DNS names")
+	flags.StringArrayVar(&o.options.Authorities, "dns-authority", nil, "authoritative DNS server for --dns-zone, as `host:port`; "+
+		"required to run a plan, except in a sandbox (repeatable)")
 	flags.StringVar(&o.options.Model, "model", "", "quorum `model` of a database that has no built-in profile: \"quorum-group\" (all "+
 		"replicas vote in one group) or \"none\"")
 	flags.StringArrayVar(&o.extraManagers, "adopt-manager", nil, "also take ownership of the fields owned by this field `manager`; "+
@@ -241,7 +242,7 @@ func (o adoptOptions) parseClusters() ([]adopt.Cluster, error) {
 			"NAME=CONTEXT@REGION"))
 	}
 	if o.options.Zone == "" {
-		problems = multierror.Append(problems, errors.New("--zone is required: specify a DNS zone that you control, such as "+
+		problems = multierror.Append(problems, errors.New("--dns-zone is required: specify a DNS zone that you control, such as "+
 			"bank.db.example.com, for the replicas' cross-cluster DNS names"))
 	}
 	problems = multierror.Append(problems, o.assignNamespaces(out)...)

@@ -19,6 +19,7 @@ func renamedFlags() map[string]string {
 		"restart-to-grow": "restart-to-expand", "lose-disk": "discard-volume", "home": "lease-cluster", "forget": "prune",
 		"ask": "probe", "at-most": "max-replicas", "lasts": "duration", "recover": "max-recovery-time",
 		"writes-lost": "max-lost-writes", "watch": "observe", "away": "outage-duration", "restart": "restart-time",
+		"zone": "dns-zone", "authority": "dns-authority",
 	}
 }
 
