@@ -99,6 +99,8 @@ func TestProfileProblemsHaveFileAndLine(t *testing.T) {
 		{invalid, "", "  noQuorum: {argv: [a]} # here\n", ""},
 		{invalid, "", "members:\n  preRemove: {argv: [a, '{target}']} # here\n", ""},
 		{invalid, "", "compatibleDigests: [a] # here\n", ""},
+		{invalid, "", "topology:\n  replicas: -1 # here\n", ""},
+		{invalid, "", "topology:\n  replicas: 100 # here\n", ""},
 		{invalid, "", "defaultVoters: {node: 3} # here\n", ""},
 		{invalid, "", "topology:\n  dataQuota: {flag: --quota} # here\n", ""},
 		{invalid, "", "commandLine:\n  start: '(' # here\n", ""},

@@ -160,7 +160,21 @@ func ProblemCodes() []CodeDoc {
 	all = append(all, identityCodeDocs()...)
 	all = append(all, rolloutCodeDocs()...)
 	all = append(all, layoutCodeDocs()...)
-	return append(all, survivalCodeDocs()...)
+	all = append(all, survivalCodeDocs()...)
+	return append(all, adviceCodeDocs()...)
+}
+
+// The codes of advice that only `quorate validate` gives. CodeNoDNSServer is also the code of the plan's refusal.
+const (
+	CodeNoDNSServer         = "no-authority"
+	CodeRecommendedSettings = "recommended-settings"
+)
+
+func adviceCodeDocs() []CodeDoc {
+	return []CodeDoc{
+		{CodeNoDNSServer, SeverityWarning, "no [DNS server](../guides/dns.md) is configured, so plans are refused except in a sandbox"},
+		{CodeRecommendedSettings, SeverityNote, "the topology lacks [recommended settings](../guides/planning.md#recommended-settings)"},
+	}
 }
 
 // CodeDocumentsIgnored is the code of the warning about a component or patch file that kustomize reads only in part.

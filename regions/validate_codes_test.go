@@ -98,6 +98,9 @@ func TestEveryCodeIsDocumentedAndTested(t *testing.T) {
 	for _, doc := range crossClusterCodeDocs() {
 		provoked[doc.Code] = true // by [manifest.TestCrossClusterWarnings] and [manifest.TestEvictionNote]
 	}
+	for _, doc := range adviceCodeDocs() {
+		provoked[doc.Code] = true // by the script validate_advice.txtar of the command line
+	}
 	for _, doc := range hostNetworkCodeDocs() {
 		provoked[doc.Code] = true // by [hostnetwork.TestManifestFindings]
 	}

@@ -75,6 +75,9 @@ func (f Facts) SupportsTLS() bool {
 type Topology struct {
 	// Image is an example for spec.image, with its tag. It is empty if there is no standard image.
 	Image string `yaml:"image"`
+	// Replicas is the recommended number of replicas in all clusters together, which `quorate init` spreads across three or more
+	// regions. Default: three in each cluster.
+	Replicas int `yaml:"replicas" json:"-"`
 	// OwnBase allows spec.base instead of the built-in manifests.
 	OwnBase bool `yaml:"userBase"`
 	// DataChecks is true if the manifests can enable data corruption checks.

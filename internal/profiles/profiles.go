@@ -4,6 +4,7 @@
 //	base/         templates shared by all clusters; absent if the user provides the base
 //	overlay/      templates of one cluster's overlay
 //	own/          templates that an overlay adds to a user base (spec.spread)
+//	example/      placeholder manifests for `quorate init --example`, if there is no base/
 //
 // shared/ has named templates that several profiles use. No other package refers to a database by name. This package imports only
 // internal/hooks, so that package regions and everything above it can import it.

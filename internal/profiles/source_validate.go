@@ -79,9 +79,11 @@ func Models() []string { return []string{"quorum-group", "ranges", "none"} }
 func (v *userProfileValidator) validateVoters() {
 	v.require(v.Model == "" || slices.Contains(Models(), string(v.Model)), "model", "%q is not one of: %s", v.Model,
 		strings.Join(Models(), ", "))
+	const most = 99
+	v.require(v.Topology.Replicas >= 0 && v.Topology.Replicas <= most, "topology.replicas", "%d is not a number from 1 to %d",
+		v.Topology.Replicas, most)
 	var failures []string
 	for _, failure := range slices.Sorted(maps.Keys(v.DefaultVoters)) {
-		const most = 99
 		voters := v.DefaultVoters[failure]
 		v.require(voters%2 == 1 && voters <= most, appendKey("defaultVoters", string(failure)), "%d is not an odd number from 1 to %d",
 			voters, most)

@@ -1,6 +1,7 @@
 package profiles
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
 	"path"
@@ -19,4 +20,16 @@ func StartingPoint(name string) ([]byte, error) {
 	header := "# A copy of quorate's built-in profile \"" + name + "\". Save it as DIRECTORY/" + FileName + ", then set\n" +
 		"# spec.profile to the directory and spec.base to your manifests. See docs/reference/profiles.md.\n#\n"
 	return append([]byte(header), compatibleDigestsPattern.ReplaceAll(data, nil)...), nil
+}
+
+// ExampleManifests returns the files of a kustomize directory that can stand in for the user's manifests, by name. The result is empty if
+// the profile has none.
+func ExampleManifests(profile, deployment string) map[string][]byte {
+	dir, files := profile+"/example", map[string][]byte{}
+	entries, _ := fs.ReadDir(profileFS, dir) // an embedded path can only be missing
+	for _, e := range entries {
+		data, _ := fs.ReadFile(profileFS, path.Join(dir, e.Name()))
+		files[e.Name()] = bytes.ReplaceAll(data, []byte("DEPLOYMENT"), fmt.Appendf(nil, "%q", deployment))
+	}
+	return files
 }

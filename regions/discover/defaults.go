@@ -112,12 +112,18 @@ func (b *proposalBuilder) chooseResourceRequests() (cpu, memory, why string) {
 			memory = size.text
 		}
 	}
-	if milli == 0 || bytes == 0 {
-		return cpu, memory, "An estimate, because no node reports its capacity. Requests equal limits (Guaranteed QoS), so other pods " +
-			"cannot starve the database."
+	return cpu, memory, b.explainResourceRequests(milli != 0 && bytes != 0)
+}
+
+func (b *proposalBuilder) explainResourceRequests(capacityKnown bool) string {
+	const qos = "Requests equal limits (Guaranteed QoS), so other pods cannot starve the database."
+	switch {
+	case b.example:
+		return qos
+	case capacityKnown:
+		return "At most half the capacity of the smallest node. " + qos
 	}
-	return cpu, memory, "At most half the capacity of the smallest node. Requests equal limits (Guaranteed QoS), so other pods cannot " +
-		"starve the database."
+	return "An estimate, because no node reports its capacity. " + qos
 }
 
 func minNonZero(a, b int64) int64 {

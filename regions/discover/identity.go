@@ -25,7 +25,7 @@ func (b *proposalBuilder) writeIdentity(w *yamlWriter) {
 		"replicas find each other across clusters. A replica's numeric ID is its cluster's replicaIDBase plus its ordinal; the bases "+
 		"cannot be changed after installation.")
 	w.writeLinef("  identity: %s", regions.IdentityEnabled)
-	if b.choices.Replicas > regions.ReplicaIDBlockSize {
+	if b.largestReplicaCount() > regions.ReplicaIDBlockSize {
 		w.writeComment(2, "With more than 10 replicas in a cluster, the ID is only available in the file /etc/quorate/replica-id.")
 		w.writeLinef("  replicaIDVariable: %s", regions.IdentityDisabled)
 	}
@@ -34,7 +34,7 @@ func (b *proposalBuilder) writeIdentity(w *yamlWriter) {
 // writeReplicaIDBase writes the base of the cluster at an index of the file.
 func (b *proposalBuilder) writeReplicaIDBase(w *yamlWriter, index int) {
 	spacing := regions.ReplicaIDBlockSize
-	if b.choices.Replicas > spacing {
+	if b.largestReplicaCount() > spacing {
 		spacing = largePoolIDSpacing
 	}
 	if b.usesIdentity() {

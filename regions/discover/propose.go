@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/recommended"
 	"quorate.dev/quorate/regions"
 )
 
@@ -23,6 +24,7 @@ func Propose(c Choices, facts []Facts, unreachable []UnreachableContext) Proposa
 	b.defaultDNSZoneForIdentity()
 	b.addClusters(facts)
 	b.sortClusters()
+	b.distributeReplicas()
 	b.findPodCIDROverlaps()
 	b.addClusterComments()
 	b.inferNetworks()
@@ -38,6 +40,8 @@ type proposalBuilder struct {
 
 	overlaps []podCIDROverlap
 	locality localityChoice
+	settings []recommended.Setting
+	example  bool // the clusters are placeholders
 }
 
 func (b *proposalBuilder) skipContext(context, reason string) {
@@ -155,9 +159,12 @@ func describeNodes(f ProposedCluster) string {
 	return text + ", pod CIDRs " + strings.Join(ranges, ", ")
 }
 
-// buildProposal renders the file twice: first without survival goals, to compute which ones the layout meets.
+// buildProposal renders the file twice: first without survival goals and recommended settings, to compute which ones apply.
 func (b *proposalBuilder) buildProposal() Proposal {
 	draft, _ := regions.ParseWithProfile(b.renderTopology(survivalGoal{}), "", b.choices.OpenProfile)
+	if draft != nil {
+		b.settings = recommended.Missing(draft)
+	}
 	text := b.renderTopology(b.strongestSurvivalGoal(draft))
 	_, problems := regions.ParseWithProfile(text, "", b.choices.OpenProfile)
 	return Proposal{Text: text, Clusters: b.clusters, LeftOut: b.skipped, Problems: problems, Ahead: b.preApplyTasks()}

@@ -108,6 +108,7 @@ func TestGoldenProposals(t *testing.T) {
 				choices.Regions = map[string]string{"b": "r2"}
 			}
 			p := Propose(choices, test.facts, test.unreachable)
+			assertHasRecommendedSettings(t, p)
 			if valid := len(p.Problems.Errors()) == 0; valid != test.valid {
 				t.Errorf("valid: %v, want %v: %v", valid, test.valid, p.Problems)
 			}

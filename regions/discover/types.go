@@ -76,6 +76,10 @@ type Choices struct {
 	Size     string // volume size per replica, as a Kubernetes quantity
 	Class    string // StorageClass; chosen automatically if empty
 	Replicas int    // per cluster
+	// ContextReplicas maps contexts to replica counts, overriding Replicas.
+	ContextReplicas map[string]int
+	// PreferProfileReplicas uses the total that the profile recommends instead of Replicas, if the clusters suit it.
+	PreferProfileReplicas bool
 	// Regions maps contexts to regions, overriding node labels.
 	Regions map[string]string
 	// OpenProfile opens Profile, if that is a directory.

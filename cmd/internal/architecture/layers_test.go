@@ -47,7 +47,8 @@ func layerRules() []layerRule {
 		{"internal/evidence", layerPure, nil},
 		{"regions", layerPure, []string{"internal/profiles", "internal/hooks", "regions/addresses", "internal/survival"}},
 		{"regions/edit", layerPure, []string{"regions"}},
-		{"regions/discover", layerPure, []string{"regions", "internal/profiles", "regions/addresses"}},
+		{"internal/recommended", layerPure, []string{"regions"}},
+		{"regions/discover", layerPure, []string{"regions", "internal/profiles", "internal/recommended", "regions/addresses"}},
 		{"regions/certificates", layerPure, []string{"regions", "internal/profiles"}},
 		{"regions/kube", layerAdapter, []string{
 			"regions", "regions/addresses", "regions/discover", "internal/hooks", "internal/loadbalancer",

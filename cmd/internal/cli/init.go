@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,7 +24,9 @@ import (
 type initOptions struct {
 	discover.Choices
 	contexts []string
-	output   string // the file to write; - for standard output
+	replicas []string // N or CONTEXT=N
+	example  bool     // Profile comes from --example
+	output   string   // the file to write; - for standard output
 	// registrySet is true if --registry was passed, even with an empty value.
 	registrySet bool
 }
@@ -30,6 +36,7 @@ type initCmd struct{ *app }
 func initCommand(a *app) *cobra.Command {
 	c := initCmd{a}
 	var f initOptions
+	var example string
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Generate a topology file from the clusters in your kubeconfig",
@@ -39,15 +46,28 @@ func initCommand(a *app) *cobra.Command {
 			"reason. init changes nothing in the clusters and never overwrites a file.\n\n" +
 			"With --registry, the topology runs a DNS server in every cluster. init then also detects each cluster's pod address " +
 			"ranges, picks a free IP address for the DNS server, and lists the two images to push to your registry.\n\n" +
-			"In a terminal, init prompts for values that it cannot detect. Otherwise, pass them as flags.",
-		Example: "  quorate init\n\n  # Run without prompts\n  quorate init --name bank --dns-zone bank.db.example.com \\\n    --image " +
+			"In a terminal, init prompts for values that it cannot detect. Otherwise, pass them as flags.\n\n" +
+			"With --example, init needs no kubeconfig and never prompts. It writes a topology with the recommended settings for three " +
+			"placeholder clusters (use1, usw1 and euw1), which `quorate rehearse` can simulate. Other flags replace the example's " +
+			"values. For profile generic, it also writes placeholder manifests, unless the --base directory has files. A profile " +
+			"directory needs your own manifests in --base, and the name of their StatefulSet in --name.",
+		Example: "  quorate init\n\n  # Try quorate without a cluster\n  quorate init --example " + profiles.Default +
+			"\n  quorate rehearse\n\n" +
+			"  # Run without prompts\n  quorate init --name bank --dns-zone bank.db.example.com \\\n    --image " +
 			"IMAGE:TAG\n\n  # Run a DNS server in each cluster\n" +
 			"  quorate init --name bank --registry registry.example.com/team\n\n" +
+			"  # Run two replicas in each cluster, but one in prod-eu\n  quorate init --replicas 2 --replicas prod-eu=1\n\n" +
 			"  # Use two contexts, and print the topology to standard output\n" +
 			"  quorate init --context prod-us --context prod-eu --output-file -",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.registrySet = cmd.Flags().Changed("registry")
+			if f.example = cmd.Flags().Changed("example"); f.example {
+				f.Profile = example
+			}
+			if err := f.parseReplicaCounts(); err != nil {
+				return failure.InvalidInput(err)
+			}
 			return c.generateTopology(cmd.Context(), f)
 		},
 	}
@@ -55,6 +75,7 @@ func initCommand(a *app) *cobra.Command {
 	flags.StringArrayVar(&f.contexts, "context", nil, "kubeconfig `context` to include (repeatable; default: all)")
 	flags.StringVar(&f.Profile, "profile", profiles.Default, "database `profile`: "+strings.Join(regions.ProfileNames(), ", ")+
 		", or a directory relative to the topology file")
+	flags.StringVar(&example, "example", "", "write an example for this `profile` without reading any cluster (same values as --profile)")
 	flags.StringVar(&f.Name, "name", "", "`name` of the deployment")
 	flags.StringVar(&f.Namespace, "namespace", "", "`namespace` in each cluster (default: the deployment name)")
 	flags.StringVar(&f.Zone, "dns-zone", "", "DNS `zone` for the replicas' names")
@@ -66,13 +87,50 @@ func initCommand(a *app) *cobra.Command {
 	flags.StringVar(&f.Issuer, "issuer", "", "`name` of the cert-manager ClusterIssuer to use in every cluster (default: quorate issues "+
 		"the certificates)")
 	flags.StringVar(&f.Base, "base", "./base", "kustomize `directory` with your own manifests, for a profile that has none")
-	flags.IntVar(&f.Replicas, "replicas", 3, "number of replicas in each cluster")
+	flags.StringArrayVar(&f.replicas, "replicas", nil, "`number` of replicas in each cluster, or CONTEXT=N for one cluster (repeatable; "+
+		"default: the total that the profile recommends for three or more regions, otherwise 3 in each cluster)")
 	flags.StringVar(&f.Size, "storage", "100Gi", "`size` of each replica's PVC")
 	flags.StringVar(&f.Class, "storage-class", "", "StorageClass `name` (default: one that exists in every cluster)")
 	flags.StringToStringVar(&f.Regions, "region", nil, "region of a cluster whose nodes have no region label, as `CONTEXT=REGION` "+
 		"(repeatable)")
 	flags.StringVar(&f.output, "output-file", "", "`file` to write, or - for standard output (default: the value of -f)")
+	for _, name := range []string{"profile", "context", "region"} {
+		cmd.MarkFlagsMutuallyExclusive("example", name)
+	}
+	for _, name := range []string{"profile", "example"} { // registration fails only for an unknown flag
+		_ = cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(regions.ProfileNames(), cobra.ShellCompDirectiveDefault))
+	}
 	return cmd
+}
+
+// parseReplicaCounts parses --replicas. The validation of the topology checks the range of each count.
+func (f *initOptions) parseReplicaCounts() error {
+	f.Replicas, f.PreferProfileReplicas, f.ContextReplicas = 3, true, map[string]int{}
+	for _, value := range f.replicas {
+		at := strings.LastIndex(value, "=") // the name of a context can contain any character
+		n, err := strconv.ParseInt(value[at+1:], 0, 32)
+		switch {
+		case err != nil:
+			return fmt.Errorf("--replicas %q: expected a number, or CONTEXT=N. For different counts, repeat the flag, as in "+
+				"--replicas 2 --replicas euw1=1", value)
+		case at < 0:
+			f.Replicas, f.PreferProfileReplicas = int(n), false
+		default:
+			f.ContextReplicas[value[:at]] = int(n)
+		}
+	}
+	return nil
+}
+
+// checkReplicaContexts rejects a count for a context that init does not use, because a typo would silently change the layout.
+func (f initOptions) checkReplicaContexts(contexts []string) error {
+	for _, name := range slices.Sorted(maps.Keys(f.ContextReplicas)) {
+		if !slices.Contains(contexts, name) {
+			return failure.InvalidInput(fmt.Errorf("--replicas: unknown context %q (%s). Pass the flag once for each context", name,
+				regions.SafeLine(regions.SuggestName(name, contexts))))
+		}
+	}
+	return nil
 }
 
 func (a initCmd) generateTopology(ctx context.Context, f initOptions) error {
@@ -92,8 +150,18 @@ func (a initCmd) generateTopology(ctx context.Context, f initOptions) error {
 	if err != nil {
 		return err
 	}
+	if f.example {
+		return a.generateExample(ctx, f, profile)
+	}
+	return a.generateFromClusters(ctx, f, profile)
+}
+
+func (a initCmd) generateFromClusters(ctx context.Context, f initOptions, profile profiles.Facts) error {
 	contexts, err := a.session.ResolveContexts(f.contexts)
 	if err != nil {
+		return err
+	}
+	if err := f.checkReplicaContexts(contexts); err != nil {
 		return err
 	}
 	if err := a.promptForMissingValues(ctx, &f.Choices, profile); err != nil {
@@ -116,7 +184,7 @@ func (a initCmd) generateTopology(ctx context.Context, f initOptions) error {
 		return failure.InvalidInput(fmt.Errorf("none of the clusters can be used in a topology; no file was written:\n"+
 			"%s", view.FormatSkippedContexts(proposal.LeftOut)))
 	}
-	return a.writeTopology(f.output, proposal)
+	return a.writeTopology(f, proposal)
 }
 
 func (a initCmd) noteMissingPermissions(facts []discover.Facts) {
@@ -128,30 +196,40 @@ func (a initCmd) noteMissingPermissions(facts []discover.Facts) {
 	}
 }
 
-// readProfile checks --profile, and the flags that depend on it.
+// readProfile checks --profile or --example, and the flags that depend on it.
 func (f initOptions) readProfile() (profiles.Facts, error) {
 	facts, problems := regions.ReadProfileFacts(f.Profile, f.OpenProfile)
+	flag := "--profile"
+	if f.example {
+		flag = "--example"
+	}
 	switch {
 	case len(problems) > 0:
-		return facts, failure.InvalidInput(fmt.Errorf("--profile: %w", problems))
+		return facts, failure.InvalidInput(fmt.Errorf("%s: %w", flag, problems))
 	case facts.Name == "":
-		return facts, failure.InvalidInput(fmt.Errorf("--profile: unknown built-in profile %q (%s)", f.Profile,
+		return facts, failure.InvalidInput(fmt.Errorf("%s: unknown built-in profile %q (%s)", flag, f.Profile,
 			regions.SuggestName(f.Profile, regions.ProfileNames())))
 	case f.Issuer != "" && len(facts.Certificates.Issued) == 0:
-		return facts, failure.InvalidInput(fmt.Errorf("--issuer is not supported with --profile %s, because that profile does not "+
-			"configure TLS certificates for the replicas", f.Profile))
+		return facts, failure.InvalidInput(fmt.Errorf("--issuer is not supported with %s %s, because that profile does not "+
+			"configure TLS certificates for the replicas", flag, f.Profile))
 	}
 	return facts, nil
 }
 
 // writeTopology writes the generated topology and prints a summary. An invalid topology is also written, so that the user can complete
 // it; the command then exits with code 10.
-func (a initCmd) writeTopology(path string, p discover.Proposal) error {
+func (a initCmd) writeTopology(f initOptions, p discover.Proposal) error {
+	path, writeSummary := f.output, view.WriteTopologyProposal
+	if f.example {
+		writeSummary = func(w io.Writer, s view.Style, file string, p discover.Proposal) {
+			view.WriteExampleTopology(w, s, file, f.Profile, p)
+		}
+	}
 	if path == "-" {
 		if _, err := a.dataOut.Write(p.Text); err != nil {
 			return err
 		}
-		view.WriteTopologyProposal(a.err, view.Style{}, "", p)
+		writeSummary(a.err, view.Style{}, "", p)
 		return incompleteTopologyError("the topology", "FILE", p)
 	}
 	if err := createFileAtomically(path, p.Text); err != nil {
@@ -163,7 +241,7 @@ func (a initCmd) writeTopology(path string, p discover.Proposal) error {
 		}
 		return incompleteTopologyError(path, path, p)
 	}
-	view.WriteTopologyProposal(a.out, a.stdoutStyle(), path, p)
+	writeSummary(a.out, a.stdoutStyle(), path, p)
 	return incompleteTopologyError(path, path, p)
 }
 

@@ -21,7 +21,8 @@ func validateCommand(a *app) *cobra.Command {
 		Use:   "validate [FILE]",
 		Short: "Validate a topology file without contacting any cluster",
 		Long: "Validate a topology file and build the overlays of all clusters, without contacting any cluster.\n\n" +
-			"All problems are reported at once, each with its line number and a suggested fix. The exit code is 10 if there are errors.",
+			"All problems are reported at once, each with its line number and a suggested fix. The exit code is 10 if there are errors. " +
+			"Warnings, such as a missing DNS server, and notes, such as missing recommended settings, do not change the exit code.",
 		Example: "  quorate validate topology.yaml\n" +
 			"  quorate validate --output json",
 		Args: atMostOneArg("at most one topology file"),
@@ -40,6 +41,7 @@ func (a validateCmd) validateTopology(ctx context.Context) error {
 	var guarantee *planner.SchedulingGuarantee
 	if err == nil {
 		declared.Problems, guarantee, err = a.checkOverlays(declared)
+		declared.Problems = append(declared.Problems, declared.Advice()...)
 	}
 	var invalid session.InvalidTopologyError
 	if err != nil && !errors.As(err, &invalid) {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/internal/recommended"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
@@ -21,4 +23,17 @@ func (s *Session) inputWarnings(d *Deployment) regions.Problems {
 // EvictionNotes returns a note if node drains can lose the quorum despite the PodDisruptionBudgets.
 func (d *Deployment) EvictionNotes() regions.Problems {
 	return d.topologyFile.withLineNumbers(manifest.CheckEvictions(d.Topology, d.Desired))
+}
+
+// Advice returns a warning if a valid topology has no DNS server, and a note if it lacks recommended settings. Only `quorate validate`
+// prints them: a plan knows whether its clusters need a DNS server, and would repeat the note on every run.
+func (d TopologyFile) Advice() regions.Problems {
+	var problems regions.Problems
+	if refusal, missing := planner.MissingDNSServerRefusal(d.Topology); missing {
+		problems = append(problems, regions.Problem{
+			Severity: regions.SeverityWarning, Code: regions.CodeNoDNSServer, Path: "spec.dns", Hint: refusal.Hint,
+			Message: "no DNS server is configured for the replicas' names, so plans will be refused except in a sandbox",
+		})
+	}
+	return d.withLineNumbers(append(problems, recommended.Check(d.Topology)...))
 }

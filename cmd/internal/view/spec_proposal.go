@@ -29,6 +29,47 @@ func WriteTopologyProposal(w io.Writer, s Style, file string, p discover.Proposa
 	if len(p.LeftOut) > 0 {
 		fmt.Fprintf(w, "\n%s\n%s", s.colourise(ansiBold, "Skipped contexts"), FormatSkippedContexts(p.LeftOut))
 	}
+	writeProposalTasks(w, s, p)
+	switch {
+	case len(p.Problems.Errors()) > 0:
+	case file == "":
+		fmt.Fprintln(w, "\nThe topology is valid. Save it to a file, review its comments, then run: quorate plan -f FILE")
+	default:
+		fmt.Fprintf(w, "\nWrote %s. Review its comments, then run: quorate plan -f %s\n", file, file)
+	}
+}
+
+// WriteExampleTopology is WriteTopologyProposal for an example, which can be simulated but not applied.
+func WriteExampleTopology(w io.Writer, s Style, file, profile string, p discover.Proposal) {
+	fmt.Fprintln(w, s.colourise(ansiBold, "Placeholder clusters"))
+	rows := [][]string{{"CLUSTER", "REGION", "REPLICAS"}}
+	for _, c := range p.Clusters {
+		rows = append(rows, []string{c.Cluster, c.Region, fmt.Sprint(c.Replicas)})
+	}
+	Style{}.writeIndentedTable(w, rows)
+	writeProposalTasks(w, s, p)
+	if len(p.Problems.Errors()) > 0 {
+		return
+	}
+	result, name, flag := "Wrote "+regions.SafeLine(file), regions.SafeLine(planner.ShellQuote(file)), ""
+	if file == "" {
+		result, name = "Save the topology to a file", "FILE"
+	}
+	if file != "topology.yaml" {
+		flag = " -f " + name
+	}
+	fmt.Fprintf(w, "\n%s. Next steps, which need no cluster:\n", result)
+	Style{}.writeIndentedTable(w, [][]string{
+		{"quorate rehearse" + flag, "# simulate the installation"},
+		{"quorate rehearse" + flag + " --from " + name + " --every-loss", "# simulate outages"},
+		{"quorate validate" + flag, "# check your edits"},
+	})
+	fmt.Fprintf(w, "\nFor your own clusters, run: quorate init --profile %s --output-file NEW_FILE\n",
+		regions.SafeLine(planner.ShellQuote(profile)))
+}
+
+// writeProposalTasks prints the errors and warnings of a generated topology, and what else the first apply needs.
+func writeProposalTasks(w io.Writer, s Style, p discover.Proposal) {
 	for _, problem := range p.Problems {
 		if problem.Severity != regions.SeverityNote {
 			fmt.Fprintf(w, "\n%s: %s (line %d)\n    %s\n", formatSeverity(s, problem.Severity), regions.SafeLine(problem.Message),
@@ -38,13 +79,6 @@ func WriteTopologyProposal(w io.Writer, s Style, file string, p discover.Proposa
 	}
 	for _, text := range p.Ahead {
 		fmt.Fprintf(w, "\n%s %s\n", s.colourise(ansiYellow, "before the first apply:"), regions.SafeLine(text))
-	}
-	switch {
-	case len(p.Problems.Errors()) > 0:
-	case file == "":
-		fmt.Fprintln(w, "\nThe topology is valid. Save it to a file, review its comments, then run: quorate plan -f FILE")
-	default:
-		fmt.Fprintf(w, "\nWrote %s. Review its comments, then run: quorate plan -f %s\n", file, file)
 	}
 }
 

@@ -16,6 +16,9 @@ ports:
 seedPort: 2379
 
 topology:
+  image: gcr.io/etcd-development/etcd:v3.7.3
+  # Five members tolerate a further failure while one restarts. Every additional member slows down writes.
+  replicas: 5
   dataChecks: true
   userBase: true
   # etcd logs a warning at startup if the quota exceeds 8 GiB (server/storage/quota.go). Defragmentation and a snapshot from the leader each

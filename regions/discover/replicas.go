@@ -1,0 +1,51 @@
+package discover
+
+import (
+	"cmp"
+	"slices"
+)
+
+// minRegionsForRegionLoss is the smallest number of regions in which a majority survives the loss of any one.
+const minRegionsForRegionLoss = 3
+
+// distributeReplicas applies the counts of individual contexts, and spreads the rest of the profile's recommended total across the other
+// clusters. If that would leave a cluster empty, or there are too few regions, those clusters keep Choices.Replicas.
+func (b *proposalBuilder) distributeReplicas() {
+	remaining, inRegion := b.profile.Topology.Replicas, map[string]int{}
+	var others []*ProposedCluster
+	for i := range b.clusters {
+		c := &b.clusters[i]
+		n, specified := b.choices.ContextReplicas[c.Context]
+		if !specified {
+			others = append(others, c)
+			continue
+		}
+		c.Replicas = n
+		inRegion[c.Region] += n
+		remaining -= max(n, 0)
+	}
+	if !b.choices.PreferProfileReplicas || len(others) == 0 || remaining < len(others) || len(b.regionNames()) < minRegionsForRegionLoss {
+		return
+	}
+	for _, c := range others {
+		c.Replicas = 1
+		inRegion[c.Region]++
+	}
+	for range remaining - len(others) {
+		// Prefer the smallest region, then the cluster with the most unused availability zones.
+		c := slices.MinFunc(others, func(x, y *ProposedCluster) int {
+			return cmp.Or(cmp.Compare(inRegion[x.Region], inRegion[y.Region]),
+				cmp.Compare(x.Replicas-len(x.Zones), y.Replicas-len(y.Zones)))
+		})
+		c.Replicas++
+		inRegion[c.Region]++
+	}
+}
+
+func (b *proposalBuilder) largestReplicaCount() int {
+	largest := 0
+	for _, c := range b.clusters {
+		largest = max(largest, c.Replicas)
+	}
+	return largest
+}

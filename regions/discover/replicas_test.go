@@ -1,0 +1,47 @@
+package discover
+
+import (
+	"strings"
+	"testing"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/internal/lists"
+)
+
+func TestReplicaDistribution(t *testing.T) {
+	for name, test := range map[string]struct {
+		profile   string
+		contexts  string // the first letter is the region; a context that ends in 0 has only one availability zone
+		specified map[string]int
+		uniform   bool
+		want      []int
+	}{
+		"three regions":            {"etcd", "a1 b1 c1", nil, false, []int{2, 2, 1}},
+		"five regions":             {"etcd", "a1 b1 c1 d1 e1", nil, false, []int{1, 1, 1, 1, 1}},
+		"two clusters in a region": {"etcd", "a1 a2 b1 c1", nil, false, []int{1, 1, 2, 1}},
+		"one zone":                 {"etcd", "a0 b1 c1", nil, false, []int{1, 2, 2}},
+		"two regions":              {"etcd", "a1 a2 b1", nil, false, []int{3, 3, 3}},
+		"too many clusters":        {"etcd", "a1 a2 b1 b2 c1 c2", nil, false, []int{3, 3, 3, 3, 3, 3}},
+		"one specified":            {"etcd", "a1 b1 c1", map[string]int{"a1": 1}, false, []int{1, 2, 2}},
+		"all specified":            {"etcd", "a1 b1 c1", map[string]int{"a1": 1, "b1": 1, "c1": 1}, false, []int{1, 1, 1}},
+		"uniform":                  {"etcd", "a1 b1 c1", nil, true, []int{3, 3, 3}},
+		"no recommendation":        {"cockroachdb", "a1 b1 c1", map[string]int{"b1": 4}, false, []int{3, 4, 3}},
+		"large replica IDs":        {"generic", "a1 b1 c1", map[string]int{"a1": 11}, false, []int{11, 3, 3}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			facts := lists.Map(strings.Fields(test.contexts), func(context string) Facts {
+				f := newClusterFacts(context, context[:1])
+				if strings.HasSuffix(context, "0") {
+					f.Nodes = f.Nodes[:1]
+				}
+				return f
+			})
+			p := Propose(newTestChoices(func(c *Choices) {
+				c.Profile, c.Base, c.ContextReplicas, c.PreferProfileReplicas = test.profile, "./base", test.specified, !test.uniform
+			}), facts, nil)
+			assert.DeepEqual(t, lists.Map(p.Clusters, func(c ProposedCluster) int { return c.Replicas }), test.want)
+			assert.Check(t, len(p.Problems.Errors()) == 0, "%v", p.Problems)
+		})
+	}
+}
