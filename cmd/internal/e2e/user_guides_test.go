@@ -80,7 +80,7 @@ const etcdInitCommand = "quorate init --name ledger --profile etcd --replicas 1 
 
 // These flags do not work in a sandbox, which serves DNS itself and whose pods have no network.
 const (
-	authorityFlag  = " --authority 10.0.0.53:53"
+	authorityFlag  = " --dns-authority 10.0.0.53:53"
 	probeImageFlag = " --probe-image registry.example.com/quorate:v1.0.0"
 )
 
