@@ -53,8 +53,7 @@ func (b *proposalBuilder) writeInClusterDNS(w *yamlWriter) {
 	}
 	w.writeLinef("    publish:\n      - serve:\n          inCluster:\n            image: %s\n            forwarder: %s", yamlScalar(server),
 		yamlScalar(forwarder))
-	w.writeComment(12, "Limits concurrent queries, so that a query flood cannot exhaust the memory of CoreDNS.")
-	w.writeLinef("            forwarderLimits: enabled")
+	w.writeSettings(12, "spec.dns.publish[].serve.inCluster", b.settings)
 }
 
 func (b *proposalBuilder) imagePushCommands() []string {
