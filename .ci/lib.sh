@@ -50,7 +50,7 @@ unit_packages() {
   go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep -vE '/e2e(/containers)?$'
 }
 
-# export_tools [--containers] exports the paths of the sandbox's programs, and sets `tools` to their directory.
+# export_tools [FLAG]... exports the paths of the programs of `sandbox build FLAG...`, and sets `tools` to their directory.
 export_tools() {
   tools=$("$sandbox" build --print-path "$@")
   export QUORATE_SANDBOX=$sandbox QUORATE_KUBECTL=$tools/kubectl QUORATE_KUSTOMIZE=$tools/kustomize

@@ -30,6 +30,7 @@ func apiFaultsByName() map[string]apiFault {
 // Each kind of API request fails once during an upgrade. Re-running the same command eventually completes it, and at most one replica is
 // down at any time.
 func TestUpgradeSurvivesAPIServerFaults(t *testing.T) {
+	skipUnlessConfigured(t)
 	t.Parallel()
 	for _, name := range slices.Sorted(maps.Keys(apiFaultsByName())) {
 		t.Run(name, func(t *testing.T) {

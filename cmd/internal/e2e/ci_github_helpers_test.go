@@ -54,6 +54,7 @@ type workflowStep struct {
 
 func newWorkflowRunner(t *testing.T, file string) *workflowRunner {
 	t.Helper()
+	skipUnlessConfigured(t)
 	p := &workflowRunner{t: t, checkoutDir: t.TempDir(), githubDir: t.TempDir(), runnerTempDir: t.TempDir(), commit: "reviewed"}
 	p.expressions = map[string]string{"github.token": "token", "github.event.number": "7", "runner.temp": p.runnerTempDir}
 	p.env = append(os.Environ(), "PATH="+p.githubDir+":"+os.Getenv("PATH"), "GITHUB="+p.githubDir,

@@ -57,9 +57,8 @@ func (p *fakeEndpoints) restoreAllPods() {
 // More than a thousand random events occur while the API servers are stopped and started in turn. The records of a stopped cluster are
 // preserved, and in the end no record is missing or spurious.
 func TestDNSRecordsSurviveAPIServerOutages(t *testing.T) {
-	h := sharedSandbox(t, "stopped")
 	t.Parallel()
-	h.reserveForTest(t)
+	h := reserveOldKubernetesSandbox(t)
 	n := newBINDDeployment(t, h, "random", 6)
 	clusters := n.createFakeEndpoints()
 	targets := n.startDNSServeAndSync()

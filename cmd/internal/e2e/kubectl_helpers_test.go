@@ -3,7 +3,6 @@ package e2e
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -13,15 +12,11 @@ import (
 // kubectlPath returns the path of the kubectl that the sandbox built.
 func kubectlPath(t *testing.T) string {
 	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
+	path := os.Getenv("QUORATE_KUBECTL")
+	if path == "" {
+		t.Fatal("QUORATE_KUBECTL is not set: run `make test-integration`")
 	}
-	found, err := filepath.Glob(filepath.Join(cache, "quorate", "bin", "v*", "kubectl"))
-	if err != nil || len(found) == 0 {
-		t.Fatalf("find the sandbox's kubectl: %v", err)
-	}
-	return found[0]
+	return path
 }
 
 func (h *sandboxHandle) kubectl(t *testing.T, stdin string, args ...string) string {

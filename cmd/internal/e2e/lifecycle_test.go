@@ -14,6 +14,7 @@ import (
 
 // One deployment is installed, upgraded and scaled up. Soak runs repeat this on clusters that behave like Kubernetes before 1.35.
 func TestLifecycle(t *testing.T) {
+	skipUnlessConfigured(t)
 	t.Parallel()
 	gates := map[string]func(*testing.T) *sandboxHandle{"gate-on": func(t *testing.T) *sandboxHandle { return sharedSandbox(t, "gate-on") }}
 	if variants.All {

@@ -23,10 +23,16 @@ var testEnv = &testEnvironment{started: map[string]*sandboxHandle{}}
 func TestMain(m *testing.M) {
 	testEnv.sandbox = os.Getenv("QUORATE_SANDBOX")
 	if testEnv.sandbox == "" {
-		fmt.Println("skipped: the end-to-end tests need QUORATE_SANDBOX, the sandbox binary; `make test` builds and sets it")
-		os.Exit(0)
+		os.Exit(m.Run()) // each test reports that it is skipped
 	}
 	os.Exit(buildAndRunTests(m))
+}
+
+func skipUnlessConfigured(t *testing.T) {
+	t.Helper()
+	if testEnv.sandbox == "" {
+		t.Skip("QUORATE_SANDBOX is not set: run `make test-integration`")
+	}
 }
 
 func buildAndRunTests(m *testing.M) int {

@@ -27,6 +27,7 @@ const monitoringExamples = "../../../docs/examples/monitoring/"
 // runPromtool fails the test unless promtool succeeds.
 func runPromtool(t *testing.T, stdin string, args ...string) {
 	t.Helper()
+	skipUnlessConfigured(t)
 	cmd := exec.CommandContext(t.Context(), "promtool", args...)
 	cmd.Stdin = strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()

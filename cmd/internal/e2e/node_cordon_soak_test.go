@@ -17,9 +17,8 @@ import (
 // An upgrade does not restart a replica while all nodes in its volume's availability zone are cordoned, and the plan says so. It
 // continues once they are uncordoned.
 func TestUpgradeWaitsForCordonedZone(t *testing.T) {
-	h := sharedSandbox(t, "stopped") // tests in the other sandboxes need schedulable nodes
 	t.Parallel()
-	h.reserveForTest(t)
+	h := reserveOldKubernetesSandbox(t) // tests in the other sandbox need schedulable nodes
 	d := newTestDeployment(t, h, "cordoned")
 	d.mustApply()
 	d.grantRBACMode("apply", "cordoned-apply")

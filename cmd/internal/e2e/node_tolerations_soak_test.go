@@ -37,9 +37,8 @@ spec: {policyName: tolerate-spot}
 
 // All nodes of one cluster have a taint that pods tolerate only through a MutatingAdmissionPolicy.
 func TestTolerationsAddedAtAdmission(t *testing.T) {
-	h := sharedSandbox(t, "stopped") // tests in the other sandboxes need untainted nodes
 	t.Parallel()
-	h.reserveForTest(t)
+	h := reserveOldKubernetesSandbox(t) // tests in the other sandbox need untainted nodes
 	h.kubectl(t, tolerationPolicyManifest, "--context", "usw1", "apply", "-f", "-")
 	defer h.kubectl(t, tolerationPolicyManifest, "--context", "usw1", "delete", "-f", "-")
 	pod := &corev1.Pod{

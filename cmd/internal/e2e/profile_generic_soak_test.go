@@ -53,6 +53,7 @@ var upstreamExamples = []upstreamExample{
 }
 
 func TestGenericProfileWithUpstreamManifests(t *testing.T) {
+	skipUnlessConfigured(t)
 	t.Parallel()
 	module := kubernetesModuleDir(t)
 	for _, example := range upstreamExamples {

@@ -81,6 +81,7 @@ var installVariants = []installVariant{
 
 // One command expands CockroachDB from one cluster to three regions, although it is killed while the data is rebalanced.
 func TestRegionExpansion(t *testing.T) {
+	skipUnlessConfigured(t)
 	t.Parallel()
 	for _, f := range installVariants {
 		if !variants.All && f.name != "secure" {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"strings"
-	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,18 +13,17 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Two clusters lose their StatefulSets and pods, and quorate queries the surviving replicas. If exec into one of them is denied, the
-// missing replicas start one at a time. If all report that quorum is lost, they start together. No survivor restarts.
-func TestRepairAfterQuorumLoss(t *testing.T) {
-	t.Parallel()
-	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "stands")
-	d.mustApply()
+// checkRepairAfterQuorumLoss deletes the StatefulSets and pods of two clusters. If exec into a surviving replica is denied, the missing
+// replicas start one at a time. If all survivors report that quorum is lost, they start together. No survivor restarts.
+func (d *testDeployment) checkRepairAfterQuorumLoss() {
+	t := d.t
+	t.Helper()
 	survivors := d.replicaPodUIDs("use1")
 	proxy := d.routeThroughProxy()
 	for _, execDenied := range []bool{true, false} {
 		d.deleteStatefulSetsWithPods("usw1", "euw1")
 		proxy.forbidRequests(func(cluster string, r *http.Request) bool {
-			return execDenied && cluster == "use1" && strings.HasSuffix(r.URL.Path, "/pods/stands-1/exec")
+			return execDenied && cluster == "use1" && strings.HasSuffix(r.URL.Path, "/pods/"+d.settings.Name+"-1/exec")
 		})
 		together, missing := 0, 0
 		for _, s := range d.mustPlan().Steps {

@@ -41,6 +41,7 @@ func (h *sandboxHandle) registerDeploymentName(t *testing.T, deployment string) 
 // sharedSandbox returns the named sandbox, and starts it on first use.
 func sharedSandbox(t *testing.T, name string, args ...string) *sandboxHandle {
 	t.Helper()
+	skipUnlessConfigured(t)
 	testEnv.mu.Lock()
 	h := testEnv.started[name]
 	if h == nil {

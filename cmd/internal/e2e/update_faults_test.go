@@ -28,27 +28,27 @@ func countReadyReplicas(doc statusOutput) int {
 	return n
 }
 
-// Of two concurrent applies, one proceeds. The other names the lock holder and exits 11.
-func TestConcurrentApplyIsLockedOut(t *testing.T) {
+// These scenarios share one installation and one upgrade.
+func TestLockOutKillAndRepair(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "twice")
-	d.writeTopology(func(s *topologySettings) { s.Soak = "1s"; s.CanarySoak = "15s" })
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "killed")
 	d.mustApply()
-	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
-	first := d.startQuorate("apply", "--auto-approve")
-	first.waitForProgress(t, "usw1/twice-1")
+	d.checkSavedPlanResumesAfterKill()
+	d.checkRepairAfterQuorumLoss()
+}
+
+// checkConcurrentApplyIsLockedOut pauses and resumes a run. Meanwhile, a second apply names the lock holder and exits 11.
+func (d *testDeployment) checkConcurrentApplyIsLockedOut(first quorateProcess) {
+	t := d.t
+	t.Helper()
+	d.expectExit(0, "pause")
 	second := d.expectExit(11, "apply", "--auto-approve")
 	if !strings.Contains(second.stderr, "quorate apply on ") {
 		t.Errorf("the second run does not say who holds the lock:\n%s", second.stderr)
 	}
 	d.expectExit(11, "unlock", d.lockHolderRunID())
-	d.expectExit(0, "pause")
 	first.waitForProgress(t, "`quorate resume`")
 	d.expectExit(0, "resume")
-	if code := first.Wait(); code != 0 {
-		t.Fatalf("the first run: exit %d\n%s", code, first.Output())
-	}
-	d.expectSteadyState()
 }
 
 // lockHolderRunID returns the run that holds the lock in every cluster.
@@ -68,17 +68,18 @@ func (d *testDeployment) lockHolderRunID() string {
 	return lock.Clusters[0].Run
 }
 
-// An upgrade from a saved plan is killed with SIGKILL. After an unlock, the same plan is accepted again and completes.
-func TestSavedPlanResumesAfterKill(t *testing.T) {
-	t.Parallel()
-	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "killed")
-	d.mustApply()
+// checkSavedPlanResumesAfterKill kills an upgrade from a saved plan. After an unlock, the same plan is accepted again and completes.
+func (d *testDeployment) checkSavedPlanResumesAfterKill() {
+	t := d.t
+	t.Helper()
 	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "killed")
 	before := len(d.journalEntries())
-	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
+	d.writeTopology(func(s *topologySettings) { s.Image, s.CanarySoak = "v25.4.1", "10s" })
 	file := filepath.Join(d.dir, "killed.plan")
 	d.expectExit(0, "plan", "-o", file)
 	run := d.startQuorate("apply", file)
+	run.waitForProgress(t, "usw1/killed-1")
+	d.checkConcurrentApplyIsLockedOut(run)
 	run.waitForProgress(t, "use1/killed-1")
 	if err := run.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)

@@ -115,7 +115,7 @@ kubectl --context $c -n bank rollout status statefulset bank; done`
 func TestGuideCommandsRunAsWritten(t *testing.T) {
 	t.Parallel()
 	assertAllGuidesCovered(t)
-	r := newGuideRunner(t, sharedSandbox(t, "typed"))
+	r := newGuideRunner(t, sharedSandbox(t, "gate-on"))
 	for _, page := range guidePages() {
 		if page.ownClusters && !variants.All {
 			continue // TestRegionExpansion covers the operation without three more control planes
@@ -164,6 +164,7 @@ type guideRunner struct {
 
 func newGuideRunner(t *testing.T, h *sandboxHandle) *guideRunner {
 	t.Helper()
+	h.registerDeploymentName(t, "bank")
 	dir := t.TempDir()
 	manifests, err := os.ReadFile("testdata/adopt/one-cluster.yaml")
 	if err == nil {

@@ -13,11 +13,16 @@ var binaryPaths struct{ quorate, sandbox, kubectl, nslookup string }
 func TestMain(m *testing.M) {
 	binaryPaths.sandbox, binaryPaths.kubectl = os.Getenv("QUORATE_SANDBOX"), os.Getenv("QUORATE_KUBECTL")
 	if binaryPaths.sandbox == "" || binaryPaths.kubectl == "" || os.Getenv("QUORATE_CONTAINERS") == "" {
-		fmt.Println("skipped: tests with real containers need QUORATE_CONTAINERS, QUORATE_SANDBOX and QUORATE_KUBECTL; `make test` " +
-			"sets them")
-		os.Exit(0)
+		os.Exit(m.Run()) // each test reports that it is skipped
 	}
 	os.Exit(buildAndRunTests(m))
+}
+
+func skipUnlessConfigured(t *testing.T) {
+	t.Helper()
+	if binaryPaths.quorate == "" {
+		t.Skip("QUORATE_CONTAINERS, QUORATE_SANDBOX or QUORATE_KUBECTL is not set: run `make test-containers`")
+	}
 }
 
 // buildAndRunTests builds quorate statically, so that it also runs in a container image.

@@ -36,6 +36,7 @@ func TestLearnerPromotionWithAuthEnabled(t *testing.T) {
 
 // `status` names the corrupt member although no pod is ready, and the command that it prints recovers the cluster.
 func TestCorruptMemberIsReportedAndReplaced(t *testing.T) {
+	skipUnlessConfigured(t)
 	for i, version := range []string{"v3.6.16", "v3.7.3"} {
 		t.Run(version, func(t *testing.T) {
 			d := newEtcdDeployment(t, fmt.Sprint("corrupt", i), 2)

@@ -22,6 +22,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
 
+	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/planner/preflight"
 )
 
@@ -48,7 +49,12 @@ type sandboxStatus struct {
 // names and has no route out of the sandbox.
 func newNetworkDeployment(t *testing.T, name string, upFlags ...string) *networkDeployment {
 	t.Helper()
-	stopSharedSandbox() // two sandboxes overload a small machine
+	skipUnlessConfigured(t)
+	if variants.All {
+		stopSharedSandbox()
+	} else {
+		t.Parallel() // CI has one such test. It mostly waits, so it runs beside the shared sandbox's parallel tests.
+	}
 	sandbox := newContainerSandbox(name)
 	t.Cleanup(sandbox.stop)
 	assert.NilError(t, sandbox.startClusters(upFlags...))

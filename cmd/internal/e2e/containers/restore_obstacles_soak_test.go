@@ -21,6 +21,7 @@ const autopilotRule = `!object.spec.?affinity.?podAntiAffinity.?requiredDuringSc
 // etcd 3.5 runs under Autopilot's rule, on PVs that bind regardless of the pod's node. It is backed up, recovered from one region, and
 // restored into new clusters. The recovery first meets a denied pod and a missing image, and stops nothing.
 func TestRecoveryObstacles(t *testing.T) {
+	skipUnlessConfigured(t)
 	stopSharedSandbox()
 	f := newContainerSandbox("obstacles")
 	t.Cleanup(func() { f.mustRunSandboxCLI(t, "down") })

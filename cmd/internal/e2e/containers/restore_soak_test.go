@@ -162,6 +162,7 @@ func (d *etcdDeployment) restartSurvivorWith(patch string) {
 
 // A 2 GiB snapshot from etcdctl is restored into an empty cluster and backed up again. quorate's memory does not depend on its size.
 func TestLargeSnapshotInConstantMemory(t *testing.T) {
+	skipUnlessConfigured(t)
 	const size, memoryLimit = 2 << 30, 150_000_000
 	file, keys := writeSnapshotWithEtcdctl(t, size)
 	d := newEtcdDeployment(t, "bulky", 11)

@@ -41,6 +41,7 @@ var sandboxSingleton struct {
 // sharedSandbox starts the sandbox on first use.
 func sharedSandbox(t *testing.T) *containerSandbox {
 	t.Helper()
+	skipUnlessConfigured(t)
 	sandboxSingleton.once.Do(func() {
 		f := newContainerSandbox("real")
 		sandboxSingleton.sandbox, sandboxSingleton.err = f, f.startSharedClusters()
