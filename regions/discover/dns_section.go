@@ -59,9 +59,8 @@ func (b *proposalBuilder) writeInClusterDNS(w *yamlWriter) {
 func (b *proposalBuilder) imagePushCommands() []string {
 	server, forwarder := b.dnsServerImages()
 	return []string{
-		"make dist PLATFORMS='linux/amd64 linux/arm64'",
-		fmt.Sprintf("skopeo copy --all oci-archive:$(ls dist/quorate-*-image.tar) docker://%s", toPrintableLine(server)),
-		fmt.Sprintf("skopeo copy --all docker://coredns/coredns:%s docker://%s", strings.TrimPrefix(coreDNSVersion, "v"),
-			toPrintableLine(forwarder)),
+		"make image IMAGE=" + toPrintableLine(server),
+		fmt.Sprintf("make image IMAGE=%s COPY_FROM=coredns/coredns:%s", toPrintableLine(forwarder),
+			strings.TrimPrefix(coreDNSVersion, "v")),
 	}
 }

@@ -45,8 +45,8 @@ func (s cronJobOptions) validate() error {
 		problems = multierror.Append(problems, fmt.Errorf("--cron: %w", err))
 	}
 	if s.image == "" {
-		problems = multierror.Append(problems, errors.New("--image is required. Build the quorate image with `make dist`, push it to "+
-			"your registry, and pass its name to --image"))
+		problems = multierror.Append(problems, errors.New("--image is required. Build and push the quorate image with "+
+			"`make image IMAGE=REGISTRY/quorate:TAG`, and pass its name to --image"))
 	} else if _, err := reference.ParseNormalizedNamed(s.image); err != nil {
 		problems = multierror.Append(problems, fmt.Errorf("--image %q: %w", s.image, err))
 	}
