@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -31,8 +32,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Version is set at link time.
-var Version = "devel" //nolint:gochecknoglobals // the linker writes it (-X)
+// Version is set at link time, or else by Main from the build information.
+var Version = unknownVersion //nolint:gochecknoglobals // the linker writes it (-X)
 
 // process holds a command's standard streams, environment, signals, clock and source of randomness.
 type process struct {
@@ -61,6 +62,9 @@ type process struct {
 func Main() int {
 	if len(os.Args) > 1 && os.Args[1] == podtools.Name { // its streams are binary, and it reads no settings
 		return podtools.Main(os.Args[2:], os.Stdin, os.Stdout, os.Stderr)
+	}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		Version = resolveVersion(Version, info)
 	}
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

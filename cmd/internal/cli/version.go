@@ -4,11 +4,24 @@ import (
 	"encoding/json"
 	"fmt"
 	"runtime"
+	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/planner"
 )
+
+const unknownVersion = "devel"
+
+// resolveVersion prefers the linker's version to the module version, which `go install` derives from the git tag or commit. init uses the
+// version as an image tag, which cannot contain the plus sign of Go's "+dirty".
+func resolveVersion(linked string, info *debug.BuildInfo) string {
+	if linked != unknownVersion || !strings.HasPrefix(info.Main.Version, "v") {
+		return linked
+	}
+	return strings.ReplaceAll(info.Main.Version, "+", "-")
+}
 
 // versionLine is what `quorate version` and `quorate --version` print.
 func versionLine() string {
