@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
 	"time"
 
 	mdns "github.com/miekg/dns"
@@ -127,6 +128,10 @@ func (r *udpListener) answerDatagram(dst, query []byte, from net.Addr, now uint3
 
 // sendReplies skips replies that cannot be sent; the client will retry.
 func (r *udpListener) sendReplies(count int) {
+	if runtime.GOOS != "linux" {
+		r.sendUnbatched(count)
+		return
+	}
 	for rest := r.out[:count]; len(rest) > 0; {
 		n, err := r.packets.WriteBatch(rest, 0)
 		if err != nil {
@@ -134,6 +139,16 @@ func (r *udpListener) sendReplies(count int) {
 			n = max(n, 1)
 		}
 		rest = rest[n:]
+	}
+}
+
+// sendUnbatched lets the kernel choose the source address. On macOS, setting it unbinds the socket, and a dual-stack socket rejects the
+// IPv4 socket addresses that WriteBatch passes.
+func (r *udpListener) sendUnbatched(count int) {
+	for i := range count {
+		if _, err := r.conn.WriteTo(r.out[i].Buffers[0], r.out[i].Addr); err != nil {
+			r.log.Debug("failed to send DNS response", "to", r.out[i].Addr, "error", err)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package serve_test
 
 import (
 	"net"
+	"runtime"
 	"testing"
 	"time"
 
@@ -12,9 +13,13 @@ import (
 
 // By default the kernel picks the source address by route, and clients ignore replies from another address.
 func TestWildcardListenerRepliesFromQueriedAddress(t *testing.T) {
+	ipv4 := []string{"127.0.0.1"}
+	if runtime.GOOS == "linux" { // other systems assign only one IPv4 address to the loopback interface
+		ipv4 = append(ipv4, "127.0.0.2")
+	}
 	for listen, hosts := range map[string][]string{
-		"0.0.0.0:0": {"127.0.0.1", "127.0.0.2"},
-		"[::]:0":    {"127.0.0.1", "127.0.0.2", "::1"},
+		"0.0.0.0:0": ipv4,
+		"[::]:0":    append([]string{"::1"}, ipv4...),
 	} {
 		t.Run(listen, func(t *testing.T) {
 			_, address := startServerAt(t, listen, serve.Config{Topology: bankTopology()})
