@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -118,6 +119,16 @@ func loadPublicPackages(t *testing.T, dir string) []*types.Package {
 		assert.NilError(t, err)
 		return strings.Split(strings.TrimSpace(string(out)), "\n")
 	}
+	// Go's test cache does not see the files that `go list` reads. Listing a directory makes the result depend on all its entries.
+	for _, line := range goList("-f", "{{.Dir}}\t{{.Module.Dir}}", "./...") {
+		source, root, _ := strings.Cut(line, "\t")
+		for ; len(source) > len(root); source = filepath.Dir(source) {
+			_, err := os.ReadDir(source)
+			assert.NilError(t, err)
+		}
+	}
+	_, err := os.Stat(filepath.Join(dir, "go.mod"))
+	assert.NilError(t, err)
 	paths := slices.DeleteFunc(goList("./..."), func(path string) bool { return !isPublic(path) })
 	exportFiles := map[string]string{}
 	for _, line := range goList(append([]string{"-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...) {

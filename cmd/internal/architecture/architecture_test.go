@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path"
 	"slices"
@@ -28,7 +27,7 @@ func scanProductFiles(t *testing.T) []sourceFile {
 }
 
 // scanRepoOnce parses the repository for all tests, which must not modify the result.
-var scanRepoOnce = sync.OnceValues(func() ([]sourceFile, error) { return scanGoFiles(os.DirFS(repoRoot)) })
+var scanRepoOnce = sync.OnceValues(func() ([]sourceFile, error) { return scanGoFiles(repoFS{}) })
 
 // mustScanRepo returns the repository's Go files that keep accepts.
 func mustScanRepo(t *testing.T, keep func(file string) bool) []sourceFile {

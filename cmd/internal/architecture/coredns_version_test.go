@@ -2,7 +2,6 @@ package architecture
 
 import (
 	"io/fs"
-	"os"
 	"path"
 	"regexp"
 	"strings"
@@ -20,7 +19,7 @@ var coreDNSVersionPattern = regexp.MustCompile(`(?i)\bcoredns[:@ ]v?(1\.[0-9]+\.
 // Users copy versions from manifests, examples and guides, and then run them for years.
 func TestNoVulnerableCoreDNSVersions(t *testing.T) {
 	found := 0
-	err := fs.WalkDir(os.DirFS(repoRoot), ".", func(file string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(repoFS{}, ".", func(file string, entry fs.DirEntry, err error) error {
 		switch name := path.Base(file); {
 		case err != nil:
 			return err
@@ -29,7 +28,7 @@ func TestNoVulnerableCoreDNSVersions(t *testing.T) {
 		case entry.IsDir() || !strings.Contains(".go .md .mod .yaml .txtar .golden", path.Ext(name)) || path.Ext(name) == "":
 			return nil
 		}
-		data, err := fs.ReadFile(os.DirFS(repoRoot), file)
+		data, err := fs.ReadFile(repoFS{}, file)
 		for _, match := range coreDNSVersionPattern.FindAllSubmatch(data, -1) {
 			found++
 			if version := "v" + string(match[1]); semver.Compare(version, minCoreDNSVersion) < 0 {

@@ -23,7 +23,7 @@ var (
 // readMarkdownFiles returns the text of every Markdown file by path, without fenced code blocks.
 func readMarkdownFiles(t *testing.T) map[string]string {
 	t.Helper()
-	root, found, skipped := os.DirFS("../../.."), map[string]string{}, []string{"bin", "dist", "testdata"}
+	root, found, skipped := repoFS{}, map[string]string{}, []string{"bin", "dist", "testdata"}
 	err := fs.WalkDir(root, ".", func(file string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -115,7 +115,7 @@ func TestReadmeListsAllGuides(t *testing.T) {
 }
 
 func TestRefusalCodesAreDocumented(t *testing.T) {
-	root := os.DirFS("../../..")
+	root := repoFS{}
 	page, err := fs.ReadFile(root, "docs/reference/refusals.md")
 	if err != nil {
 		t.Fatal(err)

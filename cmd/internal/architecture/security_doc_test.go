@@ -2,7 +2,6 @@ package architecture
 
 import (
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,7 +13,7 @@ import (
 // Each row of the table in SECURITY.md names the tests that cover it.
 func TestSecurityDocNamesExistingTests(t *testing.T) {
 	t.Parallel()
-	root := os.DirFS("../../..")
+	root := repoFS{}
 	page, err := fs.ReadFile(root, "SECURITY.md")
 	assert.NilError(t, err)
 	missing := map[string]bool{}

@@ -21,7 +21,9 @@ import (
 // TestOutputMatchesReleasedVersion compares the current output with that of commit 94c3d5b9 (see testdata/released/README.md).
 func TestOutputMatchesReleasedVersion(t *testing.T) {
 	t.Parallel()
-	topologies, err := filepath.Glob("testdata/released/*.yaml")
+	dir := t.TempDir() // loading a topology in place looks for .git, whose modification time then invalidates Go's test cache
+	assert.NilError(t, os.CopyFS(dir, os.DirFS("testdata/released")))
+	topologies, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	assert.NilError(t, err)
 	assert.Assert(t, len(topologies) > 0)
 	for _, file := range topologies {

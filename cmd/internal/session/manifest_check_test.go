@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -318,7 +319,7 @@ func TestExamplesAndReleasedTopologiesHaveNoManifestWarnings(t *testing.T) {
 	released, _ := filepath.Glob("../cli/testdata/released/*.yaml")
 	assert.Assert(t, len(examples) > 0 && len(profiles) > 0 && len(released) > 0)
 	for _, file := range slices.Concat(examples, profiles, released) {
-		d, err := (&Session{File: file}).LoadDeployment(t.Context())
+		d, err := (&Session{File: filepath.Join(copyOutOfWorkTree(t, filepath.Dir(file)), filepath.Base(file))}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
 		assert.Check(t, len(d.findings) == 0, "%s: %v", file, d.findings)
 		if !slices.Contains(released, file) {
@@ -326,4 +327,13 @@ func TestExamplesAndReleasedTopologiesHaveNoManifestWarnings(t *testing.T) {
 			assert.Check(t, len(warnings) == 0, "%s: %v", file, warnings)
 		}
 	}
+}
+
+// copyOutOfWorkTree copies a directory of the repository to a temporary one. Loading a topology in place looks for .git, whose
+// modification time then invalidates Go's test cache.
+func copyOutOfWorkTree(t *testing.T, dir string) string {
+	t.Helper()
+	copied := t.TempDir()
+	assert.NilError(t, os.CopyFS(copied, os.DirFS(dir)))
+	return copied
 }

@@ -156,7 +156,7 @@ func TestEnsureLightReusesFullControlPlane(t *testing.T) {
 
 // A package that the Makefile and the sandbox compile with different flags is compiled twice, and so is every package that imports it.
 func TestInliningFlagsMatchMakefile(t *testing.T) {
-	makefile, err := os.ReadFile(filepath.Join("..", "..", "..", "..", "Makefile"))
+	makefile, err := os.ReadFile("testdata/Makefile") // a symlink, because Go's test cache ignores paths outside the module
 	if err != nil {
 		t.Fatal(err)
 	}

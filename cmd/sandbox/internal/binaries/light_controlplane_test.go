@@ -1,6 +1,7 @@
 package binaries
 
 import (
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -9,6 +10,12 @@ import (
 
 func TestLightControlPlaneHasRequiredControllersAndFewerPackages(t *testing.T) {
 	const pkg = "quorate.dev/quorate/cmd/sandbox/controlplane"
+	// Go's test cache does not see the files that `go list` reads. Listing a directory makes the result depend on all its entries.
+	for _, dir := range []string{"../../controlplane", "../../controlplane/light"} {
+		if _, err := os.ReadDir(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
 	out, err := exec.Command("go", "list", "-f", `{{join .Deps " "}}`, "-tags", "controlplane", pkg+"/light", pkg).Output()
 	if err != nil {
 		t.Fatalf("list the packages of the control planes: %v", err)
