@@ -216,9 +216,9 @@ func TestDeletedFilesAreRestored(t *testing.T) {
 }
 
 func TestChecksumFilePassesSha256sum(t *testing.T) {
-	sha256sum, err := exec.LookPath("sha256sum")
-	if err != nil {
-		t.Skip("sha256sum is not installed")
+	sha256sum := "shasum" // macOS has it; it infers the algorithm from the length of the checksums
+	if _, err := exec.LookPath(sha256sum); err != nil {
+		sha256sum = "sha256sum"
 	}
 	dir := t.TempDir()
 	mustWriteTree(t, dir, initialFiles)

@@ -111,8 +111,8 @@ func FuzzReadAnswers(f *testing.F) {
 // This runs the real script with bash.
 func TestReplicaProbeCommand(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("bash"); err != nil {
-		t.Fatal("this test needs bash, as `make` does")
+	if _, err := exec.LookPath("getent"); err != nil {
+		t.Skip("the script runs only in Linux images, and needs their getent, timeout and date")
 	}
 	open, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -79,7 +80,8 @@ type transcriptKey struct{}
 func assertExitAndRecordStderr(ts *testscript.TestScript, neg bool, args []string) {
 	subprocess.AssertExitCode(ts, neg, args)
 	log := ts.Value(transcriptKey{}).(*strings.Builder)
-	paths := strings.NewReplacer(ts.Getenv("WORK"), "$WORK", ts.Getenv("EXAMPLE"), "$EXAMPLE")
+	paths := strings.NewReplacer(ts.Getenv("WORK"), "$WORK", ts.Getenv("EXAMPLE"), "$EXAMPLE",
+		syscall.EADDRNOTAVAIL.Error(), "cannot assign requested address") // macOS words it differently
 	fmt.Fprintf(log, "$ %s\n", paths.Replace(strings.Join(args[1:], " ")))
 	for line := range strings.Lines(ts.ReadFile("stderr")) {
 		// Log lines contain timestamps, and "waiting for" messages appear only on a slow machine.

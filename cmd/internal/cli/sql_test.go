@@ -104,7 +104,9 @@ func TestSQLAttachesAndRestoresTerminal(t *testing.T) {
 	t.Parallel()
 	api := &execAPIServer{emptyAPIServer: emptyAPIServer{"use1", "us", "v1.34.2"}, readyPod: "bank-1"}
 	call := api.quorateCommand(t, "cockroachdb", "sql")
-	shell := exec.Command("sh", "-c", `before=$(stty -g); "$@"; echo "exit $?"; [ "$before" = "$(stty -g)" ] && echo restored`, "sh")
+	// The macOS kernel sets the state flag PENDIN, 0x20000000, when a terminal leaves raw mode.
+	shell := exec.Command("sh", "-c", `modes() { stty -g | sed 's/lflag=20000*/lflag=/'; }
+		before=$(modes); "$@"; echo "exit $?"; [ "$before" = "$(modes)" ] && echo restored`, "sh")
 	shell.Args, shell.Env = append(shell.Args, call.Args...), call.Env
 	p := subprocess.StartOnTerminal(t, shell, "")
 	p.WaitForOutput(t, "", "ready> ")
