@@ -5,7 +5,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -25,18 +24,6 @@ func (d *testDeployment) isTokenValidIn(token []byte, cluster string) bool {
 		d.t.Fatal(err)
 	}
 	return review.Status.Authenticated
-}
-
-// useAlternateDNSServiceIPs avoids a conflict with the DNS servers of another deployment in the same clusters.
-func (d *testDeployment) useAlternateDNSServiceIPs() {
-	d.t.Helper()
-	data, err := os.ReadFile(d.topologyPath())
-	if err == nil {
-		err = os.WriteFile(d.topologyPath(), []byte(strings.ReplaceAll(string(data), ".53]", ".54]")), 0o600)
-	}
-	if err != nil {
-		d.t.Fatal(err)
-	}
 }
 
 // parseCredentialActions converts the JSON output of `dns credentials` to sorted "cluster watched-cluster: action" lines.
@@ -61,8 +48,7 @@ func TestRevokeDNSCredentialsOfOneCluster(t *testing.T) {
 	t.Parallel()
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "leaked")
 	d.writeTopology(func(*topologySettings) {})
-	d.enableInClusterDNS()
-	d.useAlternateDNSServiceIPs()
+	d.enableInClusterDNS(61)
 	d.expectExit(0, "apply", "--auto-approve")
 	stolen := d.credentialsSecret("use1").Data[regions.CredentialsTokenKey("usw1")]
 	others := d.credentialsSecret("euw1").Data[regions.CredentialsTokenKey("usw1")]

@@ -18,8 +18,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// enableInClusterDNS edits the topology to run a DNS server in every cluster, at a free address of the Service CIDR.
-func (d *testDeployment) enableInClusterDNS() {
+// enableInClusterDNS edits the topology to run a DNS server in every cluster. The last byte of its Service IP must be unique in the
+// sandbox. The guides use 53 and the next free addresses, as `quorate init` does.
+func (d *testDeployment) enableInClusterDNS(lastByte byte) {
 	d.t.Helper()
 	data, err := os.ReadFile(d.topologyPath())
 	if err != nil {
@@ -32,7 +33,7 @@ func (d *testDeployment) enableInClusterDNS() {
 		if err != nil {
 			d.t.Fatal(err)
 		}
-		server := strings.TrimSuffix(first.Spec.ClusterIP, ".1") + ".53"
+		server := fmt.Sprintf("%s.%d", strings.TrimSuffix(first.Spec.ClusterIP, ".1"), lastByte)
 		text = strings.Replace(text, "{name: "+cluster+", ", fmt.Sprintf("{name: %s, dnsServers: [%s], podCIDRs: [10.%d.0.0/16], ", cluster,
 			server, 64+i), 1)
 	}
@@ -105,7 +106,7 @@ func TestDNSTokensAreStoredOnlyInSecrets(t *testing.T) {
 	t.Parallel()
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "tokens")
 	d.writeTopology(func(*topologySettings) {})
-	d.enableInClusterDNS()
+	d.enableInClusterDNS(60)
 	outputs := map[string]commandResult{"early": d.expectExit(1, "dns", "credentials")}
 	outputs["plan"] = d.expectExit(0, "plan", "--output", "json")
 	plan, err := planner.Decode([]byte(outputs["plan"].stdout))

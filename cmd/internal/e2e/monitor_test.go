@@ -95,7 +95,7 @@ func (d *testDeployment) expectSurvivalCheck(code int, result string) {
 func (d *testDeployment) startMonitorWithMinimalRole(root string) runningMonitor {
 	d.t.Helper()
 	mounted, applied := filepath.Join(root, "topology", "topology.yaml"), mustReadFile(d.t, d.topologyPath())
-	d.enableInClusterDNS()
+	d.enableInClusterDNS(62)
 	printed := d.grantRBACMode("monitor", monitorUser)
 	proxied, usage := d.sandbox.impersonateUser(d.t, monitorUser)
 	projectFile(d.t, mounted, applied)

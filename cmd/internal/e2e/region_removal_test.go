@@ -20,10 +20,10 @@ func (d *testDeployment) writeTopologyWithEurope(includeEurope bool) {
 	d.writeTopology(func(s *topologySettings) {
 		s.TLS, s.Replicas = "builtin", map[string]int{"usw1": 2, "use1": 1, "euw1": 1}
 	})
-	d.enableInClusterDNS()
+	d.enableInClusterDNS(63)
 	data, err := os.ReadFile(d.topologyPath())
 	assert.NilError(d.t, err)
-	text := strings.NewReplacer("failure: region, voters: 5", "failure: node, voters: 3", ".53]", ".57]").Replace(string(data))
+	text := strings.Replace(string(data), "failure: region, voters: 5", "failure: node, voters: 3", 1)
 	if !includeEurope {
 		text, _, _ = strings.Cut(strings.Replace(text, ", europe-west1]", "]", 1), "    - name: europe-west1")
 	}
