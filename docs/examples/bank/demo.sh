@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Demonstrates quorate on a local sandbox with three real Kubernetes control planes. The script validates the
-# topology and simulates the rollout while Kubernetes is built in the background (first run only). It then
-# installs a simulated CockroachDB and upgrades it.
+# Demonstrates quorate on a local sandbox with three real Kubernetes control planes. The script builds quorate,
+# validates the topology and simulates the rollout. It then installs a simulated CockroachDB and upgrades it.
+# Kubernetes comes from $CONTROL_PLANE_DIR, the cache or conda-forge, and is compiled only as a last resort.
 #
 #   demo.sh up     run the demo and leave the sandbox running
 #   demo.sh down   stop the sandbox and delete its files
@@ -13,11 +13,12 @@ bin=${BIN:-$root/bin}
 work=$bin/demo
 sandbox=$bin/sandbox
 log=$bin/demo-build.log
+selection=$bin/demo-binaries
 export PATH=$bin:$PATH
 
 if [[ ${1:-up} == down ]]; then
   "$sandbox" down --name demo
-  rm -rf "$work" "$log"
+  rm -rf "$work" "$log" "$selection"
   exit
 fi
 
@@ -30,41 +31,63 @@ told() {
   run "$@" 2>&1 | awk '!/^ *[0-9:]+ +[0-9]+\/[0-9]+ / || /✓/ { print; fflush() }'
 }
 
-# The build runs in its own process group, so that an interrupt also reaches the compilers, which then
-# remove their temporary files.
-builder=
-end_builder() {
-  if [[ -n $builder ]] && kill -INT -- "-$builder" 2>/dev/null; then wait "$builder" || true; fi
+# Each background job has its own process group, so that an interrupt also reaches the compilers and the
+# download, which then remove their temporary files.
+background() {
+  set -m
+  "$@" >>"$log" 2>&1 </dev/null &
+  set +m
 }
-trap end_builder EXIT
+stop_jobs() {
+  local job
+  for job in $(jobs -p); do kill -INT -- "-$job" 2>/dev/null || true; done
+  wait
+}
+trap stop_jobs EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-build() {
-  echo 'sandbox: building bin/sandbox (one or two minutes the first time)'
-  nice make --no-print-directory -s -C "$root" build-sandbox
-  nice "$sandbox" build --light
-}
-set -m
-build >"$log" 2>&1 </dev/null &
-builder=$!
-set +m
-
-# built waits for the background build and prints its latest log line once a second, if it has changed.
-built() {
-  local line shown=
-  while kill -0 "$builder" 2>/dev/null; do
-    line=$(grep -v '^go: downloading' "$log" | tail -n 1 || true)
-    if [[ $line != "$shown" ]]; then printf '%s\n' "$line"; shown=$line; fi
-    sleep 1
+# follow prints the new lines of the log until a background job exits, and returns the job's exit code.
+shown=0
+follow() {
+  local running=true lines
+  while $running; do
+    if kill -0 "$1" 2>/dev/null; then sleep 0.5; else running=false; fi
+    lines=$(($(wc -l <"$log")))
+    awk -v from="$shown" -v to="$lines" 'NR > from && NR <= to && !/^go: downloading/' "$log"
+    shown=$lines
   done
-  if ! wait "$builder"; then
-    builder=
-    printf '\nFailed to build the sandbox:\n\n'; tail -n 30 "$log"
-    exit 1
-  fi
-  builder=
+  wait "$1"
 }
+
+# select_binaries writes "VERSION DIRECTORY" to $selection, or nothing to select the source build.
+selector=("$bin/prebuilt" -sources "$root/cmd/sandbox" -dir "${CONTROL_PLANE_DIR:-}")
+caller=$PWD
+select_binaries() { (cd "$caller" && exec "${selector[@]}" >"$selection"); }
+download_modules() { go -C "$root/cmd/sandbox" list -deps . >/dev/null; }
+build() { make --no-print-directory -s -C "$root" "$1"; }
+
+start_clusters() {
+  "$sandbox" down --name demo 2>/dev/null # remove the sandbox of a previous demo or attempt
+  run sandbox up --name demo "$@" --network-policies \
+    --cluster usw1=us-west1 \
+    --cluster use1=us-east1:us-east1-b,us-east1-c,us-east1-d \
+    --cluster euw1=europe-west1:europe-west1-b,europe-west1-c,europe-west1-d
+}
+
+mkdir -p "$bin"
+: >"$log"
+
+# Downloads run while quorate compiles. The builds run in sequence, because they share most of their packages.
+say "Build quorate (a few minutes the first time)"
+go -C "$root/cmd/sandbox" build -o "$bin/prebuilt" ./prebuilt
+background select_binaries
+selecting=$!
+background download_modules
+build build-quorate
+echo 'sandbox: building bin/sandbox (about a minute the first time)' >>"$log"
+background build build-sandbox
+building=$!
 
 rm -rf "$work"
 mkdir -p "$work"
@@ -78,12 +101,24 @@ say "Simulate the rollout (no cluster required)"
 run quorate rehearse
 
 say "Start three local Kubernetes clusters, one for each region"
-built
-"$sandbox" down --name demo 2>/dev/null # remove the sandbox of a previous demo
-run sandbox up --name demo --light --network-policies \
-  --cluster usw1=us-west1 \
-  --cluster use1=us-east1:us-east1-b,us-east1-c,us-east1-d \
-  --cluster euw1=europe-west1:europe-west1-b,europe-west1-c,europe-west1-d
+follow "$building"
+follow "$selecting" || : >"$selection"
+while read -r version binaries <"$selection" && ! start_clusters --binaries "$binaries" --timeout 2m; do
+  echo "sandbox: the control plane in $binaries did not start; trying the next source"
+  if kubeconfig=$("$sandbox" kubeconfig --name demo) && cp -R "${kubeconfig%/*}/places/usw1/logs" "$work/"; then
+    echo "sandbox: the logs of usw1 were copied to $work/logs"
+  fi 2>/dev/null
+  "$sandbox" down --name demo
+  selector+=(-failed "$binaries")
+  select_binaries || : >"$selection"
+done
+case $version in
+  '') start_clusters --light ;;
+  v1.29.* | v1.3[0-4].*)
+    echo 'Before Kubernetes 1.35, quorate needs one StatefulSet per availability zone. Adding to topology.yaml:'
+    echo '  locality: {zone: statefulSetPerZone}' | tee -a topology.yaml
+    ;;
+esac
 "$sandbox" db set --name demo --under-replicated-for 200ms >/dev/null # re-replicate faster than a real database
 KUBECONFIG=$("$sandbox" kubeconfig --name demo)
 export KUBECONFIG XDG_STATE_HOME=$work/state

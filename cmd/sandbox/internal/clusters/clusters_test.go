@@ -206,3 +206,37 @@ func TestWaitForControllerManagerRequiresRecreatedConfigMap(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitForSchedulerRequiresNewDecision(t *testing.T) {
+	decided := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: "scheduler-check", Namespace: metav1.NamespaceDefault},
+		Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled}}},
+	}
+	for _, works := range []bool{true, false} {
+		ctx, cancel := context.WithCancel(t.Context())
+		client := fake.NewClientset(decided.DeepCopy())
+		client.PrependReactor("get", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+			cancel()
+			return works, decided, nil
+		})
+		if err := waitForScheduler(ctx, client, "usw1"); (err == nil) != works {
+			t.Errorf("the scheduler works: %t, got %v", works, err)
+		}
+		cancel()
+	}
+}
+
+func TestZoneLabelGateIsSetOnlyWhereNeeded(t *testing.T) {
+	for _, tt := range []struct{ version, gates, want string }{
+		{"v1.34.3", "", "PodTopologyLabelsAdmission=true"},
+		{"v1.34.3", "A=false", "PodTopologyLabelsAdmission=true,A=false"},
+		{"v1.29.15", "", ""},
+		{"v1.35.0", "A=false", "A=false"},
+	} {
+		spec := newTestSpec()
+		spec.PrebuiltVersion, spec.FeatureGates = tt.version, tt.gates
+		if plane, err := newTestManager(t).controlPlaneConfig(spec, spec.Clusters[0]); err != nil || plane.FeatureGates != tt.want {
+			t.Errorf("%v: got %q, %v", tt, plane.FeatureGates, err)
+		}
+	}
+}

@@ -45,7 +45,7 @@ func (m Manager) controlPlaneConfig(spec *state.Spec, cluster state.Cluster) (ku
 	}
 	return kubernetes.ControlPlane{
 		Cluster: cluster.Name, Binaries: m.Binaries, Dir: m.Dir.HostDir(cluster.Name), CredentialsDir: m.Dir.CredentialsDir(cluster.Name),
-		APIServerURL: apiServerURL(cluster), ServiceCIDRs: cluster.ServiceCIDR, FeatureGates: spec.FeatureGates,
+		APIServerURL: apiServerURL(cluster), ServiceCIDRs: cluster.ServiceCIDR, FeatureGates: featureGates(spec),
 		EtcdClientURL: fmt.Sprintf("http://%s:%d", loopbackIP, cluster.Ports.Etcd),
 		EtcdPeerURL:   fmt.Sprintf("http://%s:%d", loopbackIP, cluster.Ports.EtcdPeer),
 		APIServerFlags: []string{
@@ -64,6 +64,15 @@ func (m Manager) controlPlaneConfig(spec *state.Spec, cluster state.Cluster) (ku
 		},
 		SchedulerFlags: []string{fmt.Sprintf("--secure-port=%d", cluster.Ports.Scheduler)},
 	}, nil
+}
+
+// featureGates makes Kubernetes 1.34 copy zone labels from nodes to pods, as later versions do by default (KEP-4742). The user's gates come
+// last, so they take precedence.
+func featureGates(spec *state.Spec) string {
+	if !strings.HasPrefix(spec.PrebuiltVersion, "v1.34.") {
+		return spec.FeatureGates
+	}
+	return strings.TrimSuffix("PodTopologyLabelsAdmission=true,"+spec.FeatureGates, ",")
 }
 
 // writeControlPlaneFiles writes the configuration files, and creates the control plane and kubelet certificates if they do not exist.
@@ -93,6 +102,7 @@ func (m Manager) startComponent(cluster string, process kubernetes.ComponentProc
 	}
 	defer func() { _ = log.Close() }()
 	cmd := exec.Command(process.Args[0], process.Args[1:]...)
+	cmd.Args[0] = process.Name // in the output of ps, a path with spaces would hide the name
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = m.Dir.HostDir(cluster), componentEnv(), log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {

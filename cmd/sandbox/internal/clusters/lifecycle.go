@@ -80,6 +80,9 @@ func (m Manager) ensureClusterRunning(ctx context.Context, spec *state.Spec, clu
 		close(serving)
 		err = provisionCluster(ctx, client, spec.Name, cluster)
 	}
+	if err == nil && spec.PrebuiltVersion != "" { // a compiled scheduler is known to work
+		err = waitForScheduler(ctx, client, cluster.Name)
+	}
 	stop(nil)
 	return action, errors.Join(<-supervisorErr, err)
 }

@@ -212,6 +212,29 @@ func waitForControllerManager(ctx context.Context, client kubernetes.Interface, 
 	return nil
 }
 
+// waitForScheduler creates a pod that matches no node, and waits for kube-scheduler to mark it as unschedulable.
+func waitForScheduler(ctx context.Context, client kubernetes.Interface, cluster string) error {
+	const name = "scheduler-check"
+	pods := client.CoreV1().Pods(metav1.NamespaceDefault)
+	_ = pods.Delete(ctx, name, metav1.DeleteOptions{}) // left by an interrupted command; Create fails if it remains
+	_, err := pods.Create(ctx, &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Spec: corev1.PodSpec{
+			NodeSelector: map[string]string{corev1.LabelHostname: name}, Containers: []corev1.Container{{Name: name, Image: name}},
+		},
+	}, metav1.CreateOptions{})
+	if err == nil {
+		err = wait.PollUntilContextCancel(ctx, readinessPollInterval, true, func(ctx context.Context) (bool, error) {
+			pod, err := pods.Get(ctx, name, metav1.GetOptions{})
+			return err == nil && len(pod.Status.Conditions) > 0, nil
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("cluster %s is not ready: kube-scheduler has not processed pod %s: %w", cluster, name, err)
+	}
+	return pods.Delete(ctx, name, metav1.DeleteOptions{})
+}
+
 // IsNodeReady reports whether the node is Ready and has no not-ready or unreachable taint.
 func IsNodeReady(node *corev1.Node) bool {
 	for _, taint := range node.Spec.Taints {

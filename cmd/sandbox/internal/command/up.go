@@ -34,6 +34,7 @@ type upFlags struct {
 	podNetwork      string
 	loadBalancer    string
 	light           bool
+	binariesDir     string
 	quorateBinary   string
 }
 
@@ -71,6 +72,8 @@ func (a *app) newUpCommand() *cobra.Command {
 		"metallb (with --runtime containers)")
 	cmd.Flags().BoolVar(&flags.light, "light", false, "use a smaller control plane that builds faster, for demos (no DaemonSets or "+
 		"autoscaling)")
+	cmd.Flags().StringVar(&flags.binariesDir, "binaries", "", "directory with etcd, kube-apiserver, kube-controller-manager and "+
+		"kube-scheduler to run instead of compiling them")
 	cmd.Flags().StringVar(&flags.quorateBinary, "quorate", "", "quorate binary to run as the in-cluster DNS server (default: quorate in "+
 		"the "+
 		"same directory as sandbox)")
@@ -122,7 +125,7 @@ func (f *upFlags) overrideConfigFile(request *state.UpRequest) {
 
 func (f *upFlags) hasExplicitConfig() bool {
 	return f.config != "" || len(f.clusters) > 0 || len(f.regions) > 0 || f.kubernetes != "" || f.featureGates != "" || f.nodes != 0 ||
-		f.quorateBinary != "" || f.networkPolicies || f.dualStack || f.podNetwork != "" || f.loadBalancer != ""
+		f.quorateBinary != "" || f.networkPolicies || f.dualStack || f.podNetwork != "" || f.loadBalancer != "" || f.binariesDir != ""
 }
 
 // runUp builds the binaries, saves the sandbox's spec and starts all components.
@@ -135,11 +138,11 @@ func (a *app) runUp(ctx context.Context, flags *upFlags) error {
 	if err != nil {
 		return err
 	}
-	wanted.LightControlPlane = flags.light
+	wanted.LightControlPlane, wanted.BinariesDir = flags.light, flags.binariesDir
 	if wanted.QuorateBinary, err = resolveExecutablePath(flags.quorateBinary); err != nil {
 		return fmt.Errorf("--quorate: %w", err)
 	}
-	if err := validateBuildOptions(wanted); err != nil {
+	if err := errors.Join(validateBuildOptions(wanted), resolvePrebuilt(ctx, wanted)); err != nil {
 		return err
 	}
 	existing, err := a.dir.LoadSpec()
@@ -200,8 +203,27 @@ func validateBuildOptions(wanted *state.Spec) error {
 	return nil
 }
 
+// resolvePrebuilt checks the directory of --binaries, if any, and sets its absolute path and its version in wanted.
+func resolvePrebuilt(ctx context.Context, wanted *state.Spec) error {
+	if wanted.BinariesDir == "" {
+		return nil
+	}
+	if wanted.LightControlPlane || wanted.Kubernetes != "" || wanted.Runtime == state.RuntimeContainers {
+		return fmt.Errorf("--binaries cannot be combined with --light, --kubernetes or --runtime %s", state.RuntimeContainers)
+	}
+	prebuilt, err := binaries.InspectPrebuilt(ctx, wanted.BinariesDir)
+	if err != nil {
+		return fmt.Errorf("--binaries %s: %w\nOmit --binaries to compile the control plane", wanted.BinariesDir, err)
+	}
+	wanted.BinariesDir, wanted.PrebuiltVersion = prebuilt.Dir, prebuilt.Version
+	return nil
+}
+
 // ensureBinaries checks the runtime's prerequisites and builds any missing binaries. It sets wanted.MetalLBDir.
 func (a *app) ensureBinaries(ctx context.Context, wanted *state.Spec) (binaries.Set, error) {
+	if wanted.PrebuiltVersion != "" {
+		return binaries.Set{Dir: wanted.BinariesDir}, nil
+	}
 	if wanted.LightControlPlane {
 		return binaries.EnsureLightControlPlane(ctx, a.paths.Cache, a.sources, a.stderr)
 	}

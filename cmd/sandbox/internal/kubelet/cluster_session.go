@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
@@ -95,19 +94,21 @@ func probeAPIServer(ctx context.Context, client kubernetes.Interface, path strin
 func (s *clusterSession) watchUntilUnreachable(ctx context.Context, client kubernetes.Interface) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	factory := informers.NewSharedInformerFactory(client, informerResyncPeriod)
-	worker := newClusterWorker(s, client, factory)
+	informers := newInformerSet(client, informerResyncPeriod)
+	worker := newClusterWorker(s, client, informers)
 	defer worker.shutDownQueues()
 	var enforced *policyListers
 	if s.simulator.enforcePolicies {
 		enforced = worker.watchNetworkPolicies()
 	}
-	factory.StartWithContext(ctx)
+	informers.start(ctx)
 	if err := worker.waitForCacheSync(ctx); err != nil {
 		return err
 	}
-	core := factory.Core().V1()
-	s.setListers(objectListers{core.Pods().Lister(), core.Secrets().Lister(), core.Services().Lister()})
+	s.setListers(objectListers{
+		worker.podLister, corelisters.NewSecretLister(informers.secrets.GetIndexer()),
+		corelisters.NewServiceLister(informers.services.GetIndexer()),
+	})
 	s.mu.Lock()
 	s.policyListers = enforced
 	s.mu.Unlock()
@@ -128,7 +129,7 @@ func (s *clusterSession) watchUntilUnreachable(ctx context.Context, client kuber
 		}
 	}, apiProbeInterval)
 	err := context.Cause(ctx)
-	factory.Shutdown()
+	informers.running.Wait()
 	return err
 }
 
@@ -151,10 +152,11 @@ func (s *clusterSession) getPod(namespace, name string) (*corev1.Pod, error) {
 type clusterWorker struct {
 	session    *clusterSession
 	client     kubernetes.Interface
-	factory    informers.SharedInformerFactory
+	informers  *informerSet
 	podLister  corelisters.PodLister
 	nodeLister corelisters.NodeLister
 	pvcLister  corelisters.PersistentVolumeClaimLister
+	pvLister   corelisters.PersistentVolumeLister
 	podQueue   workqueue.TypedRateLimitingInterface[string]
 	pvcQueue   workqueue.TypedRateLimitingInterface[string]
 	pvQueue    workqueue.TypedRateLimitingInterface[string]
@@ -169,26 +171,26 @@ func newWorkQueue() workqueue.TypedRateLimitingInterface[string] {
 }
 
 // newClusterWorker creates the work queues and connects them to the informers.
-func newClusterWorker(s *clusterSession, client kubernetes.Interface, factory informers.SharedInformerFactory) *clusterWorker {
-	core := factory.Core().V1()
+func newClusterWorker(s *clusterSession, client kubernetes.Interface, informers *informerSet) *clusterWorker {
 	w := &clusterWorker{
-		session: s, client: client, factory: factory,
-		podLister: core.Pods().Lister(), nodeLister: core.Nodes().Lister(), pvcLister: core.PersistentVolumeClaims().Lister(),
-		podQueue: newWorkQueue(), pvcQueue: newWorkQueue(), pvQueue: newWorkQueue(), nodeQueue: newWorkQueue(),
+		session: s, client: client, informers: informers,
+		podLister:  corelisters.NewPodLister(informers.pods.GetIndexer()),
+		nodeLister: corelisters.NewNodeLister(informers.nodes.GetIndexer()),
+		pvcLister:  corelisters.NewPersistentVolumeClaimLister(informers.pvcs.GetIndexer()),
+		pvLister:   corelisters.NewPersistentVolumeLister(informers.pvs.GetIndexer()),
+		podQueue:   newWorkQueue(), pvcQueue: newWorkQueue(), pvQueue: newWorkQueue(), nodeQueue: newWorkQueue(),
 	}
-	w.addEventHandlers(core.Pods().Informer(), w.podQueue, func(object any) {
+	w.addEventHandlers(informers.pods, w.podQueue, func(object any) {
 		if pod, ok := object.(*corev1.Pod); ok {
 			s.simulator.handlePodDeleted(pod.UID)
 		}
 	})
-	// Services are needed to route queries to in-cluster DNS servers.
-	_ = core.Services().Informer()
-	_, _ = core.Secrets().Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
+	_, _ = informers.secrets.AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
 		AddFunc: w.enqueueDNSPodsForSecret, UpdateFunc: func(_, object any) { w.enqueueDNSPodsForSecret(object) },
 	})
-	w.addEventHandlers(core.PersistentVolumeClaims().Informer(), w.pvcQueue, func(any) { w.pruneDeletedObjects() })
-	w.addEventHandlers(core.PersistentVolumes().Informer(), w.pvQueue, func(any) { w.pruneDeletedObjects() })
-	w.addEventHandlers(core.Nodes().Informer(), w.nodeQueue, func(any) {})
+	w.addEventHandlers(informers.pvcs, w.pvcQueue, func(any) { w.pruneDeletedObjects() })
+	w.addEventHandlers(informers.pvs, w.pvQueue, func(any) { w.pruneDeletedObjects() })
+	w.addEventHandlers(informers.nodes, w.nodeQueue, func(any) {})
 	return w
 }
 
@@ -215,9 +217,9 @@ func (w *clusterWorker) addEventHandlers(informer cache.SharedIndexInformer, que
 
 // waitForCacheSync waits for the initial lists, then prunes objects that were deleted while the cluster was not watched.
 func (w *clusterWorker) waitForCacheSync(ctx context.Context) error {
-	for kind, synced := range w.factory.WaitForCacheSync(ctx.Done()) {
-		if !synced {
-			return fmt.Errorf("list %v: %w", kind, context.Cause(ctx))
+	for _, informer := range w.informers.all {
+		if !cache.WaitForCacheSync(ctx.Done(), informer.HasSynced) {
+			return fmt.Errorf("list the cluster's objects: %w", context.Cause(ctx))
 		}
 	}
 	w.pruneDeletedObjects()

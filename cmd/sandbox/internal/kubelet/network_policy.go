@@ -25,12 +25,12 @@ type policyListers struct {
 
 // watchNetworkPolicies starts watching NetworkPolicies, and re-evaluates connectivity whenever one changes.
 func (w *clusterWorker) watchNetworkPolicies() *policyListers {
-	informer := w.factory.Networking().V1().NetworkPolicies()
+	informer := w.informers.addNetworkPolicies()
 	changed := func(any) { w.session.simulator.reevaluateConnectivity() }
-	_, _ = informer.Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
+	_, _ = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
 		AddFunc: changed, UpdateFunc: func(_, object any) { changed(object) }, DeleteFunc: changed,
 	})
-	return &policyListers{w.podLister, informer.Lister()}
+	return &policyListers{w.podLister, networkinglisters.NewNetworkPolicyLister(informer.GetIndexer())}
 }
 
 // reevaluateConnectivity requeues the database pods whose readiness changed with their connectivity.

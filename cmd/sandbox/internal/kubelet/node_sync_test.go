@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes/fake"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
@@ -21,11 +20,11 @@ func TestSyncNodeReportsStatusAndHeartbeats(t *testing.T) {
 		}},
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "foreign"}},
 	)
-	factory := informers.NewSharedInformerFactory(client, 0)
+	informers := newInformerSet(client, 0)
 	s := newClusterSession(sim, state.Cluster{Name: "use1", Ports: state.Ports{Kubelet: 7}})
-	w := newClusterWorker(s, client, factory)
+	w := newClusterWorker(s, client, informers)
 	defer w.shutDownQueues()
-	store := factory.Core().V1().Nodes().Informer().GetStore()
+	store := informers.nodes.GetStore()
 	// syncAndGet syncs the current version of a node and returns its new status.
 	syncAndGet := func(name string) corev1.NodeStatus {
 		t.Helper()

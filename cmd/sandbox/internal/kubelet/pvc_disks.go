@@ -32,7 +32,7 @@ func (w *clusterWorker) existingDiskIDs() map[string]bool {
 	for _, claim := range claims {
 		disks[diskIDOfPV(claim.Spec.VolumeName)] = true
 	}
-	volumes, _ := w.factory.Core().V1().PersistentVolumes().Lister().List(labels.Everything())
+	volumes, _ := w.pvLister.List(labels.Everything())
 	for _, volume := range volumes {
 		if volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain {
 			disks[diskIDOfPV(volume.Name)] = true

@@ -101,7 +101,7 @@ func pvZoneAffinity(zone string) *corev1.VolumeNodeAffinity {
 
 // deleteReleasedPV deletes a sandbox PV if it is Released and its reclaim policy is Delete.
 func (w *clusterWorker) deleteReleasedPV(ctx context.Context, name string) error {
-	volume, err := w.factory.Core().V1().PersistentVolumes().Lister().Get(name)
+	volume, err := w.pvLister.Get(name)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}

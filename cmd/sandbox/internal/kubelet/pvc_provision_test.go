@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes/fake"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
@@ -21,11 +20,11 @@ func newTestWorker(t *testing.T, objects ...runtime.Object) *clusterWorker {
 	t.Helper()
 	sim, _ := newTestSimulator(t, t.TempDir())
 	client := fake.NewClientset(objects...)
-	factory := informers.NewSharedInformerFactory(client, 0)
-	w := newClusterWorker(newClusterSession(sim, state.Cluster{Name: "use1"}), client, factory)
+	informers := newInformerSet(client, 0)
+	w := newClusterWorker(newClusterSession(sim, state.Cluster{Name: "use1"}), client, informers)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	t.Cleanup(func() { cancel(); factory.Shutdown(); w.shutDownQueues() })
-	factory.StartWithContext(ctx)
+	t.Cleanup(func() { cancel(); informers.running.Wait(); w.shutDownQueues() })
+	informers.start(ctx)
 	if err := w.waitForCacheSync(ctx); err != nil {
 		t.Fatal(err)
 	}

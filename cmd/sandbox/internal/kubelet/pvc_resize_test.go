@@ -69,7 +69,7 @@ func TestSimulatedResizerBacksOff(t *testing.T) {
 		now = now.Add(resizerMaxBackoff)
 		claim, _ = resizeUntilStable(t, w, claim)
 	}
-	if err := w.factory.Core().V1().Pods().Informer().GetStore().Delete(newPodUsingPVC(claim, "a")); err != nil {
+	if err := w.informers.pods.GetStore().Delete(newPodUsingPVC(claim, "a")); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"50Gi", "100Gi"} {

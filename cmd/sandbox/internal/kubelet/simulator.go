@@ -80,8 +80,9 @@ func newSimulator(dir state.Dir, spec *state.Spec, log *slog.Logger) (*Simulator
 		return nil, err
 	}
 	sim := &Simulator{
-		sandbox: spec.Name, kubernetesVersion: cmp.Or(spec.Kubernetes, binaries.KubernetesVersion), dir: dir, log: log, now: time.Now,
-		settings: saved.Settings, world: saved.World, enforcePolicies: spec.NetworkPolicies,
+		sandbox: spec.Name, dir: dir, log: log, now: time.Now,
+		kubernetesVersion: cmp.Or(spec.PrebuiltVersion, spec.Kubernetes, binaries.KubernetesVersion),
+		settings:          saved.Settings, world: saved.World, enforcePolicies: spec.NetworkPolicies,
 		ipAllocators: map[string]*pods.IPAllocator{}, trackedPods: map[types.UID]*trackedPod{}, requeueFuncs: map[string]func(string){},
 		processes: &databaseProcesses{byPodUID: map[types.UID]*databaseProcess{}},
 	}

@@ -34,13 +34,13 @@ func (p Process) ExecutableName() string {
 // FindByArgsUnderDir returns the processes that have one of the executable names and an argument with a path under dir, sorted by PID.
 func FindByArgsUnderDir(dir string, names ...string) ([]Process, error) {
 	return findMatching(dir, func(process Process, prefix string) bool {
-		return slices.Contains(names, process.ExecutableName()) && anyArgContains(process.Args, prefix)
+		return slices.Contains(names, process.ExecutableName()) && strings.Contains(process.commandLine(), prefix)
 	})
 }
 
 // FindByExecutableUnderDir returns the processes whose argv[0] is under dir, sorted by PID.
 func FindByExecutableUnderDir(dir string) ([]Process, error) {
-	return findMatching(dir, func(process Process, prefix string) bool { return strings.HasPrefix(process.Args[0], prefix) })
+	return findMatching(dir, func(process Process, prefix string) bool { return strings.HasPrefix(process.commandLine(), prefix) })
 }
 
 // findMatching returns the matching processes, excluding this one.
@@ -60,10 +60,8 @@ func findMatching(dir string, matches func(process Process, prefix string) bool)
 	return found, nil
 }
 
-// anyArgContains reports whether an argument contains the path prefix, as in --data-dir=/path.
-func anyArgContains(args []string, prefix string) bool {
-	return slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, prefix) })
-}
+// commandLine joins the arguments, because listProcessesWithPS splits a path that contains spaces.
+func (p Process) commandLine() string { return strings.Join(p.Args, " ") }
 
 // listAllProcesses reads /proc, and falls back to ps.
 func listAllProcesses() ([]Process, error) {

@@ -140,14 +140,14 @@ func TestListProcessesWithPSFindsProcess(t *testing.T) {
 		t.Logf("no ps here, which only systems without /proc need: %v", err)
 		return
 	}
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "Application Support")
 	cmd, _ := startShell(t, dir, blockingScript)
 	all, err := listProcessesWithPS()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, process := range all {
-		if process.PID == cmd.Process.Pid && anyArgContains(process.Args, dir+"/") {
+		if process.PID == cmd.Process.Pid && strings.Contains(process.commandLine(), dir+"/") {
 			return
 		}
 	}

@@ -30,6 +30,7 @@ type Spec struct {
 	FeatureGates      string    `json:"feature_gates,omitempty"` // Name=bool,…
 	BinariesDir       string    `json:"binaries"`                // the binaries with which the sandbox was created
 	LightControlPlane bool      `json:"light,omitempty"`
+	PrebuiltVersion   string    `json:"prebuilt_version,omitempty"` // the Kubernetes version of `up --binaries`
 	NetworkPolicies   bool      `json:"policies,omitempty"`
 	QuorateBinary     string    `json:"quorate,omitempty"` // runs the in-cluster DNS servers
 	AdminPort         int       `json:"admin_port"`        // the simulator's port for `sandbox db`
@@ -138,15 +139,20 @@ func (s *Spec) FindCluster(name string) (Cluster, error) {
 }
 
 // EqualIgnoringAllocations reports whether both specs have the same clusters and options. It ignores allocated ports and networks, the
-// binaries, LightControlPlane, client hosts, partitions and LoadBalancerSettings.
+// directory of compiled binaries, LightControlPlane, client hosts, partitions and LoadBalancerSettings.
 func (s *Spec) EqualIgnoringAllocations(other *Spec) bool {
-	return s.Kubernetes == other.Kubernetes && s.FeatureGates == other.FeatureGates && s.Runtime == other.Runtime &&
+	return s.hasSameKubernetes(other) && s.FeatureGates == other.FeatureGates && s.Runtime == other.Runtime &&
 		s.Nodes == other.Nodes && s.QuorateBinary == other.QuorateBinary &&
 		s.NetworkPolicies == other.NetworkPolicies && s.DualStack == other.DualStack &&
 		s.PodNetwork == other.PodNetwork && s.LoadBalancer == other.LoadBalancer &&
 		slices.EqualFunc(s.Clusters, other.Clusters, func(a, b Cluster) bool {
 			return a.Name == b.Name && a.Region == b.Region && slices.Equal(a.Zones, b.Zones) && a.NodesPerZone == b.NodesPerZone
 		})
+}
+
+func (s *Spec) hasSameKubernetes(other *Spec) bool {
+	return s.Kubernetes == other.Kubernetes && s.PrebuiltVersion == other.PrebuiltVersion &&
+		(s.PrebuiltVersion == "" || s.BinariesDir == other.BinariesDir)
 }
 
 // LoadSpec reads the sandbox's spec. If the sandbox does not exist, the error wraps os.ErrNotExist.
