@@ -78,7 +78,7 @@ sandbox-binaries: build-sandbox ## build and cache the sandbox's Kubernetes bina
 	bin/sandbox build
 
 .PHONY: demo demo-down
-demo: ## simulate a rollout, then run it on three local Kubernetes control planes (built on first use)
+demo: ## simulate a rollout, then run it on three local Kubernetes control planes; CONTROL_PLANE_DIR=DIR uses your binaries
 	bash docs/examples/bank/demo.sh up
 
 demo-down: build-sandbox ## stop the demo and delete its files
