@@ -56,6 +56,7 @@ spec:
 func TestContainersLifecycle(t *testing.T) {
 	b := newSandboxTestbed(t, envContainers, "--containers")
 	tags := []string{b.sandboxTag("it"), b.sandboxTag("other")}
+	b.runSandbox("preflight") // The kernel loads modules on demand, and they add sysctls.
 	before := snapshotMachine(t, tags...)
 	b.runSandbox("up", "--runtime", "containers", "--nodes", "2", "--cluster", "use1=us-east1:us-east1-b,us-east1-c", "--cluster",
 		"euw1=europe-west1:europe-west1-b")
@@ -85,6 +86,9 @@ func TestContainersLifecycle(t *testing.T) {
 		}
 	}
 	b.t = t
+	if len(findCgroups(t, tags[0])) == 0 {
+		t.Error("the cgroups of the running sandbox were not found")
+	}
 	b.runSandbox("down")
 	b.runSandbox("down")
 	assertNoFilesOrProcessesRemain(t, b)

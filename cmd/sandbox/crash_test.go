@@ -83,11 +83,24 @@ func testDownCleansUpInterruptedUp(t *testing.T, b *sandboxTestbed) {
 func assertNoCgroupsRemain(t *testing.T, tags []string) {
 	t.Helper()
 	for _, tag := range tags {
-		remaining, err := filepath.Glob("/sys/fs/cgroup/*/quorate-sandbox/*-" + tag)
-		if err != nil || len(remaining) > 0 {
-			t.Errorf("cgroups are left: %v, %v", remaining, err)
+		if remaining := findCgroups(t, tag); len(remaining) > 0 {
+			t.Errorf("cgroups are left: %v", remaining)
 		}
 	}
+}
+
+// findCgroups returns a sandbox's cgroups on cgroup v1, on v2, and on v2 under systemd.
+func findCgroups(t *testing.T, tag string) []string {
+	t.Helper()
+	var all []string
+	for _, prefix := range []string{"*/quorate-sandbox/", "quorate-sandbox/", "system.slice/quorate-sandbox_"} {
+		found, err := filepath.Glob("/sys/fs/cgroup/" + prefix + "*-" + tag + "*")
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, found...)
+	}
+	return all
 }
 
 // stoppedHosts parses the JSON output of `sandbox status` and returns the emulated hosts that are not running.

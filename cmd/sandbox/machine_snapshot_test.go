@@ -17,6 +17,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"quorate.dev/quorate/cmd/sandbox/internal/cgroups"
 	"quorate.dev/quorate/cmd/sandbox/internal/network"
 )
 
@@ -40,7 +41,7 @@ func snapshotMachine(t *testing.T, tags ...string) machineSnapshot {
 	}
 	m.recordNetwork(t)
 	m.recordLines("mounts", mustReadFile(t, "/proc/self/mountinfo"))
-	rules, err := exec.Command("nft", "list", "ruleset").CombinedOutput()
+	rules, err := exec.Command("nft", "--stateless", "list", "ruleset").CombinedOutput()
 	if err != nil {
 		t.Fatalf("nft list ruleset: %v: %s", err, rules)
 	}
@@ -50,8 +51,12 @@ func snapshotMachine(t *testing.T, tags ...string) machineSnapshot {
 			delete(m, key)
 		}
 	}
+	knownCgroup := "cgroup /sys/fs/cgroup/cpu"
+	if _, isUnified := cgroups.DetectUnified(); isUnified {
+		knownCgroup = "cgroup /sys/fs/cgroup/cgroup.controllers"
+	}
 	for _, expected := range []string{
-		"/proc/sys/vm/overcommit_memory", "cgroup /sys/fs/cgroup/cpu", "file /run", "link lo", "address lo 127.0.0.1/8",
+		"/proc/sys/vm/overcommit_memory", knownCgroup, "file /run", "link lo", "address lo 127.0.0.1/8",
 	} {
 		if _, ok := m[expected]; !ok {
 			t.Fatalf("the host state was not read: %q is missing", expected)
@@ -77,15 +82,20 @@ func (m machineSnapshot) recordSysctls(t *testing.T) {
 }
 
 // recordCgroups records the cgroups of all hierarchies and their enabled controllers. It skips the parent cgroup of all sandboxes, which
-// other sandboxes may create or remove.
+// other sandboxes may create or remove. On cgroup v2, systemd starts units and switches controllers at any time, so only cgroups outside
+// its units are recorded.
 func (m machineSnapshot) recordCgroups(t *testing.T) {
 	t.Helper()
+	unified, _ := cgroups.DetectUnified()
 	err := filepath.WalkDir("/sys/fs/cgroup", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return nil //nolint:nilerr // a listed cgroup may have been removed
 		case entry.IsDir() && strings.HasPrefix(filepath.Base(path), "quorate-sandbox"):
 			return fs.SkipDir
+		case unified.Systemd && entry.IsDir() && filepath.Ext(path) != "":
+			return fs.SkipDir
+		case unified.Systemd && path == "/sys/fs/cgroup/cgroup.subtree_control":
 		case entry.IsDir():
 			m["cgroup "+path] = "is there"
 		case entry.Name() == "cgroup.subtree_control" || entry.Name() == "cgroup.controllers":
@@ -98,9 +108,12 @@ func (m machineSnapshot) recordCgroups(t *testing.T) {
 	}
 }
 
-// recordFiles records the path and type of every file under dir.
+// recordFiles records the path and type of every file under dir, except for systemd's own records of units and network links.
 func (m machineSnapshot) recordFiles(dir string) {
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if slices.Contains([]string{"/run/systemd", "/run/udev", "/run/log/journal", "/var/log/journal"}, path) {
+			return fs.SkipDir
+		}
 		if err == nil { // Otherwise the file was deleted during the walk.
 			m["file "+path] = entry.Type().String()
 		}

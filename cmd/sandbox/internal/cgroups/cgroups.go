@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package cgroups creates and removes the cgroups in which a sandbox's kubelets run pods. It writes only to the sandboxes' own directory
-// in each cgroup v1 hierarchy (https://docs.kernel.org/admin-guide/cgroup-v1/cgroups.html). Start with [Create] and [Remove].
+// Package cgroups creates and removes the cgroups in which a sandbox's kubelets run pods. Start with [Create] for cgroup v1
+// (https://docs.kernel.org/admin-guide/cgroup-v1/cgroups.html), [Unified.Delegate] for cgroup v2, and [Remove] for both.
 package cgroups
 
 import (
@@ -81,12 +81,17 @@ func (h Hierarchy) createWithRetry(path string) error {
 }
 
 // createOnce creates the directories one at a time, because a new cpuset accepts no processes until it is assigned CPUs and memory nodes
-// (https://docs.kernel.org/admin-guide/cgroup-v1/cpusets.html).
+// (https://docs.kernel.org/admin-guide/cgroup-v1/cpusets.html). In cgroup v2, each parent must enable the controllers instead.
 func (h Hierarchy) createOnce(path string) error {
 	dir := h.Dir
 	for part := range strings.SplitSeq(strings.Trim(path, "/"), "/") {
 		parent := dir
 		dir = filepath.Join(dir, part)
+		if len(h.Controllers) == 0 {
+			if err := enableControllers(parent); err != nil {
+				return err
+			}
+		}
 		if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("cannot create the cgroup: %w", err)
 		}
@@ -121,6 +126,9 @@ const removeRetryInterval = 20 * time.Millisecond
 // Remove removes the cgroup at path and all its descendants from every hierarchy, and RootDirName if no other sandbox uses it. It waits
 // for exiting processes until ctx is done.
 func Remove(ctx context.Context, path string) error {
+	if unified, _ := DetectUnified(); unified.Systemd {
+		return unified.stopScopes(ctx, path)
+	}
 	hierarchies, err := MountedHierarchies()
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 
 // EnsureClientHost starts the named client host, which must be in the spec, and returns the PID of its init process.
 func (m Manager) EnsureClientHost(ctx context.Context, spec *state.Spec, name string) (int, error) {
-	layout, err := m.ensureNetwork(spec)
+	layout, err := m.ensureNetwork(ctx, spec)
 	if err != nil {
 		return 0, err
 	}

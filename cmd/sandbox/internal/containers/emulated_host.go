@@ -78,21 +78,38 @@ func (m Manager) ensureHostRunning(
 			return false, err
 		}
 	}
+	return true, m.launchHost(ctx, layout, host, hostConfig)
+}
+
+// launchInit starts the host's init process. For a node, it also creates the cgroups.
+func (m Manager) launchInit(ctx context.Context, host hosts.Host, hostConfig hostinit.HostConfig) (*namespaces.InitProcess, error) {
+	unified, isUnified := cgroups.DetectUnified()
+	hostConfig.CgroupNamespace = isUnified && host.Kind == hosts.Node
+	file, log, env := m.hostConfigPath(host.Name), m.initLogPath(host.Name), []string{"PATH=" + os.Getenv("PATH")}
+	if err := hostConfig.WriteFile(file); err != nil {
+		return nil, err
+	}
+	if hostConfig.CgroupNamespace {
+		var started *namespaces.InitProcess
+		err := unified.Delegate(ctx, m.cgroupPath(host.Name), func(dir string) (_ int, err error) {
+			if started, err = namespaces.LaunchInit(file, log, dir, env); err != nil {
+				return 0, err
+			}
+			return started.PID, nil
+		})
+		return started, err
+	}
 	if host.Kind == hosts.Node {
 		if err := cgroups.Create(m.cgroupPath(host.Name)); err != nil {
-			return false, err
+			return nil, err
 		}
 	}
-	return true, m.launchHost(ctx, layout, host, hostConfig)
+	return namespaces.LaunchInit(file, log, "", env)
 }
 
 // launchHost starts the host's init process, attaches it to the network, and waits until it has started.
 func (m Manager) launchHost(ctx context.Context, layout hosts.Layout, host hosts.Host, hostConfig hostinit.HostConfig) error {
-	file := m.hostConfigPath(host.Name)
-	if err := hostConfig.WriteFile(file); err != nil {
-		return err
-	}
-	started, err := namespaces.LaunchInit(file, m.initLogPath(host.Name), []string{"PATH=" + os.Getenv("PATH")})
+	started, err := m.launchInit(ctx, host, hostConfig)
 	if err != nil {
 		return err
 	}

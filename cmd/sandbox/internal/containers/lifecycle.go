@@ -63,7 +63,7 @@ func (m Manager) killHosts(ctx context.Context, targets []hosts.Host) error {
 
 // Start starts a cluster's stopped hosts and waits until the cluster is ready.
 func (m Manager) Start(ctx context.Context, spec *state.Spec, cluster state.Cluster) error {
-	layout, err := m.ensureNetwork(spec)
+	layout, err := m.ensureNetwork(ctx, spec)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (m Manager) Start(ctx context.Context, spec *state.Spec, cluster state.Clus
 	return nil
 }
 
-// Down kills all of the sandbox's hosts, including orphaned ones, and removes its network links and cgroups. [clusters.Manager.Down] then
+// Down kills all of the sandbox's hosts, including orphaned ones, and removes its network and cgroups. [clusters.Manager.Down] then
 // kills any other processes and removes the directory. Down needs no spec, and succeeds if the sandbox does not exist.
 func (m Manager) Down(ctx context.Context) error {
 	inits, err := namespaces.FindInitProcesses(m.Dir.Path)
@@ -83,7 +83,8 @@ func (m Manager) Down(ctx context.Context) error {
 	if err := namespaces.KillInitProcesses(ctx, inits...); err != nil {
 		return fmt.Errorf("stop sandbox %s: %w", m.Dir.Name, err)
 	}
-	if err := errors.Join(m.bridgeNetwork().DeleteLinks(), cgroups.Remove(ctx, m.cgroupPath())); err != nil {
+	bridge := m.bridgeNetwork()
+	if err := errors.Join(bridge.DeleteLinks(), bridge.DeleteForwardRules(ctx), cgroups.Remove(ctx, m.cgroupPath())); err != nil {
 		return fmt.Errorf("stop sandbox %s: %w", m.Dir.Name, err)
 	}
 	return nil

@@ -48,14 +48,14 @@ func (m Manager) CreateBridge(plan addresses.Plan) error { return m.bridgeNetwor
 func (m Manager) clusterConfig(spec *state.Spec, layout hosts.Layout, index int) kubernetes.Cluster {
 	return kubernetes.Cluster{
 		Sandbox: spec, Index: index, Dir: m.Dir, Binaries: m.Binaries, Layout: layout,
-		PodCgroupRoot: func(host string) string { return m.cgroupPath(host) },
+		PodCgroupRoot: func(host string) string { return cgroups.KubeletRoot(m.cgroupPath(host)) },
 	}
 }
 
 // Up creates or starts all clusters concurrently, and leaves running clusters unchanged. A failure in one cluster does not stop the
 // others; all failures are returned.
 func (m Manager) Up(ctx context.Context, spec *state.Spec, progressOut io.Writer) error {
-	layout, err := m.ensureNetwork(spec)
+	layout, err := m.ensureNetwork(ctx, spec)
 	if err != nil {
 		return err
 	}
@@ -77,8 +77,8 @@ func (m Manager) Up(ctx context.Context, spec *state.Spec, progressOut io.Writer
 	return errors.Join(err, <-clientHostsErr, m.startSimulatedLoadBalancer(ctx, spec, layout))
 }
 
-// ensureNetwork creates the bridge and this machine's routes, and returns the host layout.
-func (m Manager) ensureNetwork(spec *state.Spec) (hosts.Layout, error) {
+// ensureNetwork creates the bridge and this machine's routes and firewall rules, and returns the host layout.
+func (m Manager) ensureNetwork(ctx context.Context, spec *state.Spec) (hosts.Layout, error) {
 	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return layout, err
@@ -86,7 +86,7 @@ func (m Manager) ensureNetwork(spec *state.Spec) (hosts.Layout, error) {
 	if err := m.bridgeNetwork().EnsureBridge(layout.Plan); err != nil {
 		return layout, fmt.Errorf("create network %s for sandbox %s: %w", spec.Network, spec.Name, err)
 	}
-	return layout, m.bridgeNetwork().AddMachineRoutes(layout)
+	return layout, errors.Join(m.bridgeNetwork().AddMachineRoutes(layout), m.bridgeNetwork().EnsureForwardRules(ctx))
 }
 
 // ensureClusterRunning brings a cluster from any state to running, and returns a description of the action taken.

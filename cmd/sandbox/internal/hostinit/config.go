@@ -27,6 +27,8 @@ type HostConfig struct {
 	Components  []Component        `json:"components"` // started in no particular order
 	Images      *ImageImportConfig `json:"images"`
 	Environment []string           `json:"environment"` // NAME=value pairs for every component
+
+	CgroupNamespace bool `json:"cgroup_namespace,omitempty"` // the host has its own, and needs a matching cgroup2 mount
 }
 
 // PrivateMount hides a directory or file of the machine behind a bind mount or a tmpfs.

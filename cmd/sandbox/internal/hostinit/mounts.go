@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"quorate.dev/quorate/cmd/sandbox/internal/cgroups"
 )
 
 // setUpNamespaces sets up the mounts, host name and sysctls of the emulated host. None of the changes are visible outside it.
@@ -19,6 +21,11 @@ func (c HostConfig) setUpNamespaces() error {
 	}
 	if err := unix.Mount("proc", "/proc", "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, ""); err != nil {
 		return fmt.Errorf("mount /proc: %w", err)
+	}
+	if c.CgroupNamespace {
+		if err := mountCgroupNamespace(); err != nil {
+			return fmt.Errorf("mount the host's cgroup on %s: %w", cgroups.MountPoint, err)
+		}
 	}
 	for _, mount := range c.Mounts {
 		if err := mount.mountOverTarget(c.KeepVisible); err != nil {
@@ -34,6 +41,14 @@ func (c HostConfig) setUpNamespaces() error {
 		return fmt.Errorf("set the host name: %w", err)
 	}
 	return c.setNetworkSysctls()
+}
+
+// mountCgroupNamespace replaces the inherited mount, which still shows all of the machine's cgroups (cgroup_namespaces(7)).
+func mountCgroupNamespace() error {
+	if err := unix.Unmount(cgroups.MountPoint, unix.MNT_DETACH); err != nil {
+		return err
+	}
+	return unix.Mount("cgroup2", cgroups.MountPoint, "cgroup2", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")
 }
 
 // setNetworkSysctls sets the sysctls of the host's network namespace. IPv6 is disabled unless the sandbox is dual-stack, so that the host

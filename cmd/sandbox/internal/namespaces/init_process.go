@@ -30,8 +30,8 @@ type InitProcess struct {
 }
 
 // LaunchInit starts this executable as PID 1 of new namespaces, in its own session. The new process waits for SignalProceed, and exits if
-// this process exits first.
-func LaunchInit(configFile, log string, env []string) (*InitProcess, error) {
+// this process exits first. If cgroupDir is set, the process starts in that v2 cgroup, which is the root of its new cgroup namespace.
+func LaunchInit(configFile, log, cgroupDir string, env []string) (*InitProcess, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("locate the sandbox executable to start an emulated host: %w", err)
@@ -50,6 +50,15 @@ func LaunchInit(configFile, log string, env []string) (*InitProcess, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Setsid:     true,
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC,
+	}
+	if cgroupDir != "" {
+		cgroup, err := os.Open(cgroupDir)
+		if err != nil {
+			return nil, fmt.Errorf("open the host's cgroup (run `sandbox preflight`): %w", err)
+		}
+		defer func() { _ = cgroup.Close() }()
+		cmd.SysProcAttr.UseCgroupFD, cmd.SysProcAttr.CgroupFD = true, int(cgroup.Fd())
+		cmd.SysProcAttr.Cloneflags |= unix.CLONE_NEWCGROUP
 	}
 	proceed, err := cmd.StdinPipe()
 	if err != nil {

@@ -32,7 +32,7 @@ func MissingPrerequisites(ctx context.Context, dir string) []string {
 	if os.Geteuid() != 0 {
 		return []string{"not root: run as root (namespaces, mounts, cgroups and network links need it)"}
 	}
-	missing := slices.Concat(missingRuntimeTools(), checkCgroups(ctx), checkFileSystem(dir))
+	missing := slices.Concat(missingRuntimeTools(), checkCgroups(ctx), checkFileSystem(dir), checkBridgeNetfilter("/proc/sys"))
 	if err := network.CheckSubnetAvailable(addresses.AllPlans()); err != nil {
 		missing = append(missing, err.Error())
 	}
@@ -99,38 +99,94 @@ func checkFileSystem(dir string) []string {
 	return nil
 }
 
-// requiredCgroupControllers returns the controllers that the kubelet needs (pkg/kubelet/cm), plus freezer and devices for runc.
+// requiredCgroupControllers returns the v1 controllers that the kubelet needs (pkg/kubelet/cm), plus freezer and devices for runc.
 func requiredCgroupControllers() []string {
 	return []string{"cpu", "cpuacct", "cpuset", "memory", "devices", "freezer", "pids"}
 }
 
-// checkCgroups checks that the cgroup v1 hierarchies are mounted and writable.
+// checkCgroups checks that a cgroup with the required controllers can be created.
 func checkCgroups(ctx context.Context) []string {
+	probeCgroup := cgroups.SandboxPath(fmt.Sprintf("preflight-%d", os.Getpid()))
+	var missing []string
+	if unified, isUnified := cgroups.DetectUnified(); isUnified {
+		missing = checkCgroupV2(ctx, unified, probeCgroup)
+	} else {
+		missing = checkCgroupV1(probeCgroup)
+	}
+	if err := cgroups.Remove(ctx, probeCgroup); err != nil {
+		missing = append(missing, fmt.Sprintf("cannot remove cgroups (%v): mount the cgroup hierarchies writable", err))
+	}
+	return missing
+}
+
+func checkCgroupV1(probeCgroup string) []string {
 	hierarchies, err := cgroups.MountedHierarchies()
 	if err != nil {
 		return []string{err.Error()}
 	}
-	var available, missing []string
+	var available []string
 	for _, hierarchy := range hierarchies {
 		available = append(available, hierarchy.Controllers...)
 	}
 	if len(available) == 0 {
-		return []string{"no cgroup v1 hierarchy (a pure cgroup v2 machine is not supported): boot with systemd.unified_cgroup_hierarchy=0"}
+		return []string{"no cgroup file system: run `mount -t cgroup2 cgroup2 " + cgroups.MountPoint + "`"}
 	}
-	for _, controller := range requiredCgroupControllers() {
-		if !slices.Contains(available, controller) {
-			missing = append(missing, fmt.Sprintf("no cgroup v1 controller %s: boot with systemd.unified_cgroup_hierarchy=0 and without "+
-				"cgroup_disable=%s", controller, controller))
-		}
+	if missing := missingControllers(requiredCgroupControllers(), available, "mount its cgroup v1 hierarchy"); len(missing) > 0 {
+		return missing
 	}
+	if err := cgroups.Create(probeCgroup); err != nil {
+		return []string{fmt.Sprintf("cannot create cgroups (%v): mount the cgroup hierarchies writable", err)}
+	}
+	return nil
+}
+
+func checkCgroupV2(ctx context.Context, unified cgroups.Unified, probeCgroup string) []string {
+	missing := missingV2Controllers(unified.Dir, "delegate it to this container, if any")
 	if len(missing) > 0 {
 		return missing
 	}
-	probeCgroup := cgroups.SandboxPath(fmt.Sprintf("preflight-%d", os.Getpid()))
-	if err := errors.Join(cgroups.Create(probeCgroup), cgroups.Remove(ctx, probeCgroup)); err != nil {
-		missing = append(missing, fmt.Sprintf("cannot create cgroups (%v): mount the cgroup hierarchies writable", err))
+	err := unified.Delegate(ctx, probeCgroup, func(dir string) (int, error) {
+		missing = missingV2Controllers(dir, "use systemd 244 or newer without DisableControllers=")
+		return 0, nil
+	})
+	switch {
+	case err == nil:
+		return missing
+	case errors.Is(err, cgroups.ErrInternalProcesses):
+		return []string{fmt.Sprintf("the root of this cgroup namespace contains processes, so it cannot delegate controllers: run "+
+			"`mkdir -p %[1]s/init; for p in $(cat %[1]s/cgroup.procs); do echo $p > %[1]s/init/cgroup.procs; done 2> /dev/null`",
+			unified.Dir)}
+	case unified.Systemd:
+		return []string{fmt.Sprintf("systemd did not delegate a cgroup (%v): check that `systemd-run --scope true` works", err)}
+	}
+	return []string{fmt.Sprintf("cannot create cgroups (%v): mount %s writable", err, unified.Dir)}
+}
+
+func missingV2Controllers(dir, fix string) []string {
+	available, err := os.ReadFile(filepath.Join(dir, "cgroup.controllers"))
+	if err != nil {
+		return []string{fmt.Sprintf("cannot list cgroup controllers (%v): in a container, use a private cgroup namespace", err)}
+	}
+	return missingControllers(cgroups.UnifiedControllers(), strings.Fields(string(available)), fix)
+}
+
+func missingControllers(required, available []string, fix string) []string {
+	var missing []string
+	for _, controller := range required {
+		if !slices.Contains(available, controller) {
+			missing = append(missing, fmt.Sprintf("no cgroup controller %[1]s: boot without cgroup_disable=%[1]s, and %s", controller, fix))
+		}
 	}
 	return missing
+}
+
+// checkBridgeNetfilter requires br_netfilter, which the kernel does not load on demand. Without it, replies from a Service's pod to
+// another pod on the same node bypass NAT. The sandbox does not load the module, because it affects all of the machine's bridges.
+func checkBridgeNetfilter(sysctlDir string) []string {
+	if _, err := os.Stat(filepath.Join(sysctlDir, "net/bridge/bridge-nf-call-iptables")); err != nil {
+		return []string{"kernel module br_netfilter is not loaded, needed by Service IPs: run `modprobe br_netfilter`"}
+	}
+	return nil
 }
 
 // checkNamespacePrivileges runs ProbePrivileges in new namespaces, and returns its failures.

@@ -112,14 +112,22 @@ func TestCheckCgroups(t *testing.T) {
 		available = append(available, hierarchy.Controllers...)
 	}
 	missing := strings.Join(checkCgroups(t.Context()), "\n")
-	for _, controller := range requiredCgroupControllers() {
+	required := requiredCgroupControllers()
+	if unified, isUnified := cgroups.DetectUnified(); isUnified {
+		listed, err := os.ReadFile(filepath.Join(unified.Dir, "cgroup.controllers"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		required, available = cgroups.UnifiedControllers(), strings.Fields(string(listed))
+	}
+	for _, controller := range required {
 		if known := strings.Contains(strings.Join(available, " ")+" ", controller+" "); len(available) > 0 &&
 			known == strings.Contains(missing, "controller "+controller+":") {
 			t.Errorf("controller %s exists: %v; reported: %q", controller, known, missing)
 		}
 	}
-	if len(available) == 0 && !strings.Contains(missing, "cgroup v1") {
-		t.Errorf("there is no version 1 hierarchy; reported: %q", missing)
+	if len(available) == 0 && !strings.Contains(missing, "no cgroup") {
+		t.Errorf("there are no controllers; reported: %q", missing)
 	}
 	probeCgroup := cgroups.SandboxPath(fmt.Sprintf("preflight-%d", os.Getpid()))
 	for _, hierarchy := range hierarchies {
@@ -127,6 +135,36 @@ func TestCheckCgroups(t *testing.T) {
 			t.Errorf("the trial cgroup is left in %s: %v", hierarchy.Dir, err)
 		}
 	}
+}
+
+func TestCheckCgroupV2(t *testing.T) {
+	unified := cgroups.Unified{Dir: t.TempDir()}
+	setControllers := func(cgroup, controllers string) {
+		dir := filepath.Join(unified.Dir, cgroup)
+		err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "cgroup.controllers"), []byte(controllers), 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	setControllers("/", "cpuset io pids\n")
+	assertMissing(t, checkCgroupV2(t.Context(), unified, "/probe"), "cgroup_disable=cpu,", "cgroup_disable=memory")
+	setControllers("/", "cpuset cpu io memory pids\n")
+	setControllers("/probe", "cpu memory pids\n")
+	assertMissing(t, checkCgroupV2(t.Context(), unified, "/probe"), "cpuset")
+	setControllers("/probe", "cpuset cpu memory pids\n")
+	assertMissing(t, checkCgroupV2(t.Context(), unified, "/probe"))
+	unified.Systemd = true
+	stubPathWithPrograms(t, map[string]int{"systemd-run": 1})
+	assertMissing(t, checkCgroupV2(t.Context(), unified, "/probe"), "systemd-run --scope")
+}
+
+func TestCheckBridgeNetfilter(t *testing.T) {
+	dir := t.TempDir()
+	assertMissing(t, checkBridgeNetfilter(dir), "modprobe br_netfilter")
+	if err := os.MkdirAll(filepath.Join(dir, "net/bridge/bridge-nf-call-iptables"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	assertMissing(t, checkBridgeNetfilter(dir))
 }
 
 // The host name and mounts must not change, and each missing privilege must come with a fix.
