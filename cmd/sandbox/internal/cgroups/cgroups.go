@@ -63,9 +63,19 @@ func Create(path string) error {
 		if err := hierarchy.createWithRetry(path); err != nil {
 			return fmt.Errorf("create cgroup %s in %s: %w", path, hierarchy.Dir, err)
 		}
+		if !slices.Contains(hierarchy.Controllers, "cpu") {
+			continue
+		}
+		if err := os.WriteFile(filepath.Join(hierarchy.Dir, RootDirName, "cpu.shares"), []byte(podCPUShares), 0); err != nil {
+			return fmt.Errorf("set the CPU shares of the sandbox's pods: %w", err)
+		}
 	}
 	return nil
 }
+
+// podCPUShares is eight times the default. The hosts' daemons run outside this cgroup, and with the default, all pods together would weigh
+// no more than one of them. On a busy machine, the database's health checks then time out.
+const podCPUShares = "8192"
 
 const maxCreateAttempts = 1000
 
