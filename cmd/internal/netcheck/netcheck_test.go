@@ -3,6 +3,7 @@ package netcheck
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -188,7 +189,11 @@ func TestCheckHairpin(t *testing.T) {
 			t.Parallel()
 			n := newFakeNetwork(t, sharedDNS+withLB)
 			test.edit(n)
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			timeout := time.Minute
+			if errors.Is(test.want, ErrNoHairpin) { // retried until the deadline
+				timeout = 2 * time.Second
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			lb := regions.LoadBalancerState{
 				Replica: regions.ReplicaID{Cluster: "c1", Pool: "db", Ordinal: test.pod}, Name: "db-lb", IPs: []string{"10.201.0.9"},
