@@ -17,7 +17,7 @@ import (
 
 // skippedCommandPrefixes returns the prefixes of commands that need more than a sandbox: a registry, the user's own machine, or a real
 // etcd, which the container tests cover.
-func skippedCommandPrefixes() []string { return []string{"make ", "skopeo ", "quorate client -- "} }
+func skippedCommandPrefixes() []string { return []string{"make ", "quorate client -- "} }
 
 // guidePage configures how the commands of one guide are run.
 type guidePage struct {
