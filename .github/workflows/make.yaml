@@ -38,6 +38,7 @@ jobs:
           git config --global --add safe.directory '*'
           read -r -a targets <<< "$TARGETS"
           ((EUID != 0)) || exec .ci/stages "${targets[@]}"
+          sudo modprobe br_netfilter # for Service IPs in the containers sandbox
           trap 'sudo chown -R "$USER" ~/.cache bin' EXIT
           sudo env CI=true HOME="$HOME" PATH="$PATH" .ci/stages "${targets[@]}"
       - if: failure()
