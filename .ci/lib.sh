@@ -16,9 +16,10 @@ gotestsum() {
 # go_test 'STAGE[ all]' ARGUMENT... runs `go test`, and records its counts. With "all", a skipped test fails the stage, because it indicates
 # a missing dependency. bin/test-logs has every test's output and duration.
 go_test() {
-  local stage=$1 name=${1% all}
+  local stage=$1 name=${1% all} hide=skipped
+  [[ $stage == "$name" ]] || hide=none
   shift
-  gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile "$root/bin/test-logs/${name//\//-}.json" \
+  gotestsum --format pkgname --format-hide-empty-pkg --hide-summary "$hide" --jsonfile "$root/bin/test-logs/${name//\//-}.json" \
     --post-run-command "'$root/.ci/record' '$results' $stage" -- "$@"
 }
 

@@ -62,10 +62,14 @@ func TestSeededBugsAreCaught(t *testing.T) {
 		t.Skip("set QUORATE_BUGS to the number of bugs to try; make soak tries all")
 	}
 	all := loadSeededBugs(t)
-	stride := max(1, len(all)/limit)
+	stride, tried := max(1, len(all)/limit), 0
 	for i := stride / 2; i < len(all); i += stride {
-		t.Run(strconv.Itoa(i)+": "+all[i].Bug, all[i].assertCaughtByTests) // .ci/shards selects by the number
+		t.Run(strconv.Itoa(i)+": "+all[i].Bug, func(t *testing.T) { // .ci/shards selects by the number
+			tried++
+			all[i].assertCaughtByTests(t)
+		})
 	}
+	assert.Assert(t, tried > 0, "-run selects no bug")
 }
 
 func (b seededBug) assertCaughtByTests(t *testing.T) {
