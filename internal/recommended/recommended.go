@@ -24,7 +24,7 @@ type Setting struct {
 const rollingRestart = "rolling restart"
 
 // RestartsReplicas reports whether the setting changes the database's pod template.
-func (s Setting) RestartsReplicas() bool { return s.effect == rollingRestart }
+func (s Setting) RestartsReplicas() bool { return strings.HasPrefix(s.effect, rollingRestart) }
 
 // Missing returns the recommended settings that a topology supports but does not set. Any explicit value counts as the user's decision.
 func Missing(t *regions.Topology) []Setting {
@@ -43,7 +43,8 @@ func Missing(t *regions.Topology) []Setting {
 			missing: s.Membership == "" && builtinManifests && t.HasStaticMembership(),
 		},
 		{
-			Parent: "spec", Field: "podSecurity", Value: regions.PodSecurityRestricted, effect: rollingRestart,
+			Parent: "spec", Field: "podSecurity", Value: regions.PodSecurityRestricted,
+			effect: rollingRestart + "; can be irreversible, and fails on hostPath and NFS volumes",
 			Reason: "Pods run as non-root user 1000 to meet the restricted Pod Security Standard. On OpenShift, which assigns user " +
 				"IDs per namespace, set podSecurity: openshift instead.",
 			missing: s.PodSecurity == "" && builtinManifests && !t.UsesHostNetwork(), // the standard forbids the host network

@@ -9,7 +9,8 @@ import (
 const minRegionsForRegionLoss = 3
 
 // distributeReplicas applies the counts of individual contexts, and spreads the rest of the profile's recommended total across the other
-// clusters. If that would leave a cluster empty, or there are too few regions, those clusters keep Choices.Replicas.
+// clusters. If that would leave a cluster empty or give one region a majority, or there are too few regions, those clusters keep
+// Choices.Replicas.
 func (b *proposalBuilder) distributeReplicas() {
 	remaining, inRegion := b.profile.Topology.Replicas, map[string]int{}
 	var others []*ProposedCluster
@@ -23,6 +24,9 @@ func (b *proposalBuilder) distributeReplicas() {
 		c.Replicas = n
 		inRegion[c.Region] += n
 		remaining -= max(n, 0)
+		if 2*inRegion[c.Region] > b.profile.Topology.Replicas {
+			remaining = 0
+		}
 	}
 	if !b.choices.PreferProfileReplicas || len(others) == 0 || remaining < len(others) || len(b.regionNames()) < minRegionsForRegionLoss {
 		return

@@ -24,6 +24,7 @@ func TestReplicaDistribution(t *testing.T) {
 		"two regions":              {"etcd", "a1 a2 b1", nil, false, []int{3, 3, 3}},
 		"too many clusters":        {"etcd", "a1 a2 b1 b2 c1 c2", nil, false, []int{3, 3, 3, 3, 3, 3}},
 		"one specified":            {"etcd", "a1 b1 c1", map[string]int{"a1": 1}, false, []int{1, 2, 2}},
+		"a majority specified":     {"etcd", "a1 b1 c1", map[string]int{"c1": 3}, false, []int{3, 3, 3}},
 		"all specified":            {"etcd", "a1 b1 c1", map[string]int{"a1": 1, "b1": 1, "c1": 1}, false, []int{1, 1, 1}},
 		"uniform":                  {"etcd", "a1 b1 c1", nil, true, []int{3, 3, 3}},
 		"no recommendation":        {"cockroachdb", "a1 b1 c1", map[string]int{"b1": 4}, false, []int{3, 4, 3}},

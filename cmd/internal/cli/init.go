@@ -88,7 +88,7 @@ func initCommand(a *app) *cobra.Command {
 		"the certificates)")
 	flags.StringVar(&f.Base, "base", "./base", "kustomize `directory` with your own manifests, for a profile that has none")
 	flags.StringArrayVar(&f.replicas, "replicas", nil, "`number` of replicas in each cluster, or CONTEXT=N for one cluster (repeatable; "+
-		"default: the total that the profile recommends for three or more regions, otherwise 3 in each cluster)")
+		"default: 3 in each cluster, unless the profile recommends a total that fits the regions)")
 	flags.StringVar(&f.Size, "storage", "100Gi", "`size` of each replica's PVC")
 	flags.StringVar(&f.Class, "storage-class", "", "StorageClass `name` (default: one that exists in every cluster)")
 	flags.StringToStringVar(&f.Regions, "region", nil, "region of a cluster whose nodes have no region label, as `CONTEXT=REGION` "+

@@ -61,10 +61,10 @@ func WriteExampleTopology(w io.Writer, s Style, file, profile string, p discover
 	fmt.Fprintf(w, "\n%s. Next steps, which need no cluster:\n", result)
 	Style{}.writeIndentedTable(w, [][]string{
 		{"quorate rehearse" + flag, "# simulate the installation"},
-		{"quorate rehearse" + flag + " --from " + name + " --every-loss", "# simulate outages"},
+		{"quorate rehearse" + flag + " --from " + name + " --every-loss", "# simulate outages after it"},
 		{"quorate validate" + flag, "# check your edits"},
 	})
-	fmt.Fprintf(w, "\nFor your own clusters, run: quorate init --profile %s --output-file NEW_FILE\n",
+	fmt.Fprintf(w, "\nFor your own clusters, run in a new directory: quorate init --profile %s\n",
 		regions.SafeLine(planner.ShellQuote(profile)))
 }
 

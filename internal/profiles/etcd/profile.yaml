@@ -16,7 +16,7 @@ ports:
 seedPort: 2379
 
 topology:
-  image: gcr.io/etcd-development/etcd:v3.7.3
+  image: registry.example.com/etcd:v3.7.3
   # Five members tolerate a further failure while one restarts. Every additional member slows down writes.
   replicas: 5
   dataChecks: true
