@@ -125,8 +125,8 @@ func (a *app) newBuildCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&containers, "containers", false, "also build the containers runtime (about 3 more minutes the first time)")
-	cmd.Flags().BoolVar(&light, "light", false, "build only the binaries for `up --light` (about 9 minutes on two cores the first time)")
-	cmd.Flags().BoolVar(&nats, "nats", false, "build only the binaries for `load-database nats` (about a minute the first time)")
+	cmd.Flags().BoolVar(&light, "light", false, "build only the binaries for \"up --light\" (about 9 minutes on two cores the first time)")
+	cmd.Flags().BoolVar(&nats, "nats", false, "build only the binaries for \"load-database nats\" (about a minute the first time)")
 	cmd.Flags().BoolVar(&olderEtcd, "older-etcd", false, "build only etcd "+binaries.OlderEtcdVersion+" (about a minute the first time)")
 	addKubernetesVersionFlag(cmd, &kubernetes)
 	cmd.MarkFlagsMutuallyExclusive("containers", "light", "nats", "older-etcd", "kubernetes")
