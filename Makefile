@@ -177,7 +177,7 @@ test-browser: ## check HTML reports for layout and accessibility at phone and de
 	go_test 'browser all' -count 1 -timeout 10m -run '^TestHTMLReportInBrowser$$' ./cmd/internal/report
 
 test-containers: ## run the tests that need real nodes and containers, in isolated namespaces (Linux, root)
-	@.ci/test-containers containers -parallel 4 -timeout 45m
+	@.ci/test-containers containers -timeout 45m
 
 # Every end-to-end test uses the sandbox, so CI omits these tests. Run them after you change cmd/sandbox.
 test-sandbox: ## test the sandbox's own lifecycle, crash recovery and cleanup (Linux, root)

@@ -22,7 +22,6 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
 
-	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/planner/preflight"
 )
 
@@ -50,11 +49,7 @@ type sandboxStatus struct {
 func newNetworkDeployment(t *testing.T, name string, upFlags ...string) *networkDeployment {
 	t.Helper()
 	skipUnlessConfigured(t)
-	if variants.All {
-		stopSharedSandbox()
-	} else {
-		t.Parallel() // CI has one such test. It mostly waits, so it runs beside the shared sandbox's parallel tests.
-	}
+	stopSharedSandbox() // two sandboxes overload a small machine
 	sandbox := newContainerSandbox(name)
 	t.Cleanup(sandbox.stop)
 	assert.NilError(t, sandbox.startClusters(upFlags...))
