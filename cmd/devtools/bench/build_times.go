@@ -33,7 +33,7 @@ func buildScenarios(name string) []buildScenario {
 	switch name {
 	case "demo":
 		return []buildScenario{
-			{title: "`make demo`", condition: "cold cache", command: demo, cleanup: down},
+			{title: "`make demo`", condition: "cold cache" + describeCondaInstaller(), command: demo, cleanup: down},
 			{title: "`make demo`", condition: "warm cache", command: demo, cleanup: down},
 			{title: "`make test`", condition: "after `make demo`", command: test},
 		}
@@ -50,6 +50,16 @@ func buildScenarios(name string) []buildScenario {
 		}
 	}
 	return nil
+}
+
+// describeCondaInstaller gives the demo a separate row if it can download Kubernetes instead of compiling it.
+func describeCondaInstaller() string {
+	for _, name := range []string{"micromamba", "mamba", os.Getenv("MAMBA_EXE"), "conda", os.Getenv("CONDA_EXE")} {
+		if _, err := exec.LookPath(name); err == nil {
+			return ", with " + filepath.Base(name)
+		}
+	}
+	return ""
 }
 
 // measureBuildTimes records each result immediately, because all scenarios together take hours.
