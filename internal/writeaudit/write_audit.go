@@ -18,7 +18,7 @@ import (
 // Auditor checks one drill for lost writes.
 type Auditor struct {
 	Hooks *hooks.WriteLossAudit
-	// Exec runs a hook in a replica and returns its standard output. It fails if the hook does.
+	// Exec runs a hook in a replica and returns its standard output. It fails if the hook fails or exceeds its timeout.
 	Exec     func(ctx context.Context, hook hooks.Hook, argument string) (string, error)
 	Progress io.Writer
 	// RetryPreparation is for a drill that waits for the first acknowledged write. Any other drill could miss its failure while retrying.
@@ -31,8 +31,6 @@ type Auditor struct {
 
 // writeInterval limits the write rate, because each exec uses CPU in the replica.
 const writeInterval = time.Second
-
-const writeTimeout = 5 * time.Second
 
 // readTimeout is how long to wait for the database to become readable after the drill.
 const readTimeout = time.Minute
@@ -52,8 +50,7 @@ func (a *Auditor) Run(ctx context.Context, locked <-chan struct{}) *drill.WriteA
 			return &drill.WriteAudit{Unread: err.Error()}
 		}
 	}
-	p := &drill.Prober{Interval: writeInterval, Timeout: writeTimeout, Ask: a.writeSequenceNumber}
-	p.Run(ctx)
+	a.writeUntilDone(ctx)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readTimeout)
 	defer cancel()
 	return a.countLostWrites(ctx)
@@ -78,10 +75,18 @@ func (a *Auditor) prepareDatabase(ctx context.Context) error {
 	return err
 }
 
-func (a *Auditor) writeSequenceNumber(ctx context.Context, n int) error {
-	_, err := a.Exec(ctx, a.Hooks.Write, fmt.Sprint(n))
-	a.recordResult(n, err)
-	return err
+// writeUntilDone writes one number at a time, so that a slow client lowers the rate instead of overloading the replica. It waits for the
+// last write, which could otherwise recreate the deleted test data.
+func (a *Auditor) writeUntilDone(ctx context.Context) {
+	for n := 0; ctx.Err() == nil; n++ {
+		next := time.After(writeInterval)
+		_, err := a.Exec(context.WithoutCancel(ctx), a.Hooks.Write, fmt.Sprint(n))
+		a.recordResult(n, err)
+		select {
+		case <-next:
+		case <-ctx.Done():
+		}
+	}
 }
 
 func (a *Auditor) recordResult(n int, err error) {

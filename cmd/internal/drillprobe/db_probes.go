@@ -104,9 +104,11 @@ func (d Database) perRegionExecProbes(
 			continue
 		}
 		covered[r.Region] = true
+		interval := replicaProbeInterval(rto)
+		limited := d.withExecLimit(int(probeTimeout/interval) + 2) // only commands that exceed the timeout can reach the limit
 		out = append(out, Probe{
-			Name: name, From: r.Region, Interval: replicaProbeInterval(rto), Timeout: probeTimeout,
-			Check: func(ctx context.Context, _ int) error { return d.probeReplica(ctx, r.ID, argv(ctx, r.ID)) },
+			Name: name, From: r.Region, Interval: interval, Timeout: probeTimeout,
+			Check: func(ctx context.Context, _ int) error { return limited.probeReplica(ctx, r.ID, argv(ctx, r.ID)) },
 		})
 	}
 	return out

@@ -14,9 +14,13 @@ func (d Database) SupportsWriteAudit() bool { return d.Profile.Hooks.Audit != ni
 
 // NewWriteAuditor returns an auditor that writes through the given replica.
 func (d Database) NewWriteAuditor(replica regions.ReplicaID) *writeaudit.Auditor {
+	writer := d.withExecLimit(2) // one hung write does not block the next
 	return &writeaudit.Auditor{
 		Hooks: d.Profile.Hooks.Audit, Progress: d.Progress,
 		Exec: func(ctx context.Context, hook kustomize.Hook, argument string) (string, error) {
+			if argument != "" { // only a write has one
+				return writer.execHook(ctx, replica, hook, argument)
+			}
 			return d.execHook(ctx, replica, hook, argument)
 		},
 	}

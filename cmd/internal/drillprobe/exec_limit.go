@@ -1,0 +1,47 @@
+package drillprobe
+
+import (
+	"context"
+	"time"
+
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+// abandonExecAfter is how long a command counts against the limit after its timeout. It frees the slot of a stalled connection.
+const abandonExecAfter = time.Minute
+
+// withExecLimit returns a Database that runs at most limit commands at a time. Further commands wait until their context is done.
+//
+// Cancelling an exec does not stop its process. Commands that time out would accumulate in a surviving replica, and exhaust its CPU and
+// memory while the quorum depends on it. The exec therefore stays open, and keeps its slot, until the process exits.
+func (d Database) withExecLimit(limit int) Database {
+	type outcome struct {
+		result rollout.ExecResult
+		err    error
+	}
+	exec, slots := d.Exec, make(chan struct{}, limit)
+	d.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
+		select {
+		case slots <- struct{}{}:
+		case <-ctx.Done():
+			return rollout.ExecResult{}, ctx.Err()
+		}
+		execCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		done := make(chan outcome, 1)
+		go func() {
+			defer cancel()
+			result, err := exec(execCtx, id, argv)
+			<-slots
+			done <- outcome{result, err}
+		}()
+		select {
+		case o := <-done:
+			return o.result, o.err
+		case <-ctx.Done():
+			time.AfterFunc(abandonExecAfter, cancel)
+			return rollout.ExecResult{}, ctx.Err()
+		}
+	}
+	return d
+}

@@ -1,0 +1,102 @@
+package drillprobe
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+// slowReplica runs the command "slow" for a given duration. As in Kubernetes, cancelling an exec does not stop its process.
+type slowReplica struct {
+	duration func() time.Duration
+
+	mu            sync.Mutex
+	running, peak int
+	processes     sync.WaitGroup
+}
+
+func (r *slowReplica) countProcesses(change int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.running += change
+	r.peak = max(r.peak, r.running)
+}
+
+func (r *slowReplica) exec(ctx context.Context, _ regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
+	if argv[0] != "slow" {
+		return rollout.ExecResult{}, nil
+	}
+	exited := make(chan struct{})
+	r.countProcesses(1)
+	r.processes.Go(func() {
+		time.Sleep(r.duration())
+		r.countProcesses(-1)
+		close(exited)
+	})
+	select {
+	case <-exited:
+		return rollout.ExecResult{}, nil
+	case <-ctx.Done():
+		return rollout.ExecResult{}, ctx.Err()
+	}
+}
+
+func (r *slowReplica) database() Database {
+	return Database{
+		Topology:       &regions.Topology{Spec: regions.Spec{Regions: []regions.Region{{Clusters: []regions.Cluster{{Replicas: 1}}}}}},
+		AdvertisedHost: func(context.Context, regions.ReplicaID) string { return "db-0.use1.example.com" }, Exec: r.exec,
+	}
+}
+
+func TestSlowWritesDoNotAccumulateInReplica(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		timeout            string
+		peak, acknowledged int
+	}{{"30s", 1, 3}, {"5s", 2, 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			replica := &slowReplica{duration: func() time.Duration { return 20 * time.Second }}
+			d, quick := replica.database(), hooks.Hook{Argv: []string{"quick"}, Timeout: "5s", Value: `(\d+)`}
+			d.Profile.Hooks.Audit = &hooks.WriteLossAudit{
+				Write: hooks.Hook{Argv: []string{"slow", "{target}"}, Timeout: c.timeout}, Read: quick, Remove: quick,
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
+			defer cancel()
+			locked := make(chan struct{})
+			close(locked)
+			result := d.NewWriteAuditor(regions.ReplicaID{}).Run(ctx, locked)
+			synctest.Wait()
+			replica.processes.Wait()
+			assert.Equal(t, replica.peak, c.peak)
+			assert.Equal(t, result.Acknowledged, c.acknowledged)
+		})
+	}
+}
+
+func TestHungProbesDoNotAccumulateInReplica(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		recovery := time.Now().Add(40 * time.Second)
+		replica := &slowReplica{duration: func() time.Duration { return time.Until(recovery) }}
+		probes, err := replica.database().ProbesForAddress(nil, "pod:slow", time.Minute)
+		assert.NilError(t, err)
+		ctx, cancel := context.WithTimeout(t.Context(), 49*time.Second)
+		defer cancel()
+		prober := &drill.Prober{Interval: probes[0].Interval, Timeout: probes[0].Timeout, Ask: probes[0].Check}
+		prober.Run(ctx)
+		assert.Equal(t, replica.peak, 4)
+		assert.Equal(t, len(prober.Samples()), 25)
+		for _, s := range prober.Samples() {
+			assert.Check(t, !s.Blind && s.Succeeded() == s.Sent.Add(probeTimeout).After(recovery), "%+v", s)
+		}
+	})
+}
