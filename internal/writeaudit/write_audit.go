@@ -32,6 +32,9 @@ type Auditor struct {
 // writeInterval limits the write rate, because each exec uses CPU in the replica.
 const writeInterval = time.Second
 
+// lastWriteGracePeriod is how long the end of a drill waits for the write in flight, before it deletes the test data.
+const lastWriteGracePeriod = 5 * time.Second
+
 // readTimeout is how long to wait for the database to become readable after the drill.
 const readTimeout = time.Minute
 
@@ -75,12 +78,14 @@ func (a *Auditor) prepareDatabase(ctx context.Context) error {
 	return err
 }
 
-// writeUntilDone writes one number at a time, so that a slow client lowers the rate instead of overloading the replica. It waits for the
-// last write, which could otherwise recreate the deleted test data.
+// writeUntilDone writes one number at a time, so that a slow client lowers the rate instead of overloading the replica.
 func (a *Auditor) writeUntilDone(ctx context.Context) {
+	writeCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	context.AfterFunc(ctx, func() { time.AfterFunc(lastWriteGracePeriod, cancel) })
 	for n := 0; ctx.Err() == nil; n++ {
 		next := time.After(writeInterval)
-		_, err := a.Exec(context.WithoutCancel(ctx), a.Hooks.Write, fmt.Sprint(n))
+		_, err := a.Exec(writeCtx, a.Hooks.Write, fmt.Sprint(n))
 		a.recordResult(n, err)
 		select {
 		case <-next:

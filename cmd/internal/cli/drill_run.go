@@ -110,7 +110,7 @@ func drillRunCommand(a *app) *cobra.Command {
 			"write.\n\n" +
 			"During the drill, quorate probes the database from one replica in each unaffected region, and also probes each --probe " +
 			"address. It reports the downtime of each, and compares it with --max-recovery-time. With --write, it also writes to the " +
-			"database once per second, and counts the acknowledged writes that were lost.\n\n" +
+			"database at most once per second, and counts the acknowledged writes that were lost.\n\n" +
 			"Press Ctrl-C to end a drill early. If quorate is killed, injected failures expire after one minute; `quorate drill revert` " +
 			"removes them immediately. If failover-failback is killed, run `quorate region restore`. To simulate a failure without any " +
 			"risk, use `quorate rehearse --lose`.\n\nFILE defines a drill in YAML, and flags override its fields. The fields are drill " +

@@ -120,7 +120,7 @@ func (d Database) probeReplica(ctx context.Context, id regions.ReplicaID, argv [
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case err != nil && d.ProbesDeletedPods:
+	case err != nil && d.ProbesDeletedPods && !errors.Is(err, errExecLimit):
 		return err
 	case err != nil:
 		return drill.ProbeSkippedError{Err: err}

@@ -2,6 +2,7 @@ package drillprobe
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"quorate.dev/quorate/planner/rollout"
@@ -11,7 +12,9 @@ import (
 // abandonExecAfter is how long a command counts against the limit after its timeout. It frees the slot of a stalled connection.
 const abandonExecAfter = time.Minute
 
-// withExecLimit returns a Database that runs at most limit commands at a time. Further commands wait until their context is done.
+var errExecLimit = errors.New("not started: earlier commands are still running in the replica past their timeout")
+
+// withExecLimit returns a Database that runs at most limit commands at a time. Further commands fail with errExecLimit.
 //
 // Cancelling an exec does not stop its process. Commands that time out would accumulate in a surviving replica, and exhaust its CPU and
 // memory while the quorum depends on it. The exec therefore stays open, and keeps its slot, until the process exits.
@@ -24,8 +27,8 @@ func (d Database) withExecLimit(limit int) Database {
 	d.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
 		select {
 		case slots <- struct{}{}:
-		case <-ctx.Done():
-			return rollout.ExecResult{}, ctx.Err()
+		default:
+			return rollout.ExecResult{}, errExecLimit
 		}
 		execCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 		done := make(chan outcome, 1)

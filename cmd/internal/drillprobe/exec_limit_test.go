@@ -62,7 +62,7 @@ func TestSlowWritesDoNotAccumulateInReplica(t *testing.T) {
 	for _, c := range []struct {
 		timeout            string
 		peak, acknowledged int
-	}{{"30s", 1, 3}, {"5s", 2, 0}} {
+	}{{"30s", 1, 2}, {"5s", 2, 0}} {
 		synctest.Test(t, func(t *testing.T) {
 			replica := &slowReplica{duration: func() time.Duration { return 20 * time.Second }}
 			d, quick := replica.database(), hooks.Hook{Argv: []string{"quick"}, Timeout: "5s", Value: `(\d+)`}
@@ -85,9 +85,11 @@ func TestSlowWritesDoNotAccumulateInReplica(t *testing.T) {
 func TestHungProbesDoNotAccumulateInReplica(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		recovery := time.Now().Add(40 * time.Second)
+		recovery := time.Now().Add(41 * time.Second)
 		replica := &slowReplica{duration: func() time.Duration { return time.Until(recovery) }}
-		probes, err := replica.database().ProbesForAddress(nil, "pod:slow", time.Minute)
+		d := replica.database()
+		d.ProbesDeletedPods = true // even then, a probe that quorate withholds is no evidence of downtime
+		probes, err := d.ProbesForAddress(nil, "pod:slow", time.Minute)
 		assert.NilError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), 49*time.Second)
 		defer cancel()
@@ -96,7 +98,7 @@ func TestHungProbesDoNotAccumulateInReplica(t *testing.T) {
 		assert.Equal(t, replica.peak, 4)
 		assert.Equal(t, len(prober.Samples()), 25)
 		for _, s := range prober.Samples() {
-			assert.Check(t, !s.Blind && s.Succeeded() == s.Sent.Add(probeTimeout).After(recovery), "%+v", s)
+			assert.Check(t, s.Succeeded() == s.Sent.After(recovery) && s.Blind == (s.Number >= 4 && s.Sent.Before(recovery)), "%+v", s)
 		}
 	})
 }
