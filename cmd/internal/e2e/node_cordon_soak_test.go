@@ -25,7 +25,11 @@ func TestUpgradeWaitsForCordonedZone(t *testing.T) {
 	operator := *d // has exactly the printed permissions
 	var usage *permissionRecorder
 	operator.sandbox, usage = h.impersonateUser(t, "cordoned-apply")
-	zone := d.getPodInUse1("cordoned-1").Labels[corev1.LabelTopologyZone]
+	node, err := h.clients["use1"].CoreV1().Nodes().Get(t.Context(), d.getPodInUse1("cordoned-1").Spec.NodeName, metav1.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	zone := node.Labels[corev1.LabelTopologyZone]
 	d.setZoneCordoned(zone, true)
 	defer d.setZoneCordoned(zone, false)
 	podEvents := podaudit.StartRecording(t, h.clients, "cordoned")
