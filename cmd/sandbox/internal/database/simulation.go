@@ -121,6 +121,17 @@ func (r Replica) advertisedHost() string {
 	return host
 }
 
+// qualifiedHostnames returns the advertised host and the seeds. SERVICE and POD.SERVICE resolve in the pod's own namespace.
+func (r Replica) qualifiedHostnames() []string {
+	names := append([]string{r.advertisedHost()}, r.Seeds...)
+	for i, name := range names {
+		if strings.Count(name, ".") <= 1 {
+			names[i] = name + "." + r.Namespace + ".svc.cluster.local"
+		}
+	}
+	return names
+}
+
 // StartNode records that the pod's process is running. The node serves SQL from readyAt, if it can join. It reports whether the state
 // changed.
 func (w *Simulation) StartNode(r Replica, readyAt, now time.Time, newClusterID func() string) bool {
@@ -135,7 +146,7 @@ func (w *Simulation) StartNode(r Replica, readyAt, now time.Time, newClusterID f
 	}
 	member.Rejoined, member.Draining, member.Emptied = member.NodeID > 0, false, false
 	member.Replica, member.StartedAt, member.ReadyAt, member.DownSince = r, now, readyAt, time.Time{}
-	database.addHostnames(append([]string{r.advertisedHost()}, r.Seeds...))
+	database.addHostnames(r.qualifiedHostnames())
 	database.sortMembers()
 	if r.SingleNode && database.ClusterID == "" {
 		database.bootstrap(member, now, newClusterID)
@@ -225,7 +236,7 @@ func (w *Simulation) findMember(match func(*Member) bool) (*Database, *Member) {
 func (w *Simulation) findOrCreateDatabase(r Replica) *Database {
 	var found *Database
 	for _, database := range w.Databases {
-		if database.Deleted || !database.hasAnyHostname(append([]string{r.advertisedHost()}, r.Seeds...)) {
+		if database.Deleted || !database.hasAnyHostname(r.qualifiedHostnames()) {
 			continue
 		}
 		switch {
