@@ -14,7 +14,7 @@ func (d Database) SupportsWriteAudit() bool { return d.Profile.Hooks.Audit != ni
 
 // NewWriteAuditor returns an auditor that writes through the given replica.
 func (d Database) NewWriteAuditor(replica regions.ReplicaID) *writeaudit.Auditor {
-	writer := d.withExecLimit(2) // one hung write does not block the next
+	writer := d.withExecLimit(2) // writes continue while one timed-out write is still running
 	return &writeaudit.Auditor{
 		Hooks: d.Profile.Hooks.Audit, Progress: d.Progress,
 		Exec: func(ctx context.Context, hook kustomize.Hook, argument string) (string, error) {
