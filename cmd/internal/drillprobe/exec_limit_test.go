@@ -2,6 +2,7 @@ package drillprobe
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -60,12 +61,14 @@ func (r *slowReplica) database() Database {
 func TestSlowWritesDoNotAccumulateInReplica(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		timeout            string
-		peak, acknowledged int
-	}{{"30s", 1, 2}, {"5s", 2, 0}} {
+		timeout                   string
+		peak, acknowledged, notes int
+	}{{"30s", 1, 2, 0}, {"5s", 2, 0, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			replica := &slowReplica{duration: func() time.Duration { return 20 * time.Second }}
 			d, quick := replica.database(), hooks.Hook{Argv: []string{"quick"}, Timeout: "5s", Value: `(\d+)`}
+			var progress strings.Builder
+			d.Progress = &progress
 			d.Profile.Hooks.Audit = &hooks.WriteLossAudit{
 				Write: hooks.Hook{Argv: []string{"slow", "{target}"}, Timeout: c.timeout}, Read: quick, Remove: quick,
 			}
@@ -78,6 +81,29 @@ func TestSlowWritesDoNotAccumulateInReplica(t *testing.T) {
 			replica.processes.Wait()
 			assert.Equal(t, replica.peak, c.peak)
 			assert.Equal(t, result.Acknowledged, c.acknowledged)
+			assert.Equal(t, strings.Count(progress.String(), "\n"), c.notes)
+		})
+	}
+}
+
+func TestRetriedAuditCommandsDoNotAccumulateInReplica(t *testing.T) {
+	t.Parallel()
+	slow, quick := hooks.Hook{Argv: []string{"slow"}, Timeout: "5s"}, hooks.Hook{Argv: []string{"quick"}, Timeout: "5s"}
+	for _, audit := range []hooks.WriteLossAudit{{Remove: slow}, {Remove: quick, Write: quick, Read: slow}} {
+		synctest.Test(t, func(t *testing.T) {
+			replica := &slowReplica{duration: func() time.Duration { return 40 * time.Second }}
+			d := replica.database()
+			d.Profile.Hooks.Audit = &audit
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			locked := make(chan struct{})
+			close(locked)
+			auditor := d.NewWriteAuditor(regions.ReplicaID{})
+			auditor.RetryPreparation = true
+			assert.Assert(t, auditor.Run(ctx, locked).Unread != "")
+			synctest.Wait()
+			replica.processes.Wait()
+			assert.Equal(t, replica.peak, 2)
 		})
 	}
 }

@@ -3,6 +3,8 @@ package drillprobe
 import (
 	"context"
 	"errors"
+	"fmt"
+	"sync"
 
 	"quorate.dev/quorate/internal/writeaudit"
 	"quorate.dev/quorate/kustomize"
@@ -14,14 +16,22 @@ func (d Database) SupportsWriteAudit() bool { return d.Profile.Hooks.Audit != ni
 
 // NewWriteAuditor returns an auditor that writes through the given replica.
 func (d Database) NewWriteAuditor(replica regions.ReplicaID) *writeaudit.Auditor {
-	writer := d.withExecLimit(2) // writes continue while one timed-out write is still running
+	// Each tolerates one timed-out command that is still running. They are separate, so that hung writes cannot prevent the final read.
+	writer, others := d.withExecLimit(2), d.withExecLimit(2)
+	reportSkippedWrites := sync.OnceFunc(func() {
+		fmt.Fprintf(d.Progress, "note: skipping test writes while two timed-out writes are still running in %s\n", replica)
+	})
 	return &writeaudit.Auditor{
 		Hooks: d.Profile.Hooks.Audit, Progress: d.Progress,
 		Exec: func(ctx context.Context, hook kustomize.Hook, argument string) (string, error) {
-			if argument != "" { // only a write has one
-				return writer.execHook(ctx, replica, hook, argument)
+			if argument == "" { // only a write has one
+				return others.execHook(ctx, replica, hook, argument)
 			}
-			return d.execHook(ctx, replica, hook, argument)
+			output, err := writer.execHook(ctx, replica, hook, argument)
+			if errors.Is(err, errExecLimit) {
+				reportSkippedWrites()
+			}
+			return output, err
 		},
 	}
 }
