@@ -2,6 +2,7 @@ package kubelet
 
 import (
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -96,9 +97,31 @@ const (
 	dnsPort       = 53
 )
 
+// canReachClusterDNS reports whether a pod may query the cluster DNS or, if its dnsConfig names a Service instead, that Service's pods.
 func (s *clusterSession) canReachClusterDNS(pod *corev1.Pod) bool {
+	if ip := (podExecutor{pod: pod}).customDNSServerIP(); ip != "" {
+		if selector := s.selectorForServiceIP(ip); selector != nil {
+			servers := s.listPodsMatching(func(p *corev1.Pod) bool { return selector.Matches(labels.Set(p.Labels)) })
+			// Without a server, no policy is the cause of a failure.
+			return len(servers) == 0 || slices.ContainsFunc(servers, func(server *corev1.Pod) bool { return s.canQueryPod(pod, server) })
+		}
+	}
 	servers := policies.Endpoint{Address: s.nthServiceIP(10), Namespace: "kube-system", PodLabels: labels.Set{"k8s-app": "kube-dns"}}
 	return s.allowsTraffic(podEndpoint(pod), servers, networkingv1.PolicyTypeEgress, policies.TargetPort{Protocol: "UDP", Number: dnsPort})
+}
+
+func (s *clusterSession) canQueryPod(from, server *corev1.Pod) bool {
+	peer := podEndpoint(server)
+	peer.Address, _ = netip.ParseAddr(server.Status.PodIP)
+	for _, container := range server.Spec.Containers {
+		for _, port := range container.Ports {
+			target := policies.TargetPort{Protocol: string(port.Protocol), Number: port.ContainerPort, Name: port.Name}
+			if port.Protocol == corev1.ProtocolUDP && s.allowsTraffic(podEndpoint(from), peer, networkingv1.PolicyTypeEgress, target) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (s *clusterSession) canReachAPIServer(pod *corev1.Pod) bool {
