@@ -35,6 +35,9 @@ func TestDrillKilledAtRandomTimes(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			d.waitForPodReadiness("use1", d.settings.Name+"-0", true)
+			if d.mustPlan().Empty() { // an empty apply takes no lock, so another run must take over the killed one's Leases
+				d.expectExit(0, "restart", "use1/"+d.settings.Name+"-0", "--auto-approve")
+			}
 			d.mustApply()
 			d.expectSteadyState()
 			d.expectEmptyPlan()
