@@ -124,9 +124,9 @@ linters:
         hooks:
           list-mode: lax
           files: ["${config-path}/internal/hooks/*.go", "!$test"]
-          allow: [quorate.dev/quorate/internal/survival]
+          allow: [quorate.dev/quorate/internal/survival, quorate.dev/quorate/internal/shellscript, quorate.dev/quorate/internal/lists]
           deny:
-            - {pkg: quorate.dev/quorate, desc: internal/hooks may import only internal/survival from this module}
+            - {pkg: quorate.dev/quorate, desc: "internal/hooks may import only survival, shellscript and lists from this module"}
         dns:
           list-mode: lax
           files: ["${config-path}/dns/**", "!$test"]

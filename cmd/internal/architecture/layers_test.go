@@ -41,6 +41,9 @@ func layerRules() []layerRule {
 		{"internal/sampling", layerTestSupport, nil},
 
 		{"internal/lists", layerPure, nil},
+		{"internal/redact", layerPure, nil},
+		{"internal/yamlalias", layerPure, nil},
+		{"internal/shellscript", layerPure, nil},
 		{"regions/addresses", layerPure, nil},
 		{"internal/survival", layerPure, nil},
 		{"internal/judge", layerPure, nil},
@@ -55,14 +58,14 @@ func layerRules() []layerRule {
 		}},
 		{"regions/reach", layerAdapter, nil},
 
-		{"internal/hooks", layerPure, []string{"internal/survival"}},
+		{"internal/hooks", layerPure, []string{"internal/survival", "internal/shellscript"}},
 		{"internal/profiles", layerPure, []string{"internal/hooks"}},
 		{"kustomize/profiles", layerPure, []string{"internal/profiles"}},
 		{"internal/loadbalancer", layerPure, []string{"regions"}},
 		{"internal/replicas", layerPure, []string{"regions"}},
 		{"internal/quorum", layerPure, []string{"regions", "internal/hooks"}},
 		{"internal/manifest", layerPure, []string{
-			"regions", "internal/profiles", "internal/hooks", "internal/survival", "kustomize/startup",
+			"regions", "internal/profiles", "internal/hooks", "internal/survival", "internal/shellscript", "kustomize/startup",
 		}},
 		{"internal/hostnetwork", layerPure, []string{"regions", "regions/addresses", "internal/manifest"}},
 		{"kustomize", layerPure, []string{"regions", "regions/certificates", "internal/profiles", "internal/hooks", "internal/manifest"}},
@@ -113,7 +116,8 @@ func layerRules() []layerRule {
 		{"cmd/internal/gitsync", layerCommand, []string{"regions"}},
 		{"cmd/internal/certissuer", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/failure")},
 		{"cmd/internal/podtools", layerCommand, []string{"atomicfile"}},
-		{"cmd/internal/helperpod", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/podtools")},
+		{"cmd/internal/helperpod", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/podtools",
+			"cmd/internal/snapshotfile")},
 		{"cmd/internal/extcommand", layerCommand, nil},
 		{"cmd/internal/terraform", layerCommand, []string{"regions", "dns", "kustomize", "planner"}},
 		{"cmd/internal/netcheck", layerCommand, []string{

@@ -66,7 +66,7 @@ func checkInModuleImport(s sourceFile, row layerRule, own string) string {
 		return "it has no row in the table of layers"
 	case row.kind != layerTestSupport && target.kind == layerTestSupport:
 		return "it is for tests alone"
-	case own == "internal/lists": // it extends the standard library, so every layer may import it
+	case slices.Contains([]string{"internal/lists", "internal/redact", "internal/yamlalias"}, own): // every layer may import these
 		return ""
 	case matchesAnyPattern(row.imports, own):
 		return ""
