@@ -18,6 +18,7 @@ type backupRestoreCmd struct {
 	recoveryRun
 	overwrite           string
 	undo, skipPreflight bool
+	fileOptions         snapshotfile.Options
 }
 
 func backupRestoreCommand(a *app) *cobra.Command {
@@ -27,7 +28,7 @@ func backupRestoreCommand(a *app) *cobra.Command {
 		Short: "Restore a snapshot into empty clusters or over the database",
 		Long: "Restore a snapshot from `quorate backup create` or the database's own tool, into empty clusters or over an existing " +
 			"deployment. The " +
-			"database needs no quorum, but every cluster must be reachable or named in --lost.\n\n" +
+			"database needs no quorum, but every cluster must be reachable or named in --lost. " + snapshotFileHelp + "\n\n" +
 			"restore first restores the snapshot onto new PVCs and verifies them. Only then does it stop all replicas, retain their " +
 			"volumes, and start the replicas on the new ones. The restored database has a new ID and a higher revision. Data written " +
 			"after the snapshot is missing from it. No volume is deleted, and --undo returns to the previous volumes and database ID.\n\n" +
@@ -44,7 +45,7 @@ func backupRestoreCommand(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c.request.Operation = planner.OperationUndo
 			if !c.undo {
-				c.request.Operation, c.snapshotFile = planner.OperationRestore, args[0]
+				c.request.Operation, c.snapshot.Path = planner.OperationRestore, args[0]
 			}
 			return c.restore(cmd.Context())
 		},
@@ -54,6 +55,7 @@ func backupRestoreCommand(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&c.undo, "undo", false, "return to the volumes and the database ID from before the last restore or "+
 		"recovery; removed clusters stay removed")
 	cmd.Flags().BoolVar(&c.skipPreflight, "skip-preflight", false, "skip the preflight checks for clusters without the deployment")
+	addSnapshotFileFlags(cmd, &c.fileOptions)
 	c.addFlags(cmd)
 	return cmd
 }
@@ -71,8 +73,11 @@ func (c *backupRestoreCmd) restore(ctx context.Context) error {
 		if err != nil {
 			return failure.InvalidInput(err)
 		}
-		info, err := snapshotfile.Check(ctx, c.snapshotFile, profile)
-		c.request.Snapshot = info.Digest
+		c.snapshot, err = snapshotfile.Check(ctx, c.snapshot.Path, profile, c.fileOptions)
+		c.request.Snapshot = c.snapshot.Digest
+		for _, warning := range c.snapshot.Warnings() {
+			fmt.Fprintln(c.err, "warning: "+warning)
+		}
 		return err
 	})
 }

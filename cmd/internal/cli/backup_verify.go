@@ -6,15 +6,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/cmd/internal/view"
 )
 
 func backupVerifyCommand(a *app) *cobra.Command {
 	var cluster string
+	var options snapshotfile.Options
 	cmd := &cobra.Command{
 		Use: "verify FILE", SuggestFor: []string{"check", "test"},
 		Short: "Test a snapshot by restoring it in a scratch namespace",
-		Long: "Test that a snapshot can be restored, and report its revision, its number of keys and how long the restore took.\n\n" +
+		Long: "Test that a snapshot can be restored, and report its revision, its number of keys and how long the restore took. " +
+			snapshotFileHelp + "\n\n" +
 			"The command creates a namespace with a random name in one cluster, restores FILE onto a new PVC there, starts a server " +
 			"on the restored data, and counts the keys. That server listens only on loopback, has its own temporary CA, and has no " +
 			"Service or DNS " +
@@ -24,15 +27,23 @@ func backupVerifyCommand(a *app) *cobra.Command {
 		Example: "  quorate backup verify ledger.db\n  quorate backup verify ledger.db --cluster use1 --output json",
 		Args:    exactlyOneArg("one snapshot file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return backupCmd{a}.verifyBackup(cmd.Context(), args[0], cluster)
+			return backupCmd{a}.verifyBackup(cmd.Context(), args[0], cluster, options)
 		},
 	}
 	cmd.Flags().StringVar(&cluster, "cluster", "", "restore the snapshot in this `cluster` (default: the first reachable one)")
+	addSnapshotFileFlags(cmd, &options)
 	return cmd
 }
 
-func (a backupCmd) verifyBackup(ctx context.Context, file, cluster string) error {
-	result, err := a.session.VerifyBackup(ctx, file, cluster)
+const snapshotFileHelp = "FILE may be a gzip, zip or tar file that contains a single snapshot and unpacks to at most 16 GiB."
+
+func addSnapshotFileFlags(cmd *cobra.Command, o *snapshotfile.Options) {
+	cmd.Flags().BoolVar(&o.AllowRawCopy, snapshotfile.RawCopyFlag, false, "accept a copy of a member's database file, such as "+
+		"member/snap/db; it has no checksum and may lack the latest writes")
+}
+
+func (a backupCmd) verifyBackup(ctx context.Context, file, cluster string, options snapshotfile.Options) error {
+	result, err := a.session.VerifyBackup(ctx, file, cluster, options)
 	if result == nil {
 		return withFallbackHint(err, "if the database rejected the snapshot, use another backup. Otherwise fix the cause shown above, or "+
 			"choose another cluster with --cluster, and re-run the command")

@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
@@ -26,8 +27,8 @@ type recoveryRun struct {
 	selection session.LostClusterSelection
 	request   planner.RecoveryRequest
 	savedCA   caFiles
-	// snapshotFile is the file to restore, if any.
-	snapshotFile string
+	// snapshot is the file to restore, if any.
+	snapshot snapshotfile.File
 	// membershipEdit changes a static member list to a dynamic one.
 	membershipEdit topologyEdit
 	prepared       preparedPlan
@@ -97,14 +98,18 @@ func (r *recoveryRun) planRecovery(ctx context.Context, file session.TopologyFil
 	if err := r.useSavedCA(ctx); err != nil {
 		return err
 	}
-	p.clusters.SnapshotFile, p.clusters.SnapshotDigest = r.snapshotFile, r.request.Snapshot
+	p.clusters.Snapshot = r.snapshot
 	p.plan = p.clusters.BuildPlan(ctx, p.observed, func(in planner.Input) *planner.Plan { return planner.BuildRecovery(in, r.request) })
 	if recovery := p.plan.Recovery; !recovery.ReplacesData {
 		p.clusters.IsMaintenance = true
 	}
-	if info, err := os.Stat(r.snapshotFile); err == nil {
-		p.plan.Notes = append([]string{fmt.Sprintf("the snapshot is %s (%d bytes, modified %s, %s)", regions.SafeValue(r.snapshotFile),
-			info.Size(), info.ModTime().UTC().Format(time.RFC3339), r.request.Snapshot)}, p.plan.Notes...)
+	if info, err := os.Stat(r.snapshot.Path); err == nil {
+		name, modified := regions.SafeValue(r.snapshot.Path), info.ModTime()
+		if r.snapshot.Entry != "" {
+			name, modified = regions.SafeValue(r.snapshot.Entry)+" in "+name, r.snapshot.EntryModified
+		}
+		p.plan.Notes = slices.Concat([]string{fmt.Sprintf("the snapshot is %s (%d bytes, modified %s, %s)", name, r.snapshot.Size,
+			modified.UTC().Format(time.RFC3339), r.request.Snapshot)}, r.snapshot.Warnings(), p.plan.Notes)
 	}
 	if r.changesMembership() {
 		p.plan.Notes = append(p.plan.Notes, "this plan also sets `membership: dynamic` in "+r.membershipEdit.file+", because the static "+

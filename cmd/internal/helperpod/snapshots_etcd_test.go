@@ -21,6 +21,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
+	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -58,11 +59,15 @@ func newEtcdMember(t *testing.T, bin, dataDir string) *etcdMember {
 	return &etcdMember{t: t, bin: bin, dataDir: dataDir, client: "http://" + freeAddress(t), peer: "http://" + freeAddress(t)}
 }
 
-func (m *etcdMember) start(flags ...string) *etcdMember {
-	m.process = exec.CommandContext(m.t.Context(), m.bin+"/etcd", append([]string{
+func (m *etcdMember) command(flags ...string) *exec.Cmd {
+	return exec.CommandContext(m.t.Context(), m.bin+"/etcd", append([]string{
 		"--name=m", "--data-dir=" + m.dataDir, "--listen-client-urls=" + m.client, "--advertise-client-urls=" + m.client,
 		"--listen-peer-urls=" + m.peer, "--initial-advertise-peer-urls=" + m.peer, "--initial-cluster=m=" + m.peer, "--bcrypt-cost=4",
 	}, flags...)...)
+}
+
+func (m *etcdMember) start(flags ...string) *etcdMember {
+	m.process = m.command(flags...)
 	assert.NilError(m.t, m.process.Start())
 	m.t.Cleanup(func() { m.stop(syscall.SIGKILL) })
 	m.ctl("endpoint", "status")
@@ -260,14 +265,32 @@ func (f etcdFixture) useTrialTimeouts() {
 func (f etcdFixture) writeSource(t *testing.T, bin string) {
 	t.Helper()
 	source := f.sourceMember(t)
-	source.bin, f.SnapshotFile = bin, t.TempDir()+"/snapshot"
+	source.bin, f.Snapshot.Path = bin, t.TempDir()+"/snapshot"
 	assert.NilError(t, os.RemoveAll(source.dataDir))
 	source.start("--heartbeat-interval=20", "--election-timeout=200").ctl("put", "a", "1")
-	source.ctl("snapshot", "save", f.SnapshotFile)
+	source.ctl("snapshot", "save", f.Snapshot.Path)
 	source.stop(syscall.SIGTERM)
-	content, err := os.ReadFile(f.SnapshotFile)
+	var err error
+	f.Snapshot, err = snapshotfile.Check(t.Context(), f.Snapshot.Path, f.Profile, snapshotfile.Options{})
 	assert.NilError(t, err)
-	f.SnapshotDigest = fileOf(string(content)).Digest
+}
+
+func TestEtcdRawCopyInArchivedDataDirectoryIsRestored(t *testing.T) {
+	t.Parallel()
+	forEachEtcd(t, "/var/lib/etcd/data", func(t *testing.T, f etcdFixture) {
+		t.Helper()
+		f.useTrialTimeouts()
+		f.writeSource(t, f.bin)
+		archive := t.TempDir() + "/member.tgz"
+		assert.NilError(t, exec.CommandContext(t.Context(), "tar", "-C", f.sourceMember(t).dataDir, "-czf", archive, "member/snap").Run())
+		var err error
+		f.Snapshot, err = snapshotfile.Check(t.Context(), archive, f.Profile, snapshotfile.Options{AllowRawCopy: true})
+		assert.NilError(t, err)
+		info, err := f.Load(t.Context(), f.c1, nil)
+		assert.NilError(t, err)
+		assert.Equal(t, info, regions.SnapshotInfo{Revision: 2, Keys: 1})
+		assert.NilError(t, f.TestSnapshot(t.Context(), f.c1))
+	})
 }
 
 func TestEtcdUsageErrorFailsTheTrialAndIsNotAProblemOfTheData(t *testing.T) {

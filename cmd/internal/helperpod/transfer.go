@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/podtools"
+	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -94,12 +95,14 @@ func (p *Pod) fileSize(ctx context.Context, path string) (size int64, canSeek bo
 	return size, true, err
 }
 
-// Upload streams want.Size bytes to a file in the pod, and verifies the digest that the pod computed. It resumes after a broken
+// UploadFile streams a local snapshot to a file in the pod, and verifies the digest that the pod computed. It resumes after a broken
 // connection. A file with another digest is deleted.
-func (p *Pod) Upload(ctx context.Context, path string, from io.ReaderAt, want File) error {
-	return p.upload(ctx, path, want, func(_ context.Context, offset int64) io.Reader {
-		return io.NewSectionReader(from, offset, want.Size-offset)
-	})
+func (p *Pod) UploadFile(ctx context.Context, path string, from snapshotfile.File) error {
+	err := p.uploadThroughPipe(ctx, path, File(from.Info), from.CopyTo)
+	if errors.Is(err, ErrMismatch) {
+		return fmt.Errorf("%w. Make sure that nothing modifies %s, then re-run the command", err, from.Path)
+	}
+	return err
 }
 
 // uploadSource returns a file's content from an offset. The context ends with the attempt.
@@ -212,12 +215,19 @@ func (p *Pod) CopyFrom(ctx context.Context, path string, from *Pod, fromPath str
 	if err != nil {
 		return err
 	}
-	var downloads sync.WaitGroup
-	defer downloads.Wait()
+	return p.uploadThroughPipe(ctx, path, want, func(ctx context.Context, to io.Writer, offset int64) error {
+		return from.download(ctx, fromPath, to, offset, want.Size)
+	})
+}
+
+// uploadThroughPipe uploads what produce writes from the given offset.
+func (p *Pod) uploadThroughPipe(ctx context.Context, path string, want File, produce func(context.Context, io.Writer, int64) error) error {
+	var producers sync.WaitGroup
+	defer producers.Wait()
 	return p.upload(ctx, path, want, func(ctx context.Context, offset int64) io.Reader {
 		reader, writer := io.Pipe()
 		context.AfterFunc(ctx, func() { _ = reader.Close() }) // a blocked write to the pipe does not notice the context
-		downloads.Go(func() { writer.CloseWithError(from.download(ctx, fromPath, writer, offset, want.Size)) })
+		producers.Go(func() { writer.CloseWithError(produce(ctx, writer, offset)) })
 		return reader
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -63,7 +64,7 @@ func forEachTransfer(t *testing.T, prepare func(*localCluster), check func(*test
 					err = from.Download(t.Context(), SnapshotPath, &out, fileOf(content))
 					mustWriteFile(t, target, out.String())
 				case "upload":
-					err = to.Upload(t.Context(), SnapshotPath, strings.NewReader(content), fileOf(content))
+					err = to.UploadFile(t.Context(), SnapshotPath, localFile(t, content))
 				default:
 					err = to.CopyFrom(t.Context(), SnapshotPath, from, SnapshotPath)
 				}
@@ -73,6 +74,13 @@ func forEachTransfer(t *testing.T, prepare func(*localCluster), check func(*test
 			})
 		})
 	}
+}
+
+func localFile(t *testing.T, content string) snapshotfile.File {
+	t.Helper()
+	file := snapshotfile.File{Path: t.TempDir() + "/snapshot", Info: snapshotfile.Info(fileOf(content))}
+	mustWriteFile(t, file.Path, content)
+	return file
 }
 
 func succeeds(t *testing.T, err error) {

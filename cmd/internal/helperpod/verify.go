@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/cmd/internal/podtools"
+	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -56,20 +57,20 @@ func (t *Template) NewVerification(client ScratchClient, scope kube.Scope, p kus
 	}, err
 }
 
-// Run restores a local file that has this digest. It returns the snapshot's revision, and the number of keys that the server reports.
+// Run restores a local file. It returns the snapshot's revision, and the number of keys that the server reports.
 // Call CleanUp even if it fails.
-func (v *Verification) Run(ctx context.Context, path, digest string, progress func(string)) (regions.SnapshotInfo, error) {
+func (v *Verification) Run(ctx context.Context, file snapshotfile.File, progress func(string)) (regions.SnapshotInfo, error) {
 	s := v.snapshots
 	progress("starting " + s.Pod.String())
 	if err := v.start(ctx, progress); err != nil {
 		return regions.SnapshotInfo{}, err
 	}
-	return v.restoreAndRead(ctx, path, digest, progress)
+	return v.restoreAndRead(ctx, file, progress)
 }
 
 // VerifyInNamespace is a Verification without a scratch namespace or PVC. It restores a small snapshot onto an emptyDir, in a pod in the
 // deployment's namespace.
-func (t *Template) VerifyInNamespace(ctx context.Context, client Client, p kustomize.Profile, path, digest string) error {
+func (t *Template) VerifyInNamespace(ctx context.Context, client Client, p kustomize.Profile, file snapshotfile.File) error {
 	name, silent := randomName("quorate-verify-"), func(string) {}
 	pod, err := t.NewPod(client, Options{Name: name, Purpose: purposeVerify, IdleTimeout: shortIdleTimeout})
 	if err == nil {
@@ -82,14 +83,14 @@ func (t *Template) VerifyInNamespace(ctx context.Context, client Client, p kusto
 		return err
 	}
 	v := Verification{snapshots: Snapshots{Pod: pod, Profile: p}}
-	_, err = v.restoreAndRead(ctx, path, digest, silent)
+	_, err = v.restoreAndRead(ctx, file, silent)
 	return errors.Join(err, pod.Delete(ctx))
 }
 
-func (v *Verification) restoreAndRead(ctx context.Context, path, digest string, progress func(string)) (regions.SnapshotInfo, error) {
+func (v *Verification) restoreAndRead(ctx context.Context, file snapshotfile.File, progress func(string)) (regions.SnapshotInfo, error) {
 	s := v.snapshots
 	progress("uploading the snapshot")
-	if err := s.Pod.UploadFile(ctx, SnapshotPath, path, digest); err != nil {
+	if err := s.Pod.UploadFile(ctx, SnapshotPath, file); err != nil {
 		return regions.SnapshotInfo{}, err
 	}
 	return s.TryRestore(ctx, progress)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/cmd/internal/podtools"
+	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -42,8 +42,8 @@ type Workspaces struct {
 	Desired map[string][]map[string]any
 	// Cluster returns the client and the scope of a cluster.
 	Cluster func(name string) (StagingClient, kube.Scope)
-	// SnapshotFile is the path of the user's snapshot. SnapshotDigest is the digest that it had when it was checked.
-	SnapshotFile, SnapshotDigest string
+	// Snapshot is the user's file.
+	Snapshot snapshotfile.File
 
 	pods sync.Map // workspacePods by workspaceKey
 }
@@ -293,26 +293,9 @@ func (ws *Workspaces) transfer(ctx context.Context, to Snapshots, from *rollout.
 		return err
 	}
 	if from == nil {
-		return to.Pod.UploadFile(ctx, SnapshotPath, ws.SnapshotFile, ws.SnapshotDigest)
+		return to.Pod.UploadFile(ctx, SnapshotPath, ws.Snapshot)
 	}
 	return to.Pod.CopyFrom(ctx, SnapshotPath, source.reader, SnapshotPath)
-}
-
-// UploadFile uploads a local file that must have this digest.
-func (p *Pod) UploadFile(ctx context.Context, path, localPath, digest string) error {
-	file, err := os.Open(localPath)
-	if err != nil {
-		return fmt.Errorf("cannot read the snapshot: %w. Check the file, then re-run the command", err)
-	}
-	defer func() { _ = file.Close() }()
-	info, err := file.Stat()
-	if err == nil {
-		err = p.Upload(ctx, path, file, File{Size: info.Size(), Digest: digest})
-	}
-	if errors.Is(err, ErrMismatch) {
-		return fmt.Errorf("%w. Make sure that nothing modifies %s, then re-run the command", err, localPath)
-	}
-	return err
 }
 
 // Restore turns the loaded snapshot into the replica's data directory.

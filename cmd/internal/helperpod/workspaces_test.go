@@ -21,8 +21,8 @@ import (
 func TestLoadRefusesFileThatChangedAfterItsCheck(t *testing.T) {
 	t.Parallel()
 	f := newWorkspaceFixture(t, "/var/lib/etcd/data")
-	f.SnapshotFile, f.SnapshotDigest = t.TempDir()+"/snapshot", fileOf("checked").Digest
-	mustWriteFile(t, f.SnapshotFile, "changed")
+	f.Snapshot = localFile(t, "checked")
+	mustWriteFile(t, f.Snapshot.Path, "changed")
 	_, err := f.Load(t.Context(), f.c1, nil)
 	assert.ErrorIs(t, err, ErrMismatch)
 	_, err = os.Stat(f.clusters["c1"].path(SnapshotPath))
@@ -33,8 +33,10 @@ func TestLocalErrorsEndATransfer(t *testing.T) {
 	t.Parallel()
 	f, failure := newWorkspaceFixture(t, "/var/lib/etcd/data"), errors.New("local disk failed")
 	pod := f.pod(t, f.c1)
-	assert.ErrorIs(t, pod.Upload(t.Context(), SnapshotPath, (*os.File)(nil), fileOf("data")), os.ErrInvalid)
-	assert.NilError(t, pod.Upload(t.Context(), SnapshotPath, strings.NewReader("data"), fileOf("data")))
+	deleted := localFile(t, "data")
+	assert.NilError(t, os.Remove(deleted.Path))
+	assert.ErrorIs(t, pod.UploadFile(t.Context(), SnapshotPath, deleted), os.ErrNotExist)
+	assert.NilError(t, pod.UploadFile(t.Context(), SnapshotPath, localFile(t, "data")))
 	reader, writer := io.Pipe()
 	reader.CloseWithError(failure)
 	assert.ErrorIs(t, pod.Download(t.Context(), SnapshotPath, writer, fileOf("data")), failure)

@@ -164,7 +164,7 @@ func (d *scratchDeployment) VerifySnapshot(ctx context.Context, id regions.Repli
 	if err := d.session.SaveSnapshot(ctx, w, id, path); err != nil {
 		return err
 	}
-	file, err := snapshotfile.Check(ctx, path, w.Profile)
+	file, err := snapshotfile.Check(ctx, path, w.Profile, snapshotfile.Options{})
 	if err != nil {
 		return err
 	}
@@ -172,5 +172,5 @@ func (d *scratchDeployment) VerifySnapshot(ctx context.Context, id regions.Repli
 	if err != nil {
 		return err
 	}
-	return template.VerifyInNamespace(ctx, w.ByName[d.cluster], w.Profile, path, file.Digest)
+	return template.VerifyInNamespace(ctx, w.ByName[d.cluster], w.Profile, file)
 }

@@ -28,10 +28,16 @@ type VerifyResult struct {
 
 // VerifyBackup restores a snapshot file in a scratch namespace of the named cluster, or of the first usable one, and then deletes that
 // namespace. If only the deletion fails, it returns both a result and an error.
-func (s *Session) VerifyBackup(ctx context.Context, path, cluster string) (*VerifyResult, error) {
+func (s *Session) VerifyBackup(ctx context.Context, path, cluster string, o snapshotfile.Options) (*VerifyResult, error) {
 	var result VerifyResult
+	var file snapshotfile.File
+	warnings := &warningList{out: s.Narration}
 	w, observed, err := s.observeForSnapshots(ctx, func(p kustomize.Profile) (err error) {
-		result.Snapshot.Info, err = snapshotfile.Check(ctx, path, p)
+		file, err = snapshotfile.Check(ctx, path, p, o)
+		result.Snapshot.Info = file.Info
+		for _, warning := range file.Warnings() {
+			warnings.add(warning)
+		}
 		return err
 	})
 	if err != nil {
@@ -50,10 +56,9 @@ func (s *Session) VerifyBackup(ctx context.Context, path, cluster string) (*Veri
 	if err != nil {
 		return nil, failure.InvalidInput(err)
 	}
-	warnings := &warningList{out: s.Narration}
 	w.warnAboutScratchNamespaces(ctx, replica.Cluster, warnings)
 	started := w.Now()
-	result.Snapshot.SnapshotInfo, err = verification.Run(ctx, path, result.Snapshot.Digest, s.printProgress)
+	result.Snapshot.SnapshotInfo, err = verification.Run(ctx, file, s.printProgress)
 	result.Duration = w.Now().Sub(started)
 	cleanupErr := s.cleanUpVerification(ctx, w, replica.Cluster, verification, warnings)
 	if err != nil {

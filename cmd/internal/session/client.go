@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/certissuer"
 	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
@@ -87,8 +88,8 @@ type RunOptions struct {
 	CanContinueWithout func(ctx context.Context, unreachable string) bool
 	// RequiresRerun means that the run only reports that it could continue; the user must re-run the command.
 	RequiresRerun bool
-	// SnapshotFile is the path of the snapshot that a restore loads. SnapshotDigest is "sha256:<hex>" of the whole file.
-	SnapshotFile, SnapshotDigest string
+	// Snapshot is the file that a restore loads.
+	Snapshot snapshotfile.File
 }
 
 // createClusterClients creates a client for every cluster without contacting any.

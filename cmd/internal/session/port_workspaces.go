@@ -13,7 +13,7 @@ type workspacesPort struct{ *helperpod.Workspaces }
 
 func (w *Clusters) newWorkspacesPort() workspacesPort {
 	return workspacesPort{&helperpod.Workspaces{
-		Topology: w.Topology, Profile: w.Profile, Desired: w.Desired, SnapshotFile: w.SnapshotFile, SnapshotDigest: w.SnapshotDigest,
+		Topology: w.Topology, Profile: w.Profile, Desired: w.Desired, Snapshot: w.Snapshot,
 		Cluster: func(name string) (helperpod.StagingClient, kube.Scope) { return w.clientAndScope(name) },
 	}}
 }

@@ -3,12 +3,15 @@
 package snapshotfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"slices"
+	"strings"
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/kustomize"
@@ -17,32 +20,62 @@ import (
 // Info identifies the content of a snapshot file.
 type Info struct {
 	Size   int64
-	Digest string // "sha256:<hex>" of the whole file
+	Digest string // "sha256:<hex>" of the whole snapshot, unpacked
 }
 
 const hintPassSnapshot = "pass the path of a file that `quorate backup create` or the database's own snapshot command wrote"
 
-// Check reads a whole snapshot file and verifies its checksum. A file that cannot be restored is invalid input.
-func Check(ctx context.Context, path string, p kustomize.Profile) (Info, error) {
-	verifier, err := NewVerifier(p)
-	if err != nil {
-		return Info{}, err
+// Options relax Check.
+type Options struct {
+	// AllowRawCopy accepts a copy of a member's database file, which has no checksum.
+	AllowRawCopy bool
+
+	maxUnpackedSize int64 // overrides the constant in tests
+}
+
+// Check reads a whole snapshot, which may be the only one in a gzip, zip or tar file, and verifies its checksum. A file that cannot be
+// restored is invalid input.
+func Check(ctx context.Context, path string, p kustomize.Profile, o Options) (File, error) {
+	if err := RequireSupport(p); err != nil {
+		return File{}, err
 	}
 	file, err := openRegularFile(path)
 	if err != nil {
-		return Info{}, err
+		return File{}, err
 	}
 	defer func() { _ = file.Close() }()
-	if _, err := io.Copy(verifier, cancellableReader{ctx.Err, file}); ctx.Err() != nil {
-		return Info{}, context.Cause(ctx)
-	} else if err != nil {
-		return Info{}, unreadableError(path, err)
+	c, err := readCandidate(File{Path: path}, cancellableReader{ctx.Err, file}, p) // a database's own format may start like an archive
+	outer := c.damage.wrapper
+	if err != nil {
+		err = unreadableError(path, err)
+	} else if slices.Contains([]string{formatGzip, formatZip, formatTar}, outer.name) {
+		c, err = selectEntry(ctx, c, p, cmp.Or(o.maxUnpackedSize, maxUnpackedSize))
 	}
-	info, err := verifier.Finish()
-	if damaged, ok := errors.AsType[DamagedError](err); ok {
-		return Info{}, invalidFileError(path, damaged, damaged.hint())
+	switch {
+	case ctx.Err() != nil:
+		return File{}, context.Cause(ctx)
+	case err != nil:
+		return File{}, err
+	case c.damage.Damage == "", c.damage.Damage == NoChecksum && o.AllowRawCopy:
+		return c.File, nil
 	}
-	return info, err
+	return File{}, c.explainDamage(outer)
+}
+
+// explainDamage also names the archive, if the candidate is in one.
+func (c candidate) explainDamage(archive wrapper) error {
+	if c.position == 0 {
+		return invalidFileError(c.Path, c.damage, c.damage.hint())
+	}
+	inner, hint := "content", c.damage.hint()
+	if c.Entry != "" {
+		inner = fmt.Sprintf("entry %.200q", c.Entry)
+	}
+	if c.damage.Damage == Wrapped {
+		hint = "keep this file. Unpack it with `" + archive.command + "`, and then the result with `" +
+			strings.ReplaceAll(c.damage.wrapper.command, "snapshot.db", "unpacked.db") + "`"
+	}
+	return invalidFileError(c.Path, fmt.Errorf("is %s, and its %s %w", archive.name, inner, c.damage), hint)
 }
 
 // openRegularFile checks the file type first, because opening a named pipe blocks until it has a writer.

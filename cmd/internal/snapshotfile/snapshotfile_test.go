@@ -2,7 +2,6 @@ package snapshotfile
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -26,7 +25,7 @@ func loadProfile(t *testing.T, name string) kustomize.Profile {
 }
 
 func validSnapshot() []byte {
-	data := bytes.Repeat([]byte("0123456789abcdef"), 8192)
+	data := bytes.Repeat([]byte("0123456789abcde\x00"), 8192)
 	sum := sha256.Sum256(data)
 	return append(data, sum[:]...)
 }
@@ -48,9 +47,9 @@ func assertInvalidInput(t *testing.T, err error) {
 func TestCheckReturnsDigestOfWholeFile(t *testing.T) {
 	t.Parallel()
 	data := validSnapshot()
-	info, err := Check(t.Context(), writeFile(t, data), loadProfile(t, "etcd"))
+	info, err := Check(t.Context(), writeFile(t, data), loadProfile(t, "etcd"), Options{})
 	assert.NilError(t, err)
-	assert.Equal(t, info, Info{Size: int64(len(data)), Digest: fmt.Sprintf("sha256:%x", sha256.Sum256(data))})
+	assert.Equal(t, info.Info, Info{Size: int64(len(data)), Digest: fmt.Sprintf("sha256:%x", sha256.Sum256(data))})
 }
 
 func TestVerifierAcceptsAnyWriteSize(t *testing.T) {
@@ -75,21 +74,17 @@ func TestCheckRejectsDamagedFiles(t *testing.T) {
 		data[at] ^= 1
 		return data
 	}
-	var compressed bytes.Buffer
-	zipper := gzip.NewWriter(&compressed)
-	_, _ = zipper.Write(valid)
-	assert.NilError(t, zipper.Close())
 	ofNothing := sha256.Sum256(nil)
 	for name, c := range map[string]struct {
 		data []byte
 		want Damage
 	}{
-		"empty": {nil, Empty}, "gzip": {compressed.Bytes(), Compressed}, "raw copy": {valid[:len(valid)-sha256.Size], NoChecksum},
+		"empty": {nil, Empty}, "raw copy": {[]byte(databaseFile()), NoChecksum},
 		"last byte missing": {valid[:len(valid)-1], Truncated}, "one byte": {valid[:1], Truncated},
 		"trailing newline": {append(slices.Clone(valid), '\n'), Truncated}, "only a checksum": {ofNothing[:], Corrupt},
 		"flipped data": {flipped(5000), Corrupt}, "flipped checksum": {flipped(len(valid) - 1), Corrupt},
 	} {
-		_, err := Check(t.Context(), writeFile(t, c.data), p)
+		_, err := Check(t.Context(), writeFile(t, c.data), p, Options{})
 		damaged, _ := errors.AsType[DamagedError](err)
 		assert.Check(t, damaged.Damage == c.want, "%s: %v", name, err)
 		assertInvalidInput(t, err)
@@ -102,7 +97,7 @@ func TestCheckRejectsPathsThatAreNotFiles(t *testing.T) {
 	for path, want := range map[string]error{
 		filepath.Join(dir, "missing"): errMissing, dir: errDirectory, os.DevNull: errNotRegular, "-": errNotRegular,
 	} {
-		_, err := Check(t.Context(), path, p)
+		_, err := Check(t.Context(), path, p, Options{})
 		assert.Check(t, errors.Is(err, want), "%s: %v", path, err)
 		assertInvalidInput(t, err)
 	}
@@ -110,7 +105,7 @@ func TestCheckRejectsPathsThatAreNotFiles(t *testing.T) {
 
 func TestCheckRejectsProfileWithoutSnapshots(t *testing.T) {
 	t.Parallel()
-	_, err := Check(t.Context(), writeFile(t, validSnapshot()), loadProfile(t, "cockroachdb"))
+	_, err := Check(t.Context(), writeFile(t, validSnapshot()), loadProfile(t, "cockroachdb"), Options{})
 	assertInvalidInput(t, err)
 }
 
@@ -118,6 +113,6 @@ func TestCheckStopsWhenCancelled(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := Check(ctx, writeFile(t, validSnapshot()), loadProfile(t, "etcd"))
+	_, err := Check(ctx, writeFile(t, validSnapshot()), loadProfile(t, "etcd"), Options{})
 	assert.ErrorIs(t, err, context.Canceled)
 }

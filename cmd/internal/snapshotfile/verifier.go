@@ -16,12 +16,11 @@ type Verifier struct {
 	blockSize int64 // the data before the checksum is a multiple of it
 	hash      hash.Hash
 	size      int64
-	head      []byte // the first bytes, which identify a compressed file
+	head      []byte // the first bytes, which identify the format
 	tail      []byte // the last bytes, which are not hashed yet because they may be the checksum
-}
 
-// headSize covers the magic numbers in compressionFormats.
-const headSize = 6
+	hasCRLF, hasBareLF bool
+}
 
 // RequireSupport returns an invalid-input error if quorate cannot take snapshots of a profile's database.
 func RequireSupport(p kustomize.Profile) error {
@@ -42,8 +41,9 @@ func NewVerifier(p kustomize.Profile) (*Verifier, error) {
 
 // Write never fails.
 func (v *Verifier) Write(p []byte) (int, error) {
+	v.noteLineEndings(p)
 	v.size += int64(len(p))
-	v.head = append(v.head, p[:min(len(p), headSize-len(v.head))]...)
+	v.head = append(v.head, p[:min(len(p), boltHeadSize-len(v.head))]...)
 	ready := max(0, len(v.tail)+len(p)-sha256.Size)
 	fromTail := min(ready, len(v.tail))
 	v.hash.Write(v.tail[:fromTail])
@@ -58,74 +58,25 @@ func (v *Verifier) Finish() (Info, error) {
 		v.hash.Write(v.tail)
 		return Info{Size: v.size, Digest: "sha256:" + hex.EncodeToString(v.hash.Sum(nil))}, nil
 	}
-	damaged := DamagedError{Damage: Truncated, size: v.size, program: compressionProgram(v.head)}
-	switch {
-	case v.size == 0:
-		damaged.Damage = Empty
-	case damaged.program != "":
-		damaged.Damage = Compressed
-	case v.size%v.blockSize == 0:
-		damaged.Damage = NoChecksum
-	case v.size%v.blockSize == sha256.Size:
-		damaged.Damage = Corrupt
-	}
-	return Info{}, damaged
+	return Info{}, v.diagnose()
 }
 
-// compressionProgram returns the program whose output starts with these bytes, or "".
-func compressionProgram(head []byte) string {
-	for magic, program := range map[string]string{"\x1f\x8b": "gzip", "\x28\xb5\x2f\xfd": "zstd", "\xfd7zXZ\x00": "xz", "BZh": "bzip2"} {
-		if bytes.HasPrefix(head, []byte(magic)) {
-			return program
-		}
-	}
-	return ""
+// appendChecksum returns the checksum of data that has none, and describes both together. Call it only after Finish has failed.
+func (v *Verifier) appendChecksum() (Info, string) {
+	v.hash.Write(v.tail)
+	checksum := v.hash.Sum(nil)
+	v.hash.Write(checksum)
+	return Info{Size: v.size + sha256.Size, Digest: "sha256:" + hex.EncodeToString(v.hash.Sum(nil))}, string(checksum)
 }
 
-// Damage is the reason why data is not a complete snapshot.
-type Damage string
-
-// The kinds of damage.
-const (
-	Empty      Damage = "empty"
-	Compressed Damage = "compressed"
-	NoChecksum Damage = "no-checksum" // a copy of the database file, or a snapshot that was truncated at a block boundary
-	Truncated  Damage = "truncated"
-	Corrupt    Damage = "corrupt"
-)
-
-// DamagedError reports data that is not a complete snapshot. Its message is a predicate, such as "is empty".
-type DamagedError struct {
-	Damage  Damage
-	size    int64
-	program string // the compression program
-}
-
-// Error implements error.
-func (e DamagedError) Error() string {
-	switch e.Damage {
-	case Empty:
-		return "is empty"
-	case Compressed:
-		return "is compressed with " + e.program
-	case NoChecksum:
-		return fmt.Sprintf("has no checksum (%d bytes): it is truncated, or it is a raw copy of a member's database file", e.size)
-	case Corrupt:
-		return "is corrupt: its SHA-256 checksum does not match its content"
-	default:
-		return fmt.Sprintf("is truncated or is not a snapshot: its %d bytes do not end with a checksum", e.size)
+// noteLineEndings must run before the tail is updated.
+func (v *Verifier) noteLineEndings(p []byte) {
+	if v.hasBareLF {
+		return
 	}
-}
-
-func (e DamagedError) hint() string {
-	const another = "copy the file from its source again, or use another backup"
-	switch e.Damage {
-	case Compressed:
-		return fmt.Sprintf("decompress the file with `%s -dc FILE > snapshot.db`, then pass snapshot.db", e.program)
-	case NoChecksum:
-		return another + ". A raw copy cannot be verified, and may lack committed writes. To save the data of a running member, run " +
-			"`quorate backup create FILE`. To rebuild the database from a surviving member's volume, see `quorate recover --help`"
-	default:
-		return another
+	pairs := bytes.Count(p, []byte("\r\n"))
+	if bytes.HasSuffix(v.tail, []byte("\r")) && bytes.HasPrefix(p, []byte("\n")) {
+		pairs++
 	}
+	v.hasCRLF, v.hasBareLF = v.hasCRLF || pairs > 0, bytes.Count(p, []byte("\n")) > pairs
 }

@@ -1,0 +1,85 @@
+package snapshotfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/kustomize"
+)
+
+// candidate is a file, or one entry of an archive, after it has been read.
+type candidate struct {
+	File
+	damage DamagedError // zero for a complete snapshot
+	// isDatabase is true if it is a snapshot or a database file, even a damaged one.
+	isDatabase bool
+	// wasConverted is true if it seems to have been copied as text.
+	wasConverted bool
+}
+
+func readCandidate(file File, content io.Reader, p kustomize.Profile) (candidate, error) {
+	v, err := NewVerifier(p)
+	if err == nil {
+		_, err = io.Copy(v, content)
+	}
+	if err != nil {
+		return candidate{}, err
+	}
+	c := candidate{File: file, wasConverted: v.wasConverted()}
+	c.Info, err = v.Finish()
+	if c.damage, _ = errors.AsType[DamagedError](err); c.damage.Damage == NoChecksum {
+		c.Info, c.checksum = v.appendChecksum()
+	}
+	c.isDatabase = err == nil || boltSize(v.head) > 0 || strings.HasSuffix("/"+file.Entry, "/"+p.Snapshots.DataFile)
+	return c, nil
+}
+
+var errSeveralSnapshots = errors.New("contains more than one possible snapshot")
+
+// selectEntry returns the only snapshot in an archive. If there is none, it returns the largest entry, whose damage explains why. It never
+// chooses among several, even if only one is intact, because that could be an old one.
+func selectEntry(ctx context.Context, archive candidate, p kustomize.Profile, limit int64) (candidate, error) {
+	var all []candidate
+	walker := archiveWalker{cancelled: ctx.Err, remaining: limit}
+	walker.visit = func(name string, content io.Reader) error {
+		c, err := readCandidate(File{Path: archive.Path, Entry: name, EntryModified: walker.modified, position: len(all) + 1}, content, p)
+		all = append(all, c)
+		return err
+	}
+	err, format := walker.walkFile(archive.Path), archive.damage.wrapper
+	unpack := "unpack it with `" + format.command + "`, and pass the snapshot that you want"
+	switch databases := possibleSnapshots(all); {
+	case err != nil && archive.wasConverted:
+		archive.damage.Damage = Converted
+	case err != nil:
+		return archive, invalidFileError(archive.Path, fmt.Errorf("is %s, but cannot be read directly: %w", format.name, err),
+			unpack+". If that fails too, copy the file from its source again")
+	case len(databases) > 1:
+		return archive, invalidFileError(archive.Path, fmt.Errorf("%w, including %.200q and %.200q", errSeveralSnapshots,
+			databases[0].Entry, databases[1].Entry), unpack)
+	case len(databases) == 1:
+		return databases[0], nil
+	case len(all) == 0:
+		archive.damage.Damage = Empty
+	default:
+		return slices.MaxFunc(all, func(a, b candidate) int { return cmp.Compare(a.damage.size, b.damage.size) }), nil
+	}
+	return archive, nil
+}
+
+// possibleSnapshots also returns the entries that quorate cannot unpack, and empty ones that are named like a snapshot.
+func possibleSnapshots(entries []candidate) []candidate {
+	const minSize = 256 // a checksum file looks like base64
+	return lists.Filter(entries, func(c candidate) bool {
+		extension := path.Ext(c.Entry)
+		return c.isDatabase || c.damage.Damage == Wrapped && c.damage.size > minSize || c.damage.Damage == Empty && extension != "" &&
+			slices.ContainsFunc(entries, func(other candidate) bool { return other.isDatabase && path.Ext(other.Entry) == extension })
+	})
+}
