@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/mod/semver"
-
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -130,15 +128,16 @@ func (d *fakeCockroachDB) dataVersion() string {
 	if common != "" && d.pinnedVersion == "" && (d.version == "" || !d.autoUpgradeOff && !d.diagnosticsOff) {
 		d.version = common
 	}
-	return d.version
+	return d.versions.limited("v" + d.version)
 }
 
-// commonBinaryVersion returns "" if the replicas run different versions.
+// commonBinaryVersion returns "" if the replicas run different versions. An image whose tag shows no version is assumed to have that of
+// the data.
 func (d *fakeCockroachDB) commonBinaryVersion() string {
 	common := ""
 	for _, name := range d.sim.clusterNamesWithRemoved() {
 		for _, p := range d.sim.clusters[name].sortedPods() {
-			version := strings.TrimPrefix(semver.MajorMinor(p.image[strings.LastIndex(p.image, ":")+1:]), "v")
+			version := cmp.Or(strings.TrimPrefix(p.minorVersion, "v"), d.version, "1.0")
 			if common != "" && version != common {
 				return ""
 			}

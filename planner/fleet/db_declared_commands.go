@@ -52,6 +52,8 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 		}
 	case verb == verbClusterID:
 		return rollout.ExecResult{Stdout: d.id}
+	case verb == verbVersion:
+		return rollout.ExecResult{Stdout: d.versions.limited(d.versions.current)}
 	case verb == verbIdentity:
 		return d.reportIdentity(id, argv)
 	case verb == verbLeader:

@@ -21,7 +21,7 @@ const (
 	verbInit, verbClusterID, verbHealth   = "init", "cluster-id", "health"
 	verbLeader, verbTransfer              = "leader", "transfer"
 	verbRead, verbNoQuorum                = "read", "no-quorum"
-	verbIdentity                          = "identity"
+	verbIdentity, verbVersion             = "identity", "version"
 	verbList, verbCaughtUp                = "list", "caught-up"
 	verbRegister, verbPromote, verbRemove = "register", "promote", "remove"
 	verbDrain, verbRemaining, verbUndrain = "drain", "remaining", "undrain"
@@ -54,7 +54,11 @@ func simulatedValueHook(declared *kustomize.Hook, words ...string) *kustomize.Ho
 func withSimulatedCommands(p kustomize.Profile) kustomize.Profile {
 	return p.Edited(func(p *kustomize.Profile) {
 		p.Hooks, p.Members = simulatedHooks(p.Hooks), simulatedMembers(p.Members)
-		p.Upgrade.Version, p.Upgrade.Finalization, p.Settings, p.Shadowing, p.Snapshots = nil, nil, nil, nil, nil
+		if finalization := p.Upgrade.Finalization; finalization != nil {
+			p.Upgrade.Version = &finalization.Version
+		}
+		p.Upgrade.Version = simulatedValueHook(p.Upgrade.Version, verbVersion)
+		p.Upgrade.Finalization, p.Settings, p.Shadowing, p.Snapshots = nil, nil, nil, nil
 	})
 }
 
@@ -136,8 +140,8 @@ func unsimulatedKeys(p kustomize.Profile) []string {
 		"hooks.replication": p.Hooks.Replication != nil, "hooks.placement": p.Hooks.Placement != nil, "hooks.voters": p.Hooks.Voters != nil,
 		"hooks.ownStatus": p.Hooks.OwnStatus != nil, "hooks.diskUsage": p.Hooks.Stores != nil, "hooks.quota": p.Hooks.Space != nil,
 		"settings": len(p.Settings) > 0, "snapshots": p.Snapshots != nil,
-		"upgrade.version": p.Upgrade.Version != nil, "upgrade.finalization": p.Upgrade.Finalization != nil,
-		"members.address": p.Members.Address != nil, "members.recovery": p.Members.Recovery != nil,
+		"upgrade.finalization": p.Upgrade.Finalization != nil,
+		"members.address":      p.Members.Address != nil, "members.recovery": p.Members.Recovery != nil,
 		"members.checks": p.Members.Checks != nil,
 	}
 	maps.DeleteFunc(declared, func(_ string, isSet bool) bool { return !isSet })
@@ -187,6 +191,7 @@ func assumedBehaviour(t *regions.Topology, p kustomize.Profile) []string {
 		{p.Hooks.Handover != nil, "there is one leader"},
 		{t.HasDynamicMembership(), "a replica with an empty volume starts only if quorate admits it"},
 		{p.Members.PreAdd == nil && p.Members.PostAdd == nil, "a new replica joins by itself"},
+		{p.Upgrade.Version != nil || p.Upgrade.Finalization != nil, "the data has the version of the oldest replica's image"},
 		{p.Members.Drain != nil, "draining a member takes about a minute"},
 		{p.Members.CanRemove(), "removing a member takes effect at once"},
 		{p.Members.KeepsMemberOnReplace(), "a member with an empty volume catches up from the others"},

@@ -202,12 +202,13 @@ type etcdEndpointStatus struct {
 			ClusterID json.Number `json:"cluster_id"`
 			MemberID  uint64      `json:"member_id"`
 		} `json:"header"`
-		RaftTerm    int      `json:"raftTerm"`
-		DBSize      int64    `json:"dbSize"`
-		DBSizeInUse int64    `json:"dbSizeInUse"`
-		DBSizeQuota *int64   `json:"dbSizeQuota,omitempty"`
-		Leader      uint64   `json:"leader,omitempty"`
-		Errors      []string `json:"errors,omitempty"`
+		RaftTerm       int      `json:"raftTerm"`
+		DBSize         int64    `json:"dbSize"`
+		DBSizeInUse    int64    `json:"dbSizeInUse"`
+		DBSizeQuota    *int64   `json:"dbSizeQuota,omitempty"`
+		StorageVersion string   `json:"storageVersion,omitempty"`
+		Leader         uint64   `json:"leader,omitempty"`
+		Errors         []string `json:"errors,omitempty"`
 	} `json:"Status"`
 }
 
@@ -223,6 +224,9 @@ func (d *fakeEtcd) endpointStatuses(ids []regions.ReplicaID) []etcdEndpointStatu
 		status.RaftTerm, status.DBSize, status.DBSizeInUse = d.term, d.backend.dbSize(), d.backend.dbSize()
 		if !runsVersionBefore(d, id, "v3.6.0") {
 			status.DBSizeQuota = new(etcdQuotaEnforcer{d}.memberQuota(id))
+			if version := d.versions.limited(d.versions.current); version != "" {
+				status.StorageVersion = version + ".0"
+			}
 		}
 		status.Errors = etcdAlarms{d}.formatAlarms()
 		if d.leader != (regions.ReplicaID{}) && !d.partitioned[id] {

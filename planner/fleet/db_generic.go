@@ -45,6 +45,9 @@ func (g genericDatabase) onReplicaUp(id regions.ReplicaID) {
 		m.member.zone, m.member.stoppedByRunAt = p.nodeZone(p.originalNode()), time.Time{}
 	}
 	g.recordStateChange(id)
+	if p := g.sim.clusters[id.Cluster].pods[id.Pod()]; p != nil {
+		g.advanceDataVersion(p)
+	}
 	catchUp := 2*time.Second + g.sim.randomDelay(g.sim.opts.catchUpTime)
 	if m.dataLost {
 		catchUp += 10 * g.sim.opts.catchUpTime // all data is re-replicated

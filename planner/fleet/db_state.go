@@ -16,6 +16,7 @@ type databaseState struct {
 	id              string // the database's own cluster ID
 	initialised     bool
 	initCount       int
+	versions        dataVersions
 	replicaStatuses map[regions.ReplicaID]*replicaStatus
 	members         databaseMembers   // empty for a database without member IDs
 	destroyed       bool              // a run has deleted some of its volumes
@@ -30,6 +31,7 @@ type databaseState struct {
 type replicaStatus struct {
 	up               bool
 	member           *databaseMember // as which it last came up
+	version          string          // the minor version with which it last came up
 	dataLost         bool            // it lost its volume and has not been re-replicated yet
 	underReplication []timeInterval
 }

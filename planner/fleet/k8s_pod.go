@@ -5,7 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/mod/semver"
+
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -19,6 +22,7 @@ type fakePod struct {
 	revision          string
 	templateText      string // caches printedTemplate
 	image             string
+	minorVersion      string // such as v3.6; empty if the image tag shows none
 	phase             string
 	ready             bool
 	readySince        time.Time
@@ -93,6 +97,7 @@ func (s *fakeStatefulSet) createPod(ordinal int, revision string) {
 		fakeStatefulSet: s, id: s.replicaID(ordinal), uid: fmt.Sprintf("%s-%s-%d", s.fakeCluster.name, s.podName(ordinal), s.podsCreated),
 		revision: revision, phase: "Pending", image: s.sim.databaseImage(s.revisionTemplate(revision)),
 	}
+	p.minorVersion = semver.MajorMinor(kustomize.VersionOf(p.image))
 	s.pods[s.podName(ordinal)] = p
 	s.ensurePVCs(p.id)
 	s.sim.logf("%s created at %s", p.id, revision)

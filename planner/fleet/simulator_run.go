@@ -72,7 +72,7 @@ func (f *Simulator) observeClusters(in planner.Input) planner.Input {
 	f.setTopology(in.Topology)
 	in.Profile = f.simulateProfile(in.Profile)
 	f.hasHealthCheck = in.Profile.Hooks.Gate != nil
-	f.containerName, f.noInitCommand = in.Profile.Container, in.Profile.Hooks.Init == nil
+	f.containerName, f.noInitCommand = cmp.Or(in.Topology.Spec.Container, in.Profile.Container), in.Profile.Hooks.Init == nil
 	in.Observed, in.Now = nil, f.now()
 	for _, name := range f.clusterNames() {
 		in.Observed = append(in.Observed, f.clusters[name].observeForPlan(in.Desired[name]))

@@ -48,6 +48,7 @@ func (s rehearsalScenario) newSimulation(ctx context.Context) (*fleet.Simulator,
 	}
 	if s.saved != nil && s.initial != nil {
 		fleet.AssumeSavedReplication(sim, s.desired, s.saved)
+		fleet.AssumeDataIsReadable(sim, s.desired)
 		fleet.LoseClusters(ctx, sim, s.saved.UntouchedRemovedClusters())
 	}
 	in := sim.Observe(s.desired)
