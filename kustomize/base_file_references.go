@@ -39,10 +39,13 @@ const msgFileOutsideRoot = "is outside the kustomization's directory, so kustomi
 
 // checkFileReferences checks every file that a kustomization references. It converts manifests and patches to UTF-8, but not data files.
 func (r *baseReader) checkFileReferences(file string, root *yaml.Node) {
+	if line, cause := findInlineNonObject(root); cause != "" {
+		r.reportProblem(file, line, "%s", cause)
+	}
 	for _, at := range manifestFileFields() {
 		for _, n := range yamlScalarsAt(root, at...) {
 			if !isInlineDocument(n.Value) && r.checkFileReference(file, at[0], n, n.Value) {
-				r.convertToUTF8(path.Join(path.Dir(file), n.Value))
+				r.checkDocuments(path.Join(path.Dir(file), n.Value), at[0])
 			}
 		}
 	}
@@ -92,4 +95,16 @@ func (r *baseReader) convertToUTF8(file string) bool {
 		return false
 	}
 	return true
+}
+
+// checkDocuments converts a file to UTF-8, and reports whether its documents suit the kustomization's field that lists it.
+func (r *baseReader) checkDocuments(file, field string) bool {
+	if !r.convertToUTF8(file) {
+		return false
+	}
+	line, cause := findNonObject(r.tree.files[file], field)
+	if cause != "" {
+		r.reportProblem(file, line, "%s", cause)
+	}
+	return cause == ""
 }

@@ -150,7 +150,7 @@ func TestInvalidUserBaseIsRejected(t *testing.T) {
 		{
 			"an odd set", fstest.MapFS{
 				"kustomization.yaml": textFile("resources: [db.yaml]"), "db.yaml": textFile("kind: StatefulSet\nmetadata: {name: db}\n" +
-					"spec: " +
+					"apiVersion: apps/v1\nspec: " +
 					"{template: x}"),
 			},
 		},

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/yamlalias"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,7 +24,7 @@ type baseStatefulSet struct {
 
 // readManifest records the StatefulSets and Namespaces of a file.
 func (r *baseReader) readManifest(file string, names inheritedSettings) {
-	if !r.convertToUTF8(file) {
+	if !r.checkDocuments(file, "resources") {
 		return
 	}
 	docs, err := parseYAMLDocuments(r.tree.files[file])
@@ -40,6 +40,9 @@ func (r *baseReader) readManifest(file string, names inheritedSettings) {
 
 // parseYAMLDocuments returns all documents, including empty ones. It rejects recursive aliases, so walking the nodes terminates.
 func parseYAMLDocuments(data []byte) ([]*yaml.Node, error) {
+	if err := yamlalias.Check(data); err != nil {
+		return nil, err
+	}
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var docs []*yaml.Node
 	for {
@@ -69,12 +72,6 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names inheritedSett
 		r.reportProblem(file, doc.Line, "cannot read the manifest: %w", err)
 		return
 	}
-	if object.Metadata.Name == "" && object.Kind != "" && !strings.HasSuffix(object.Kind, "List") {
-		r.reportProblem(file, firstContentLine(doc), "%s has no metadata.name: set a fixed name (generateName would create a new object "+
-			"on every "+
-			"apply)", object.Kind)
-		return
-	}
 	switch ref := (regions.ObjectRef{APIVersion: object.APIVersion, Kind: object.Kind}); {
 	case ref.IsBuiltinKind("Namespace"):
 		r.hasNamespace = true
@@ -90,8 +87,6 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names inheritedSett
 		}
 	}
 }
-
-func firstContentLine(doc *yaml.Node) int { return documentRoot(doc).Line }
 
 func (r *baseReader) readStatefulSet(file string, doc *yaml.Node, name string, names inheritedSettings) {
 	var sts struct {

@@ -152,7 +152,7 @@ func (r *baseReader) readEntry(file, field string, entry *yaml.Node, outer inher
 	case isFile && isWithinDir(dir, target) && (field == "resources" || field == "bases"):
 		r.readManifest(target, outer)
 	case isFile && isWithinDir(dir, target):
-		r.convertToUTF8(target)
+		r.checkDocuments(target, field)
 	case path.IsAbs(entry.Value) || isWithinDir(target, dir) || !r.hasKustomization(target):
 		r.reportInvalidEntry(file, field, entry)
 	default:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -13,12 +14,16 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/yamlalias"
 	"quorate.dev/quorate/regions"
 )
 
-// diagnoseInvalidYAML explains a syntax error caused by the encoding, a Markdown code fence, an invisible character or a tab. Other
-// errors are left to kustomize, as is JSON, for which it may use another parser.
+// diagnoseInvalidYAML explains a syntax error caused by the encoding, a Markdown code fence, an invisible character or a tab, and
+// limits aliases. Other errors are left to kustomize, as is JSON, for which it may use another parser.
 func diagnoseInvalidYAML(text []byte) (regions.SyntaxError, bool) {
+	if e, exceeded := errors.AsType[yamlalias.LimitError](yamlalias.Check(text)); exceeded {
+		return regions.SyntaxError{Line: e.Line, Message: yamlalias.Message, Hint: yamlalias.Hint}, true
+	}
 	_, suspect := regions.DiagnoseText(text, 0)
 	if !suspect && !bytes.Contains(text, []byte("\t")) || utf8.Valid(text) && json.Valid(text) {
 		return regions.SyntaxError{}, false
@@ -98,6 +103,9 @@ func (r Rendering) CheckEncodings() regions.Problems {
 
 // convertReferencedToUTF8 converts the manifests and patches that a kustomization references, but not generator data files.
 func (r *referencedFileReader) convertReferencedToUTF8(dir string, root *yaml.Node) error {
+	if line, cause := findInlineNonObject(root); cause != "" {
+		return fmt.Errorf("%s:%d: %s", findKustomizationFile(r.files, dir), line, cause)
+	}
 	for _, at := range slices.Concat(manifestFileFields(), [][]string{
 		{"resources"},
 		{"bases"},
@@ -112,6 +120,9 @@ func (r *referencedFileReader) convertReferencedToUTF8(dir string, root *yaml.No
 			}
 			if err := r.convertToUTF8(file); err != nil {
 				return err
+			}
+			if line, cause := findNonObject(r.files[file], at[0]); cause != "" && !isMultiDocumentUTF16(r.files[file]) {
+				return fmt.Errorf("%s:%d: %s", file, line, cause)
 			}
 		}
 	}

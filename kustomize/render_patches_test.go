@@ -157,7 +157,7 @@ func TestInvalidReferencedFilesAreReported(t *testing.T) {
 		return textFile("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n" + more)
 	}
 	topologyDir := fstest.MapFS{
-		"good/kustomization.yaml": component("resources: [../common, a.yaml]\n"), "good/a.yaml": textFile("a: 1"),
+		"good/kustomization.yaml": component("resources: [../common, a.yaml]\n"), "good/a.yaml": textFile("{}"),
 		"common/kustomization.yaml":  textFile("resources: []\n"),
 		"base/kustomization.yaml":    textFile("kind: Kustomization\n"),
 		"empty/a.yaml":               textFile(""),

@@ -79,10 +79,11 @@ func expectedImageFor(t *regions.Topology, p Profile, c regions.Cluster) expecte
 
 func checkStatefulSet(sts map[string]any, pool regions.PoolSize, want expectedImage) []error {
 	var errs []error
-	if n, _ := nestedField(sts, "spec", "replicas").(int64); n != int64(pool.Replicas) {
-		errs = append(errs, fmt.Errorf("StatefulSet %s has spec.replicas %v, but the topology specifies %d", pool.Name, nestedField(sts,
-			"spec",
-			"replicas"), pool.Replicas))
+	replicas := nestedField(sts, "spec", "replicas")
+	_, isText := replicas.(string) // checkFieldTypes reports it
+	if n, _ := replicas.(int64); n != int64(pool.Replicas) && !isText {
+		errs = append(errs, fmt.Errorf("StatefulSet %s has spec.replicas %v, but the topology specifies %d", pool.Name, replicas,
+			pool.Replicas))
 	}
 	if n := nestedField(sts, "spec", "updateStrategy", "rollingUpdate", "partition"); n != nil && n != int64(0) { // 0 is the default
 		errs = append(errs, fmt.Errorf("StatefulSet %s sets a rolling-update partition (%v), but quorate manages that field. Remove the "+

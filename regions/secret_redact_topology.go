@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlalias"
 )
 
 // RedactSecrets returns a topology's text with the Secret values in its patches redacted, and whether it had any. Text without such
@@ -93,8 +95,12 @@ type topologyPatches struct {
 
 // parseInlinePatches also accepts an invalid topology, because the state ConfigMap may contain any text.
 func parseInlinePatches(text string) (topologyPatches, error) {
+	data := ToUTF8([]byte(text))
+	if err := yamlalias.Check(data); err != nil {
+		return topologyPatches{}, fmt.Errorf("cannot read the topology: %w", err)
+	}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(ToUTF8([]byte(text)), &doc); err != nil {
+	if err := yaml.Unmarshal(data, &doc); err != nil {
 		return topologyPatches{}, errors.New("the topology is not valid YAML") // the parser's error may quote a secret
 	}
 	top, err := expandAliases(rootNode(&doc))

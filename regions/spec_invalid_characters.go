@@ -49,11 +49,18 @@ func findIllegalCharacter(text []byte) (SyntaxError, bool) {
 
 var markdownFencePattern = regexp.MustCompile("^[ \t]*(```|~~~)")
 
-// findMarkdownFence finds a Markdown code fence. An indented fence may be part of a block scalar, so it only counts on the failing line.
+// terraformHeredocPattern matches the start of a multi-line value in the output of `terraform output`.
+var terraformHeredocPattern = regexp.MustCompile(`^([\w-]+ = )?<<-?EOT_*\s*$`)
+
+// findMarkdownFence finds a Markdown code fence, or Terraform's equivalent. An indented fence may be part of a block scalar, so it only
+// counts on the failing line.
 func findMarkdownFence(text []byte, failing int) (SyntaxError, bool) {
 	number := 0
 	for line := range bytes.Lines(text) {
 		number++
+		if terraformHeredocPattern.Match(line) {
+			return SyntaxError{number, "Terraform heredoc marker <<EOT", "save the file with `terraform output -raw NAME`"}, true
+		}
 		if m := markdownFencePattern.FindSubmatch(line); m != nil && (number == failing || len(m[0]) == len(m[1])) {
 			return SyntaxError{number, "Markdown code fence", "remove the lines with " + string(m[1]) + " and any text outside them"}, true
 		}

@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlalias"
 )
 
 // maxFileSize is the size limit of a topology file, in bytes.
@@ -21,6 +23,10 @@ func readSingleDocument(data []byte, file string, f *problemCollector) *yaml.Nod
 		return nil
 	}
 	data = ToUTF8(data)
+	if e, exceeded := errors.AsType[yamlalias.LimitError](yamlalias.Check(data)); exceeded {
+		f.errorAt(sourcePosition{line: e.Line}, "", codeTooManyAliases, yamlalias.Hint, yamlalias.Message)
+		return nil
+	}
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var doc yaml.Node
 	switch err := decoder.Decode(&doc); {

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/yamlalias"
 	"quorate.dev/quorate/regions"
 )
 
@@ -101,6 +102,9 @@ func (f CorefileSource) WithCorefile(corefile string) (string, error) {
 
 // parseYAMLDocuments also accepts JSON. Node positions are relative to the whole text.
 func parseYAMLDocuments(text string) ([]*yaml.Node, error) {
+	if err := yamlalias.Check([]byte(text)); err != nil {
+		return nil, err
+	}
 	var out []*yaml.Node
 	d := yaml.NewDecoder(strings.NewReader(text))
 	for {

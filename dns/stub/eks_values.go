@@ -10,6 +10,8 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlalias"
 )
 
 const eksCorefileKey = "corefile"
@@ -62,6 +64,9 @@ func corefileFromValues(text string) (corefile string, given bool, err error) {
 }
 
 func parseEKSValues(text string) (map[string]any, error) {
+	if err := yamlalias.Check([]byte(text)); err != nil {
+		return nil, fmt.Errorf("cannot read the configuration values: %w", err)
+	}
 	var values map[string]any
 	err := yaml.Unmarshal([]byte(text), &values) // JSON is YAML
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/yamlalias"
 	"quorate.dev/quorate/regions"
 )
 
@@ -26,7 +27,7 @@ var containerFieldPattern = regexp.MustCompile(`^` + containersPath + `(\d+)/(.+
 
 // parseJSONPatches returns the JSON patches in a file: the file itself, or the inline patches of a kustomization.
 func parseJSONPatches(file []byte) [][]jsonPatchOperation {
-	if !bytes.Contains(file, []byte(containersPath)) {
+	if !bytes.Contains(file, []byte(containersPath)) || yamlalias.Check(file) != nil {
 		return nil
 	}
 	var operations []jsonPatchOperation

@@ -8,6 +8,8 @@ import (
 	"regexp"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlalias"
 )
 
 // yamlCommentPattern matches a run of comment lines, or a comment at the end of a line.
@@ -25,6 +27,9 @@ func EqualExceptCommentText(a, b []byte) bool {
 }
 
 func decodeYAMLDocuments(file []byte) ([]any, error) {
+	if err := yamlalias.Check(file); err != nil {
+		return nil, err
+	}
 	var documents []any
 	for decoder := yaml.NewDecoder(bytes.NewReader(file)); ; {
 		var document any

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -67,7 +68,7 @@ func checkKustomizeVersion(info *debug.BuildInfo) error {
 }
 
 // buildResMap is the offline equivalent of krusty.Kustomizer.Run.
-func buildResMap(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
+func buildResMap(files filesys.FileSystem, dir string) (_ resmap.ResMap, err error) {
 	if info, known := debug.ReadBuildInfo(); known {
 		if err := checkKustomizeVersion(info); err != nil {
 			return nil, err
@@ -77,6 +78,7 @@ func buildResMap(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer func() { err = cmp.Or(loader.aliases.err, err) }()
 	deps := provider.NewDepProvider()
 	factory := resmap.NewFactory(deps.GetResourceFactory())
 	// Allow only built-in plugins, and no Helm.

@@ -14,8 +14,9 @@ import (
 // offlineLoader serves kustomize only in-memory files. kustomize's own loader is never created, so no field of any file can trigger an
 // HTTP or git fetch. It otherwise enforces the same restrictions (sigs.k8s.io/kustomize/api/internal/loader, FileLoader).
 type offlineLoader struct {
-	files filesys.FileSystem
-	roots []filesys.ConfirmedDir // the chain of including directories, outermost first
+	files   filesys.FileSystem
+	roots   []filesys.ConfirmedDir // the chain of including directories, outermost first
+	aliases *aliasLimit
 }
 
 func newOfflineLoader(files filesys.FileSystem, dir string) (offlineLoader, error) {
@@ -23,7 +24,7 @@ func newOfflineLoader(files filesys.FileSystem, dir string) (offlineLoader, erro
 	if err != nil {
 		return offlineLoader{}, fmt.Errorf("must build at directory: %w", err)
 	}
-	return offlineLoader{files, []filesys.ConfirmedDir{root}}, nil
+	return offlineLoader{files, []filesys.ConfirmedDir{root}, &aliasLimit{}}, nil
 }
 
 func (l offlineLoader) currentRoot() filesys.ConfirmedDir { return l.roots[len(l.roots)-1] }
@@ -54,7 +55,11 @@ func (l offlineLoader) Load(name string) ([]byte, error) {
 	case !dir.HasPrefix(l.currentRoot()):
 		return nil, fmt.Errorf("security; file '%s' is not in or below '%s'", file, l.currentRoot())
 	}
-	return l.files.ReadFile(dir.Join(base))
+	data, err := l.files.ReadFile(dir.Join(base))
+	if err != nil {
+		return nil, err
+	}
+	return data, l.limitAliases(name, data)
 }
 
 // New returns the loader for an included directory.
@@ -79,7 +84,7 @@ func (l offlineLoader) New(name string) (ifc.Loader, error) {
 			return nil, fmt.Errorf("cycle detected: candidate root '%s' contains visited root '%s'", root, ancestor)
 		}
 	}
-	return offlineLoader{l.files, append(slices.Clip(l.roots), root)}, nil
+	return offlineLoader{l.files, append(slices.Clip(l.roots), root), l.aliases}, nil
 }
 
 func remoteResourceError(name string) error {

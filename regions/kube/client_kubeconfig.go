@@ -75,7 +75,7 @@ func withKubeconfigHint(err error, files []string) error {
 			continue
 		}
 		data, _ := os.ReadFile(file) // the loader has reported an unreadable file
-		if _, loadErr := clientcmd.Load(data); loadErr == nil {
+		if _, loadErr := parseKubeconfig(data); loadErr == nil {
 			continue
 		}
 		if found, ok := regions.DiagnoseText(regions.ToUTF8(data), 0); ok {
@@ -92,17 +92,9 @@ func withKubeconfigHint(err error, files []string) error {
 // KUBECONFIG or ~/.kube/config. The kubeconfig is never written. All problems are reported together.
 func Open(kubeconfig string, contexts map[string]string, opts Options) (map[string]*Cluster, error) {
 	opts = opts.withDefaults()
-	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath = kubeconfig
-	rules.MigrationRules = nil // migration would write files
-	rules.WarnIfAllMissing = false
-	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
-	raw, err := rules.Load()
+	raw, source, err := loadKubeconfig(kubeconfig)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read kubeconfig %s: %w", source, withKubeconfigHint(err, rules.GetLoadingPrecedence()))
-	}
-	if missing := missingFiles(rules.GetLoadingPrecedence()); len(raw.Contexts) == 0 && len(missing) > 0 {
-		return nil, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(missing, ", "))
+		return nil, err
 	}
 	masker, err := newSecretMasker(opts.Random)
 	if err != nil {
@@ -156,17 +148,18 @@ func openKubeconfigContext(raw clientcmdapi.Config, name, contextName string, op
 	if err := rejectRedactedKubeconfig(raw, raw.Contexts[contextName]); err != nil {
 		return nil, err
 	}
+	entry := raw.Clusters[raw.Contexts[contextName].Cluster]
 	// Without a ConfigAccess, auth providers cannot write refreshed tokens to the file.
 	config, err := clientcmd.NewNonInteractiveClientConfig(raw, contextName, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
 	if err != nil {
-		return nil, err
+		return nil, withoutURLCredentials(err, entry)
 	}
 	if opts.NonInteractive && config.ExecProvider != nil {
 		config.ExecProvider.StdinUnavailable, config.ExecProvider.StdinUnavailableMessage = true, "quorate does not prompt for this cluster"
 	}
 	cluster := newCluster(config, name, opts)
-	cluster.kubeconfigEntry = raw.Clusters[raw.Contexts[contextName].Cluster]
-	return cluster, cluster.initClients()
+	cluster.kubeconfigEntry = entry
+	return cluster, withoutURLCredentials(cluster.initClients(), entry)
 }
 
 func formatTruncatedList(names []string) string {

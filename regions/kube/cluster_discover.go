@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/discover"
@@ -26,17 +24,10 @@ const annotationDefaultStorageClass = "storageclass.kubernetes.io/is-default-cla
 // Contexts returns the sorted context names of a kubeconfig, without connecting. An empty path selects the default loading rules, as in
 // Open.
 func Contexts(kubeconfig string) ([]string, error) {
-	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath = kubeconfig
-	rules.MigrationRules = nil // migration would write files
-	rules.WarnIfAllMissing = false
-	raw, err := rules.Load()
-	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
-	switch missing := missingFiles(rules.GetLoadingPrecedence()); {
+	raw, source, err := loadKubeconfig(kubeconfig)
+	switch {
 	case err != nil:
-		return nil, fmt.Errorf("cannot read kubeconfig %s: %w", source, withKubeconfigHint(err, rules.GetLoadingPrecedence()))
-	case len(raw.Contexts) == 0 && len(missing) > 0:
-		return nil, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(missing, ", "))
+		return nil, err
 	case len(raw.Contexts) == 0:
 		return nil, fmt.Errorf("kubeconfig %s has no contexts", source)
 	}

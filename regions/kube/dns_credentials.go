@@ -98,7 +98,7 @@ func decodeCredentials(secret *corev1.Secret) *credentialSet {
 	if json.Unmarshal([]byte(secret.Annotations[credentialsAnnotation]), &found.metadata) != nil || found.metadata == nil {
 		found.metadata = map[string]tokenMetadata{}
 	}
-	if config, err := clientcmd.Load(secret.Data[regions.CredentialsKubeconfigKey]); err == nil {
+	if config, err := parseKubeconfig(secret.Data[regions.CredentialsKubeconfigKey]); err == nil {
 		found.kubeconfigEntries = config.Clusters
 	}
 	for cluster, info := range found.metadata {

@@ -123,7 +123,7 @@ func (m *MountedCredentials) readKubeconfig() (*clientcmdapi.Config, error) {
 	case err != nil:
 		return nil, err
 	}
-	config, err := clientcmd.Load(data)
+	config, err := parseKubeconfig(data)
 	if err != nil {
 		return nil, errors.New("not a valid kubeconfig") // the parser's error could quote secrets
 	}

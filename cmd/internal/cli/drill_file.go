@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/yamlalias"
 	"quorate.dev/quorate/regions"
 )
 
@@ -31,6 +32,9 @@ func resolveDrillArg(cmd *cobra.Command, argument string) (string, error) {
 			strings.Join(drillTypeNames(), ", ")), "see `quorate drill run --help`")
 	}
 	data = regions.ToUTF8(data)
+	if err := yamlalias.Check(data); err != nil {
+		return "", fmt.Errorf("%s: %w", argument, err)
+	}
 	name, err := parseDrillFile(data, cmd.LocalNonPersistentFlags())
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", argument, explainYAMLError(err, data))

@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/yamlalias"
 	"quorate.dev/quorate/regions"
 )
 
@@ -158,6 +159,9 @@ func (a *app) readSettingsFile(known *pflag.FlagSet) error {
 		return invalid(err, fixHint)
 	}
 	data = regions.ToUTF8(data)
+	if err := yamlalias.Check(data); err != nil {
+		return invalid(err, fixHint)
+	}
 	if err := file.ReadConfig(bytes.NewReader(data)); err != nil {
 		return invalid(explainYAMLError(err, data), fixHint)
 	}

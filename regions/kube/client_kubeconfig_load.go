@@ -1,0 +1,73 @@
+package kube
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"quorate.dev/quorate/internal/yamlalias"
+)
+
+// loadKubeconfig reads a kubeconfig, or the default ones if the path is empty. source names the files, for messages.
+func loadKubeconfig(path string) (config *clientcmdapi.Config, source string, err error) {
+	rules := clientcmd.NewDefaultClientConfigLoadingRules()
+	rules.ExplicitPath = path
+	rules.MigrationRules = nil // migration would write files
+	rules.WarnIfAllMissing = false
+	files := rules.GetLoadingPrecedence()
+	source = strings.Join(files, ", ")
+	if config, err = loadWithAliasLimit(rules); err != nil {
+		return nil, source, fmt.Errorf("cannot read kubeconfig %s: %w", source, withKubeconfigHint(err, files))
+	}
+	if missing := missingFiles(files); len(config.Contexts) == 0 && len(missing) > 0 {
+		return nil, source, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(missing, ", "))
+	}
+	return config, source, nil
+}
+
+func loadWithAliasLimit(rules *clientcmd.ClientConfigLoadingRules) (*clientcmdapi.Config, error) {
+	files := rules.GetLoadingPrecedence()
+	for _, file := range files {
+		switch info, err := os.Stat(file); {
+		case err != nil: // the loader reports it
+		case info.Mode().IsRegular():
+			data, _ := os.ReadFile(file)
+			if err := yamlalias.Check(data); err != nil {
+				return nil, fmt.Errorf("%s: %w", file, err)
+			}
+		case info.Mode().Type() == fs.ModeNamedPipe && len(files) == 1: // it cannot be read twice
+			data, err := os.ReadFile(file)
+			if err != nil {
+				return nil, err
+			}
+			return parseKubeconfig(data)
+		}
+	}
+	return rules.Load()
+}
+
+func parseKubeconfig(data []byte) (*clientcmdapi.Config, error) {
+	if err := yamlalias.Check(data); err != nil {
+		return nil, err
+	}
+	return clientcmd.Load(data)
+}
+
+// withoutURLCredentials replaces an error that quotes a URL with credentials. An invalid URL cannot be redacted reliably.
+func withoutURLCredentials(err error, cluster *clientcmdapi.Cluster) error {
+	if err == nil || cluster == nil {
+		return err
+	}
+	for _, field := range [][3]string{{"proxy-url", cluster.ProxyURL, "http, https or socks5"}, {"server", cluster.Server, "https"}} {
+		if strings.Contains(field[1], "@") && strings.Contains(err.Error(), strings.Trim(strconv.Quote(field[1]), `"`)) {
+			return fmt.Errorf("the cluster's %s is invalid (not shown, because it may contain a password). Use the scheme %s, and "+
+				"percent-encode special characters", field[0], field[2])
+		}
+	}
+	return err
+}
