@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/redact"
 )
 
 // maxAliasedNodes limits the nodes reached through YAML aliases. More than this is a mistake or a "billion laughs" attack.
@@ -220,7 +222,7 @@ func describeYAMLNode(n *yaml.Node) string {
 
 // truncateForMessage truncates a value to one short line for messages.
 func truncateForMessage(s string) string {
-	s, _, cut := strings.Cut(s, "\n")
+	s, _, cut := strings.Cut(redact.URLPasswords(s), "\n")
 	if r := []rune(s); len(r) > 60 {
 		return string(r[:60]) + "…"
 	}

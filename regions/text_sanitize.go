@@ -6,11 +6,13 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"quorate.dev/quorate/internal/redact"
 )
 
 // Much of quorate's output is untrusted text: images, names, and messages from pods, API servers, webhooks and users. It must not be able
 // to forge output lines, control the terminal or flood the screen. Use SafeValue for a value in a sentence, SafeLine for a sentence that
-// contains such values, and SafeText for multi-line text.
+// contains such values, and SafeText for multi-line text. The first two also mask the passwords of URLs.
 
 // Display limits, in characters.
 const (
@@ -74,6 +76,7 @@ func escapeRunes(text string, unsafe func(rune) bool) string {
 
 // truncateWithCount truncates text to limit characters, and appends the number omitted.
 func truncateWithCount(text string, limit int) string {
+	text = redact.URLPasswords(text) // a truncated URL could no longer be recognised
 	if len(text) <= limit {
 		return text
 	}
@@ -95,6 +98,7 @@ func SafeValueDiff(before, after string) (string, string) {
 	if len(before) <= maxValueLength && len(after) <= maxValueLength {
 		return SafeValue(before), SafeValue(after)
 	}
+	before, after = redact.URLPasswords(before), redact.URLPasswords(after)
 	start, end := commonAffixLengths(before, after)
 	part := func(value string) string {
 		shown := value[start : len(value)-end]

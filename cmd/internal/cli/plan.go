@@ -141,7 +141,7 @@ func (a planCmd) printPlan(plan *planner.Plan) error {
 		view.WritePlan(a.out, a.stdoutStyle(), plan)
 		return nil
 	}
-	data, err := planner.Encode(plan)
+	data, err := planner.Encode(view.WithoutURLPasswords(plan))
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -164,10 +165,11 @@ func formatError(err error) string {
 	if errors.As(err, &multi) && multi.ErrorFormat == nil {
 		multi.ErrorFormat = regions.FormatErrors
 	}
+	text := err.Error()
 	if errors.As(err, &detailed) {
-		return reformatMultierrorText(detailed.Report())
+		text = detailed.Report()
 	}
-	return reformatMultierrorText(err.Error())
+	return redact.URLPasswords(reformatMultierrorText(text))
 }
 
 // printError prints err and the suggested next step to standard error.

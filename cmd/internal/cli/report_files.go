@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/report"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/planner/rollout"
 )
 
@@ -106,7 +107,7 @@ func (p *process) saveFinalReport(err error) error {
 	ending := report.CommandResult{ExitCode: exitCode(err)}
 	var pending changesPendingError
 	if err != nil && !errors.As(err, &pending) {
-		ending.Error, ending.Next = formatError(err), nextStepHint(err)
+		ending.Error, ending.Next = formatError(err), redact.URLPasswords(nextStepHint(err))
 	}
 	p.reports.RecordResult(ending)
 	return p.reports.writeAll()

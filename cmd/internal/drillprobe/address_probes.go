@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/extcommand"
 	"quorate.dev/quorate/dns/query"
+	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/planner/drill"
 )
 
@@ -25,14 +26,16 @@ type probeFactory func(address string, u *url.URL) (drill.ProbeFunc, error)
 //   - dns://server/name: at least one address
 //   - exec:command: exit code 0; secretEnvVars are removed from the command's environment
 func NewAddressProbe(address string, rto time.Duration, secretEnvVars ...string) (Probe, error) {
-	p := Probe{Name: address, Interval: addressProbeInterval(rto), Timeout: probeTimeout}
+	p := Probe{Name: redact.URLPasswords(address), Interval: addressProbeInterval(rto), Timeout: probeTimeout}
 	if command, isCommand := strings.CutPrefix(address, "exec:"); isCommand {
 		probe, err := newCommandProbe(command, secretEnvVars)
 		p.Check = probe
 		return p, err
 	}
 	u, err := url.Parse(address)
-	if err != nil {
+	if strings.Contains(address, "@") && (err != nil || u.Host == "") { // the parser's error quotes parts of the password
+		return p, errors.New("a probe with credentials is not a valid URL: start it with a scheme, and percent-encode special characters")
+	} else if err != nil {
 		return p, fmt.Errorf("%q is not a valid URL: %w", address, err)
 	}
 	factories := map[string]probeFactory{"http": newHTTPProbe, "https": newHTTPProbe, "tcp": newTCPProbe, "dns": newDNSProbe}
@@ -42,7 +45,7 @@ func NewAddressProbe(address string, rto time.Duration, secretEnvVars ...string)
 			address)
 	}
 	if u.User != nil {
-		p.Name = u.Redacted()
+		p.Name = redact.URLPasswords(u.Redacted())
 	}
 	p.Check, err = probe(address, u)
 	return p, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -35,7 +36,7 @@ func (c *Recorder) RecordPlan(p *planner.Plan, initialHealth *rollout.Health) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.report.Parts = append(c.report.Parts, &PlanRecord{Plan: p, InitialHealth: initialHealth})
+	c.report.Parts = append(c.report.Parts, &PlanRecord{Plan: view.WithoutURLPasswords(p), InitialHealth: initialHealth})
 }
 
 // RecordDrill records a drill's measurements.

@@ -52,7 +52,7 @@ func WritePlanJSONLine(w io.Writer, p *planner.Plan) error {
 		FormatVersion string        `json:"format_version"`
 		Type          string        `json:"type"`
 		Plan          *planner.Plan `json:"plan"`
-	}{planner.FormatVersion, "plan", p}
+	}{planner.FormatVersion, "plan", WithoutURLPasswords(p)}
 	return json.NewEncoder(w).Encode(line)
 }
 

@@ -51,7 +51,7 @@ func WriteEditJSON(w io.Writer, e TopologyEdit, p *planner.Plan) error {
 		FormatVersion string        `json:"format_version"`
 		Edit          TopologyEdit  `json:"edit"`
 		Plan          *planner.Plan `json:"plan"`
-	}{planner.FormatVersion, e.withNonNilSlices(), p})
+	}{planner.FormatVersion, e.withNonNilSlices(), WithoutURLPasswords(p)})
 }
 
 // WriteEditJSONLine prints an edit as the first JSON line of a run.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/internal/survival"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -88,8 +89,9 @@ func describeLimitedTolerance(e regions.FaultTolerance, goal regions.Failure) st
 // WriteValidationJSON prints the problems as one document.
 func WriteValidationJSON(w io.Writer, t *regions.Topology, problems regions.Problems) error {
 	valid := len(problems.Errors()) == 0
-	if problems == nil {
-		problems = regions.Problems{}
+	problems = append(regions.Problems{}, problems...)
+	for i, p := range problems {
+		problems[i].Message, problems[i].Hint = redact.URLPasswords(p.Message), redact.URLPasswords(p.Hint)
 	}
 	doc := struct {
 		FormatVersion string           `json:"format_version"`
