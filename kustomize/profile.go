@@ -137,7 +137,7 @@ func loadProfile(t *regions.Topology, opts hooks.ConnectionOptions) (Profile, er
 	switch source := t.ProfileSource; {
 	case source != nil:
 		p, err := decodeProfile(source.Definition, nil, path.Join(t.Spec.Profile, profiles.FileName), opts)
-		p.sourceDigest = source.Digest
+		p.sourceDigest, p.legacyDigest = source.Digest, source.LiteralDigest
 		return p, err
 	case t.UsesProfileDirectory():
 		return Profile{}, fmt.Errorf("directory %s was not read; parse the topology with regions.ParseWithProfile", t.Spec.Profile)

@@ -22,7 +22,7 @@ func checkNetworkMode(ps *planState, b *planBuilder) {
 	if t.UsesLoadBalancers() {
 		for _, check := range []planningPass{
 			refuseUnverifiableLoadBalancers, refuseMissingPeerPorts, refuseAdvertisedBypass, refusePeerAddressCheck, refuseUnsafeSwitch,
-			refuseSwitchDuringOutage, refusePublicPlaintext, refuseMoveToSharedDNS,
+			refuseSwitchDuringOutage, refusePublicPlaintext, refuseMoveToSharedDNS, checkLoadBalancerAnnotations,
 		} {
 			check(ps, b)
 		}

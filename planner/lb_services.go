@@ -176,7 +176,7 @@ func (p *plannedLoadBalancers) toProvision(s *targetCluster, ids []regions.Repli
 func (p *plannedLoadBalancers) provisionStep(ps *planState, s *targetCluster, purpose string, ids []regions.ReplicaID, why string) Step {
 	verb := "Wait for"
 	for _, id := range ids {
-		change := LoadBalancerChange{Replica: id, Action: ActionCreate}
+		change := LoadBalancerChange{Replica: id, Action: ActionCreate, Fields: describeNewLoadBalancer(ps.Topology, id)}
 		lb := s.state.LoadBalancerOf(id)
 		if lb == nil || lb.Terminating || IsLoadBalancerReplaced(*lb, ps.loadBalancerSettings(id)) || ps.isRecreatedBeforeInit(lb) {
 			verb, p.changes = "Create", append(p.changes, change)

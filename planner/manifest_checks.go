@@ -68,7 +68,7 @@ func classifyFinding(ps *planState, b *planBuilder, deployed deployedFindings, s
 			return findingIgnored
 		}
 	}
-	if ps.GoesBack || deployed.isDeployed(s, f) {
+	if f.Advisory || ps.GoesBack || deployed.isDeployed(s, f) {
 		return findingNoted
 	}
 	return findingRefused

@@ -128,7 +128,8 @@ func (ps *planState) deployedWorkload(p *pool, template map[string]any, objects 
 func (ps *planState) liveObjects(s *targetCluster) []map[string]any {
 	var out []map[string]any
 	for _, o := range s.objects {
-		if o.Live != nil {
+		// A live Secret's values are masked, so the desired one also stands in if it is the same.
+		if o.Live != nil && (!o.Ref.IsBuiltinKind("Secret") || len(diffObjects(o.Live, o.After)) > 0) {
 			out = append(out, o.Live)
 		}
 	}
@@ -161,7 +162,7 @@ func ConfigMapsToRead(in Input) map[string][]string {
 			}
 		}
 		for _, w := range workloads {
-			for _, name := range w.MissingConfigMaps() {
+			for _, name := range append(w.MissingConfigMaps(), w.ReplacedScriptSources(desired)...) {
 				if !slices.Contains(out[s.name], name) {
 					out[s.name] = append(out[s.name], name)
 				}

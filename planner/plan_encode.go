@@ -94,7 +94,7 @@ func planDigest(in Input, p *Plan) string {
 		Profile  string `json:",omitempty"` // only from a directory
 	}{Topology: topologyForDigest(in.Topology), Desired: desired, Objects: p.Objects}
 	if source := in.Topology.ProfileSource; source != nil {
-		reviewed.Profile = source.Digest
+		reviewed.Profile = source.LiteralDigest
 	}
 	sum := sha256.Sum256([]byte(compactJSON(reviewed)))
 	return "sha256:" + hex.EncodeToString(sum[:])

@@ -48,6 +48,7 @@ func planProfileApproval(ps *planState, b *planBuilder) {
 	addProfileApprovalSteps(b, pending)
 	if !p.Empty() {
 		p.Profile = ps.describeProfile(pending)
+		checkProfileFaults(ps, b)
 		refuseSkippedProfileQueries(p, ps.Input)
 	}
 }
@@ -126,8 +127,8 @@ func dependsOnDatabaseQueries(p *Plan) bool {
 
 // profileApprovalDrift reports the clusters that have lost their approval since the plan was saved. The saved plan does not show the
 // commands that it would approve there.
-func (s *SavedPlan) profileApprovalDrift(fresh *Plan) []Drift {
-	if s.Basis.Profile != fresh.profileDigest() {
+func (s *SavedPlan) profileApprovalDrift(in Input, fresh *Plan) []Drift {
+	if !in.Profile.MatchesDigest(s.Basis.Profile) {
 		return nil // a changed profile is reported elsewhere
 	}
 	unreviewed := lists.Difference(fresh.ClustersApprovingProfile(), s.ClustersApprovingProfile())
@@ -142,12 +143,4 @@ func (p *Plan) ClustersApprovingProfile() []string {
 		return nil
 	}
 	return p.Profile.ApproveIn
-}
-
-// profileDigest returns "" unless the plan describes a directory profile.
-func (p *Plan) profileDigest() string {
-	if p.Profile == nil {
-		return ""
-	}
-	return p.Profile.Digest
 }

@@ -56,13 +56,15 @@ func diffProfile(entries []profiles.Entry, approvals []*regions.ProfileApproval)
 	}
 	var out []ProfileChange
 	for _, e := range entries {
-		action, hash := ActionCreate, e.Hash()
+		action := ActionCreate
 		if _, existed := previous[e.Path]; existed {
 			action = ActionUpdate
 		}
 		delete(previous, e.Path)
 		switch {
-		case slices.ContainsFunc(recorded, func(a *regions.ProfileApproval) bool { return a.Entries[e.Path] != hash }):
+		case slices.ContainsFunc(recorded, func(a *regions.ProfileApproval) bool {
+			return a.Entries[e.Path] != e.AsRecorded(a.Entries[e.Path]).Hash()
+		}):
 			out = append(out, ProfileChange{action, e.Path, e.Value})
 		case e.IsCommand && len(recorded) < len(approvals):
 			out = append(out, ProfileChange{ActionCreate, e.Path, e.Value})

@@ -108,7 +108,7 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	drift = append(drift, s.disruptionDrift(fresh, in)...)
 	drift = append(drift, slices.Concat(s.hookDrift(fresh, in), s.volumeDrift(fresh), s.tombstoneDrift(fresh))...)
 	drift = append(drift, s.loadBalancerDrift(fresh)...)
-	drift = append(drift, s.profileApprovalDrift(fresh)...)
+	drift = append(drift, s.profileApprovalDrift(in, fresh)...)
 	if drift = append(drift, s.clusterRemovalDrift(fresh)...); len(drift) == 0 { // otherwise the cause of a removal is already reported
 		drift = s.replicaRemovalDrift(fresh)
 	}

@@ -3,6 +3,7 @@ package regions
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 // loadBalancerPreset requests an internal load balancer that other regions can reach.
@@ -43,3 +44,11 @@ func loadBalancerPresets() map[string]loadBalancerPreset {
 }
 
 func loadBalancerPresetNames() []string { return slices.Sorted(maps.Keys(loadBalancerPresets())) }
+
+// presetOfPlatform returns the preset for another name of its platform, or "". The most similar preset can be the wrong one.
+func presetOfPlatform(name string) string {
+	return map[string]string{
+		"eks": "aws", "nlb": "aws", "elb": "aws", "amazon": "aws", "gke": "gcp", "gce": "gcp", "google": "gcp",
+		"aks": "azure", "az": "azure",
+	}[strings.ToLower(name)]
+}

@@ -31,5 +31,5 @@ func NewProfileApproval(profile *ProfileSource) *ProfileApproval {
 
 // Approves reports whether a profile's commands may run. A built-in profile, whose source is nil, needs no approval.
 func (a *ProfileApproval) Approves(profile *ProfileSource) bool {
-	return profile == nil || a != nil && strings.HasPrefix(a.FormatVersion, "1.") && a.Digest == profile.Digest
+	return profile == nil || a != nil && strings.HasPrefix(a.FormatVersion, "1.") && profile.HasDigest(a.Digest, a.Entries)
 }

@@ -3,6 +3,7 @@ package regions
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"reflect"
 	"regexp"
@@ -18,7 +19,7 @@ const (
 	profileKeysHint   = "see docs/reference/profiles.md"
 )
 
-// parseProfile decodes and validates a user's profile.yaml. It returns either the profile or its problems, in file order.
+// parseProfile decodes and validates a user's profile.yaml. The profile is nil if it has errors. The problems are in file order.
 func parseProfile(data []byte, file string) (*ProfileSource, Problems) {
 	p := profileParser{problemCollector: newProblemCollector(), file: file}
 	source := p.parse(data)
@@ -43,11 +44,21 @@ func (p profileParser) parse(data []byte) *ProfileSource {
 	if checker.checkNode(root, reflect.TypeFor[profiles.Document](), ""); len(p.items) > 0 {
 		return nil // a misspelled key would also be reported as missing
 	}
-	source, errs := profiles.NewSource(root)
+	source, errs := profiles.NewSource(root, checker.booleanKeys)
 	for _, err := range errs {
 		p.reportInvalidValue(err)
 	}
+	if source != nil {
+		p.reportFaults(source)
+	}
 	return source
+}
+
+func (p profileParser) reportFaults(source *ProfileSource) {
+	for _, f := range source.Faults {
+		p.warnf(f.Path, f.Code, f.Hint, "%s", f.Message)
+		source.FaultLocations = append(source.FaultLocations, fmt.Sprintf("%s:%d", p.file, p.positionOf(f.Path).line))
+	}
 }
 
 // readDocument returns the root of the file's only YAML document, or nil after reporting a problem.

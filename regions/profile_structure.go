@@ -25,6 +25,7 @@ const (
 type profileStructureChecker struct {
 	strictDecoder
 	values, size int // so far, with aliases expanded
+	booleanKeys  []string
 }
 
 func (c *profileStructureChecker) checkNode(n *yaml.Node, t reflect.Type, path string) {
@@ -53,6 +54,8 @@ func (c *profileStructureChecker) checkNode(n *yaml.Node, t reflect.Type, path s
 		}
 	case !isScalarOfType(n, t):
 		c.reportWrongProfileType(n, t, path)
+	case kind == reflect.Bool:
+		c.booleanKeys = append(c.booleanKeys, path)
 	}
 }
 

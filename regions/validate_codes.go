@@ -1,5 +1,9 @@
 package regions
 
+import (
+	"quorate.dev/quorate/internal/hooks"
+)
+
 //go:generate go run quorate.dev/quorate/cmd/devtools/problemsgen ../docs/reference/problems.md
 
 // Problem codes. They are stable, because scripts match them. ProblemCodes documents each.
@@ -156,6 +160,7 @@ func ProblemCodes() []CodeDoc {
 	all = append(all, manifestCodeDocs()...)
 	all = append(all, crossClusterCodeDocs()...)
 	all = append(all, hostNetworkCodeDocs()...)
+	all = append(all, connectivityCodeDocs()...)
 	all = append(all, settingCodeDocs()...)
 	all = append(all, identityCodeDocs()...)
 	all = append(all, rolloutCodeDocs()...)
@@ -193,7 +198,7 @@ func fileCodeDocs() []CodeDoc {
 		{codeEmptyFile, SeverityError, "the file contains no YAML document"},
 		{codeNotYAML, SeverityError, "the file is not valid YAML"},
 		{codeSeveralDocuments, SeverityError, "the file contains more than one YAML document"},
-		{codeTooManyAliases, SeverityError, "the YAML aliases in the file expand to too many values"},
+		{codeTooManyAliases, SeverityError, "the YAML aliases in the file expand to more than 10,000 values or 2 MiB"},
 		{codeMergeKey, SeverityError, "YAML merge keys (<<) are not supported"},
 		{codeDuplicateKey, SeverityError, "a key appears twice in the same mapping"},
 		{codeUnknownField, SeverityError, "the file has an unknown field"},
@@ -214,6 +219,8 @@ func profileCodeDocs() []CodeDoc {
 		{codeUnknownProfile, SeverityError, "spec.profile is neither a built-in profile nor a directory with a profile.yaml"},
 		{codeInvalidProfile, SeverityError, "the directory in spec.profile is absolute, remote, unreadable or outside the git work tree"},
 		{codeInvalidProfileValue, SeverityError, "a key of a profile.yaml is missing, has an invalid value, or requires another key"},
+		{hooks.CodeCommandFault, SeverityWarning, "a command of a profile.yaml cannot work as written, such as a pipe without a shell"},
+		{hooks.CodeColumnFault, SeverityWarning, "a profile.yaml names a column that the command's output cannot have"},
 		{codeMissingBase, SeverityError, "the directory in spec.base does not exist, or spec.base is missing. Profile \"generic\" " +
 			"requires spec.base"},
 		{codeInvalidBase, SeverityError, "spec.base is not a relative path to a local directory"},

@@ -12,12 +12,15 @@ const (
 	CodeUnknownManifestField = "unknown-manifest-field"
 	CodeDuplicateEntry       = "duplicate-entry"
 	CodeInvalidEnum          = "invalid-enum-value"
+	CodeScriptEncoding       = "script-encoding"
+	CodeHostNetworkForbidden = "host-network-forbidden"
 )
 
 // The codes of likely mistakes in built manifests, for which no plan is refused.
 const (
 	CodePatchTargetsSidecar = "patch-targets-sidecar"
 	CodeUndefinedVariable   = "undefined-variable"
+	CodeUnknownFlag         = "unknown-flag"
 )
 
 // The codes of warnings about your own manifests that work in one cluster, but not in several. They are heuristics, so no plan is refused.
@@ -59,7 +62,10 @@ func manifestCodeDocs() []CodeDoc {
 			"turn into such a flag"},
 		{CodeFlagAndVariable, SeverityWarning, "a setting is given both as a flag and as an environment variable, which makes the " +
 			"database exit at startup"},
-		{CodeInvalidArgument, SeverityWarning, "the database cannot parse one of its arguments"},
+		{CodeInvalidArgument, SeverityWarning, "the image's version of the database rejects a flag, a value or a combination of flags"},
+		{CodeUnknownFlag, SeverityWarning, "the profile does not know a flag, or the image's version ignores a setting"},
+		{CodeScriptEncoding, SeverityWarning, "a script has Windows line endings or a byte order mark, or is encoded as UTF-16"},
+		{CodeHostNetworkForbidden, SeverityWarning, "a pod in the host network has a setting that Kubernetes rejects there"},
 		{CodeStorageOverridden, SeverityWarning, "a patch or component overrides storage.size or storage.className"},
 		{CodePlacementWeakened, SeverityWarning, "a patch or component removes pod anti-affinity or zone spread, or excludes a zone"},
 		{CodeUnknownManifestField, SeverityWarning, "a manifest has an unknown or misplaced field"},

@@ -104,6 +104,10 @@ func TestEveryCodeIsDocumentedAndTested(t *testing.T) {
 	for _, doc := range hostNetworkCodeDocs() {
 		provoked[doc.Code] = true // by [hostnetwork.TestManifestFindings]
 	}
+	for _, doc := range connectivityCodeDocs() {
+		provoked[doc.Code] = true // by TestRangesThatRuleOutConnectivity and [session.TestCertainFaultIsRefusedOnlyIfNew]
+	}
+	provoked["profile-command"], provoked["profile-column"] = true, true            // in profile_faults_test.go
 	provoked[codeInvalidNonVotingPool], provoked[codePoolsShareQuorum] = true, true // by TestNonVotingPoolValidation
 
 	provoked[codeMissingNodeCIDRs] = true    // by TestNetworkModeRequirements

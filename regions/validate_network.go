@@ -18,6 +18,7 @@ func (c networkValidator) validate() {
 	c.validateMode()
 	c.validateAddressPolicy()
 	c.validateLoadBalancers()
+	c.validateConnectivity()
 	c.forEachCluster(func(cl Cluster, _ Region, path string) {
 		c.validateCIDRs(path+".nodeCIDRs", cl.NodeCIDRs)
 		if c.t.UsesHostNetwork() && c.t.InClusterDNSServer() != nil && len(cl.NodeCIDRs) == 0 {
@@ -114,7 +115,11 @@ func (c networkValidator) hasErrorAt(path string) bool {
 }
 
 func (c networkValidator) validateLoadBalancerFields(path string, lb LoadBalancer) {
-	c.validateEnum(path+".preset", lb.Preset, loadBalancerPresetNames())
+	if preset := presetOfPlatform(lb.Preset); preset != "" {
+		c.errorf(path+".preset", codeUnknownValue, "did you mean "+preset+"?", "%s.preset cannot be %q", path, lb.Preset)
+	} else {
+		c.validateEnum(path+".preset", lb.Preset, loadBalancerPresetNames())
+	}
 	c.validateEnum(path+".nodePorts", lb.NodePorts, nodePortModes())
 	c.validateCIDRs(path+".sourceRanges", lb.SourceRanges)
 	if lb.ClassName != "" && len(validation.IsQualifiedName(lb.ClassName)) > 0 {

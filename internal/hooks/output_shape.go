@@ -104,6 +104,10 @@ var (
 
 func (s OutputShape) validate(fieldPath string, port int, perReplica bool) []error {
 	formats := []string{FormatJSON, FormatCSV, FormatLines, FormatKeyValue}
+	if s.Format == "" {
+		return []error{fmt.Errorf("%s.format: the field \"format\" is required to read columns from the output; set it to one of %s",
+			fieldPath, strings.Join(formats, ", "))}
+	}
 	if !slices.Contains(formats, s.Format) {
 		return []error{fmt.Errorf("%s.format: %q is not one of %s", fieldPath, s.Format, strings.Join(formats, ", "))}
 	}

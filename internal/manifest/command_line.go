@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/yamlalias"
 	"quorate.dev/quorate/kustomize/startup"
 )
 
@@ -23,6 +24,8 @@ type commandLine struct {
 	recognised bool
 	// invocations are the database's command lines. A script may have several, in different branches.
 	invocations []startup.Command
+	// calls are the invocations before a configuration file replaces them.
+	calls []startup.Command
 	// env is the environment of the database process.
 	env map[string]string
 	// configFile is the path of a file that overrides all flags and variables. If it is readable, its settings are in invocations.
@@ -49,6 +52,7 @@ func (w *Workload) parseCommandLine() commandLine {
 	}
 	line.readEnv(w, start)
 	line.readInlineEnv()
+	line.calls = line.invocations
 	if file := line.effectiveSetting(line.rules.ConfigFile); file.found {
 		w.readConfigFile(&line, file.value)
 	}
@@ -126,7 +130,7 @@ func (w *Workload) readConfigFile(line *commandLine, file string) {
 	name, key := w.configMapFile(file)
 	text, found := nestedMap(FindObject(w.objects, "ConfigMap", name), "data")[key].(string)
 	var settings map[string]any
-	line.complete = found && yaml.Unmarshal([]byte(text), &settings) == nil
+	line.complete = found && yamlalias.Check([]byte(text)) == nil && yaml.Unmarshal([]byte(text), &settings) == nil
 	var call startup.Command
 	for _, flag := range slices.Sorted(maps.Keys(settings)) {
 		if value := settings[flag]; value != nil && value != "" {

@@ -13,7 +13,8 @@ import (
 // ConfigReference is one use of a ConfigMap or Secret by a container.
 type ConfigReference struct {
 	regions.ConfigUse
-	keys []string // nil for all keys
+	keys  []string // nil for all keys
+	items []corev1.KeyToPath
 }
 
 // ReadsKey reports whether the container gets the value of a key.
@@ -52,7 +53,7 @@ func containerConfigReferences(pod corev1.PodSpec, c corev1.Container) []ConfigR
 func envConfigReferences(c corev1.Container) []ConfigReference {
 	var out []ConfigReference
 	add := func(kind, name string, keys ...string) {
-		out = append(out, ConfigReference{regions.ConfigUse{Kind: kind, Name: name}, keys})
+		out = append(out, ConfigReference{ConfigUse: regions.ConfigUse{Kind: kind, Name: name}, keys: keys})
 	}
 	for _, from := range c.EnvFrom {
 		if ref := from.ConfigMapRef; ref != nil {
@@ -78,7 +79,7 @@ func mountConfigReferences(volume corev1.VolumeSource, mount corev1.VolumeMount)
 	var out []ConfigReference
 	add := func(kind, name string, items []corev1.KeyToPath) {
 		r := ConfigReference{ConfigUse: regions.ConfigUse{Kind: kind, Name: name, MayReload: mount.SubPath+mount.SubPathExpr == ""}}
-		if len(items) > 0 {
+		if r.items = items; len(items) > 0 {
 			r.keys = lists.Map(items, func(item corev1.KeyToPath) string { return item.Key })
 		} else if mount.SubPath != "" {
 			r.keys = []string{mount.SubPath}

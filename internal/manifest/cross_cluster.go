@@ -17,11 +17,9 @@ import (
 // The checks are heuristics. They cannot read scripts in the image, and do not read Secrets.
 func CheckCrossCluster(t *regions.Topology, built map[string][]map[string]any) regions.Problems {
 	workloads := poolWorkloads(t, built)
-	if !slices.ContainsFunc(workloads, func(w *Workload) bool { return w.cluster.Name != workloads[0].cluster.Name }) {
-		return nil
-	}
+	isSingleCluster := !slices.ContainsFunc(workloads, func(w *Workload) bool { return w.cluster.Name != workloads[0].cluster.Name })
 	var out regions.Problems
-	if t.Spec.DNS.Zone == "" {
+	if t.Spec.DNS.Zone == "" && !isSingleCluster {
 		out = append(out, regions.Problem{
 			Severity: regions.SeverityWarning, Code: regions.CodeNoDNSZone, Path: "spec.dns",
 			Message: "spec.dns.zone is not set, so the replicas have no DNS names that resolve in the other clusters",
@@ -32,7 +30,7 @@ func CheckCrossCluster(t *regions.Topology, built map[string][]map[string]any) r
 	peers := newPeerChecker(t, workloads)
 	for _, w := range workloads {
 		for _, f := range slices.Concat(peers.check(w), w.checkNetworkPolicies(), w.checkDisruptionBudgets()) {
-			if f.IsListedIn(reported) {
+			if f.IsListedIn(reported) || isSingleCluster && f.Code != regions.CodePeerNamespaceMismatch {
 				continue
 			}
 			reported = append(reported, f)

@@ -159,13 +159,13 @@ func (h hostChecker) namesOneCluster(name localName) bool {
 	return name.domain == "clusterset.local" || h.distinctNamespaces[name.namespace] || h.distinctDomains[name.domain]
 }
 
-// distinctValues returns the values of a property, or nil if two clusters have the same.
+// distinctValues returns the values of a property, or nil if there is only one cluster or two have the same.
 func distinctValues(clusters []regions.Cluster, property func(regions.Cluster) string) map[string]bool {
 	values := map[string]bool{}
 	for _, c := range clusters {
 		values[property(c)] = true
 	}
-	if len(values) < len(clusters) {
+	if len(values) < max(2, len(clusters)) {
 		return nil
 	}
 	return values

@@ -6,9 +6,15 @@
 package manifest
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
+	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,11 +26,26 @@ type Finding struct {
 	// Subject distinguishes the findings of one code in one object, such as a flag or a field path.
 	Subject       string
 	Message, Hint string
+	// Advisory is true if the manifests may still work. No plan is refused for such a finding.
+	Advisory bool
+
+	content [sha256.Size]byte // of the script at fault, if any
+}
+
+// FindFile returns the name of the file from which the script at fault was generated, or "".
+func (f Finding) FindFile(files map[string][]byte) string {
+	if f.Code != regions.CodeScriptEncoding {
+		return ""
+	}
+	names := lists.Filter(slices.Sorted(maps.Keys(files)), func(name string) bool { return sha256.Sum256(files[name]) == f.content })
+	hasKeyAsName := func(name string) bool { return strings.HasPrefix(f.Subject, path.Base(name)+" ") }
+	return cmp.Or(append(lists.Filter(names, hasKeyAsName), names...)...)
 }
 
 // IsSameProblem reports whether two findings describe the same problem, possibly in objects with different names.
 func (f Finding) IsSameProblem(other Finding) bool {
-	return f.Code == other.Code && f.Kind == other.Kind && f.Subject == other.Subject
+	return f.Code == other.Code && f.Kind == other.Kind && f.Subject == other.Subject && f.Advisory == other.Advisory &&
+		f.content == other.content
 }
 
 // IsListedIn reports whether findings contains the same problem for the same object.
@@ -48,6 +69,9 @@ func Check(t *regions.Topology, c regions.Cluster, objects []map[string]any) []F
 			out = append(out, NewWorkload(t, c, object, objects).Findings()...)
 		}
 		out = append(out, CheckSchema(object)...)
+	}
+	for _, object := range objects {
+		out = append(out, checkScriptFiles(object, out)...)
 	}
 	return out
 }

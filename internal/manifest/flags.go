@@ -9,6 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/mod/semver"
+
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -127,7 +130,11 @@ func (w *Workload) checkFlagValues(flags []string, expected string, valid func(s
 		return nil // a file has its own syntax for values
 	}
 	var out []Finding
+	minor := semver.MajorMinor(profiles.ImageVersion(w.database.Image))
 	for _, flag := range flags {
+		if group, _ := w.command.rules.Checks.GroupOf(flag); minor != "" && !group.ExistsIn(minor) {
+			continue // checkFlagsForVersion reports it
+		}
 		hint := "write " + expected
 		if field := w.command.rules.Checks.TopologyFields[flag]; field != "" && !w.usesCustomBase() {
 			hint = "remove it and set " + field + " in the topology"

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -77,6 +78,56 @@ func (w *Workload) checkHostNetworkFields() []Finding {
 			"the host network in the namespace: with Pod Security level privileged or, on OpenShift, the SCC hostnetwork-v2",
 			"`podSecurity: %s` makes the pods run as a non-root user, but they do not meet the restricted level in the host network",
 			w.topology.Spec.PodSecurity))
+	}
+	return out
+}
+
+// checkForbiddenWithHostNetwork reports what the API server rejects in a pod with hostNetwork (Kubernetes, pkg/apis/core/validation). It
+// applies in every network mode, because a user's manifests may set that field.
+func (w *Workload) checkForbiddenWithHostNetwork() []Finding {
+	pod := w.pods.Spec
+	if !pod.HostNetwork {
+		return nil
+	}
+	var out []Finding
+	forbid := func(setting, hint string) {
+		out = append(out, w.newFinding(regions.CodeHostNetworkForbidden, setting, hint,
+			"Kubernetes rejects %s in the host network", setting))
+	}
+	for _, sysctl := range cmp.Or(pod.SecurityContext, &corev1.PodSecurityContext{}).Sysctls {
+		if strings.HasPrefix(sysctl.Name, "net.") || strings.HasPrefix(sysctl.Name, "net/") {
+			forbid("sysctl "+sysctl.Name, "remove it from securityContext.sysctls, and set it on the nodes")
+		}
+	}
+	if pod.HostUsers != nil && !*pod.HostUsers {
+		forbid("`hostUsers: false`", "remove that field")
+	}
+	if pod.HostnameOverride != nil {
+		forbid("hostnameOverride", "remove that field")
+	}
+	return append(out, w.checkPortMappings()...)
+}
+
+func (w *Workload) checkPortMappings() []Finding {
+	var out []Finding
+	owners := map[string]string{}
+	sidecars := lists.Filter(w.pods.Spec.InitContainers, func(c corev1.Container) bool { return c.RestartPolicy != nil })
+	for i, c := range slices.Concat(w.pods.Spec.Containers, sidecars) {
+		for _, p := range c.Ports {
+			port := fmt.Sprintf("%d/%s", p.ContainerPort, cmp.Or(p.Protocol, corev1.ProtocolTCP))
+			add := func(hint, problem string) {
+				f := w.newFinding(regions.CodeHostNetworkForbidden, c.Name+" "+port, hint, "port %s of container %s %s, which is not "+
+					"possible in the host network", port, c.Name, problem)
+				f.Advisory = i >= len(w.pods.Spec.Containers) // the API server accepts it in a sidecar
+				out = append(out, f)
+			}
+			if p.HostPort != 0 && p.HostPort != p.ContainerPort {
+				add("remove hostPort", fmt.Sprint("is mapped to hostPort ", p.HostPort))
+			} else if owner := owners[port+p.HostIP]; owner != "" && owner != c.Name { // CheckSchema covers a single container
+				add("declare the port only in the container that listens on it", "is also declared by container "+owner)
+			}
+			owners[port+p.HostIP] = c.Name
+		}
 	}
 	return out
 }

@@ -75,7 +75,7 @@ func (w *Workload) Findings() []Finding {
 		return nil
 	}
 	return slices.Concat(w.CheckDataOnPVC(), w.CheckDestructiveFlags(), w.checkUnsafeFlags(), w.checkConflictingSettings(),
-		w.checkArguments(),
+		w.checkArguments(), w.checkFlagsForVersion(), w.checkScripts(), w.checkForbiddenWithHostNetwork(),
 		w.checkStorageOverrides(), w.checkFractionalSizes(), w.checkPlacement(), w.checkUndefinedVariables())
 }
 

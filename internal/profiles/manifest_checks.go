@@ -21,6 +21,7 @@ type Checks struct {
 	DurationFlags []string `yaml:"durationFlags"`
 	// TopologyFields maps flags of the built-in manifests to the topology fields that set them.
 	TopologyFields map[string]string `yaml:"topologyFields"`
+	FlagRules      `yaml:",inline"`
 }
 
 // Directory is a setting that names a data, WAL or store directory.

@@ -1,9 +1,6 @@
 package profiles
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,6 +39,13 @@ type Source struct {
 	Digest string
 	// Entries are the same values as text, in file order.
 	Entries []Entry
+	// LiteralDigest is the digest that commit 29eeabcb computed. It differs only if a Boolean has another spelling, such as TRUE.
+	LiteralDigest string
+	// Commands are the commands for the plain and for the secure connection.
+	Commands []hooks.NamedCommand
+	// Faults are the commands and columns that cannot work. FaultLocations has FILE:LINE for each.
+	Faults         []hooks.Fault
+	FaultLocations []string
 }
 
 // IsPath reports whether a value of spec.profile names a directory instead of a built-in profile.
@@ -50,14 +54,15 @@ func IsPath(profile string) bool {
 }
 
 // NewSource validates the root node of a user's profile.yaml. The caller must have checked the node against Document, and limited the
-// expansion of its aliases. Each error starts with the path of a key, if it concerns one.
-func NewSource(root *yaml.Node) (*Source, []error) {
+// expansion of its aliases. Each error starts with the path of a key, if it concerns one. booleanKeys are the keys of that type.
+func NewSource(root *yaml.Node, booleanKeys []string) (*Source, []error) {
 	root = withoutAliases(root)
 	data, err := yaml.Marshal(root)
 	if err != nil {
 		return nil, []error{fmt.Errorf("cannot encode the profile: %w", err)}
 	}
-	if errs := validateUserProfile(data); len(errs) > 0 {
+	definitions, errs := validateUserProfile(data)
+	if len(errs) > 0 {
 		return nil, errs
 	}
 	facts, err := decodeFacts(data)
@@ -65,8 +70,23 @@ func NewSource(root *yaml.Node) (*Source, []error) {
 		return nil, []error{err}
 	}
 	facts.Topology.OwnBase = false // spec.spread needs the templates of a built-in profile
-	entries := listEntries(root)
-	return &Source{Facts: facts, Definition: data, Digest: digestOf(entries), Entries: entries}, nil
+	literal := listEntries(root)
+	entries := withCanonicalBooleans(literal, booleanKeys)
+	s := &Source{Facts: facts, Definition: data, Digest: digestOf(entries), Entries: entries, LiteralDigest: digestOf(literal)}
+	for _, d := range definitions {
+		s.addCommands(d)
+	}
+	return s, nil
+}
+
+func (s *Source) addCommands(d Definition) {
+	s.Commands = append(s.Commands, hooks.Commands(d)...)
+	for _, f := range slices.Concat(hooks.Faults(d), hooks.CommandFaults("certificates.reload", d.Certificates.Reload),
+		hooks.CommandFaults("certificates.print", d.Certificates.Print)) {
+		if !slices.ContainsFunc(s.Faults, func(other hooks.Fault) bool { return other.Path == f.Path && other.Message == f.Message }) {
+			s.Faults = append(s.Faults, f)
+		}
+	}
 }
 
 // withoutAliases returns a copy of a node in which every alias is replaced by its value. It also omits comments, and keys whose value is
@@ -88,15 +108,4 @@ func withoutAliases(n *yaml.Node) *yaml.Node {
 		out.Content = append(out.Content, child)
 	}
 	return out
-}
-
-func digestOf(entries []Entry) string {
-	pairs := make([][2]string, len(entries))
-	for i, e := range entries {
-		pairs[i] = [2]string{e.Path, e.Value}
-	}
-	slices.SortFunc(pairs, func(a, b [2]string) int { return strings.Compare(a[0], b[0]) })
-	text, _ := json.Marshal(pairs) // strings always encode
-	sum := sha256.Sum256(text)
-	return "sha256:" + hex.EncodeToString(sum[:])
 }

@@ -19,6 +19,8 @@ type Entry struct {
 	Value string // in YAML flow style
 	// IsCommand is true if the value is a command, or can become part of one.
 	IsCommand bool
+	// IsBoolean is true if the key has that type.
+	IsBoolean bool
 }
 
 // Hash identifies the entry without revealing its value. It is long enough to resist a search for collisions.

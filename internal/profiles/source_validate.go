@@ -15,24 +15,25 @@ import (
 // This file has the rules that the built-in profiles meet by construction, and on which the rest of quorate relies.
 
 // validateUserProfile validates a profile with its plain and its secure connection, because a topology may select either.
-func validateUserProfile(data []byte) []error {
-	var errs []error
+func validateUserProfile(data []byte) (definitions []Definition, errs []error) {
 	for _, opts := range []hooks.ConnectionOptions{{AdvertisedScheme: "http"}, {AdvertisedScheme: "https", CertDir: "/certificates"}} {
 		d, err := hooks.Decode[Certificates, Topology, CommandLine](data, opts)
 		if err != nil {
-			return []error{err}
+			return nil, []error{err}
 		}
 		v := &userProfileValidator{Definition: d, errs: d.Validate()}
 		v.validateNames()
 		v.validateVoters()
 		v.validateCertificates()
 		v.validateCommandLine()
+		v.validateFlagRules()
 		v.validatePrerequisites()
+		definitions = append(definitions, d)
 		if errs = v.errs; len(errs) > 0 {
 			break // the other connection would repeat most errors
 		}
 	}
-	return errs
+	return definitions, errs
 }
 
 type userProfileValidator struct {

@@ -15,7 +15,10 @@ import (
 func (m memberRow) violatedValueRules(t kustomize.HealthTable, c expectedHosts) []string {
 	var out []string
 	for _, column := range slices.Sorted(maps.Keys(t.OneOf)) {
-		if allowed := t.OneOf[column]; !slices.Contains(allowed, m.row.columnText(column)) {
+		matches := func(value string) bool {
+			return value == m.row.columnText(column) || m.row.isBooleanSpelledAs(column, value)
+		}
+		if allowed := t.OneOf[column]; !slices.ContainsFunc(allowed, matches) {
 			out = append(out, m.describeViolation(t, column, "one of "+strings.Join(allowed, ", ")))
 		}
 	}

@@ -163,7 +163,10 @@ func withExtraRow(rows []tableRow, columns map[string]string) ([]tableRow, error
 	}
 	extra := tableRow{columnDocument: rows[0][columnDocument]}
 	for _, column := range slices.Sorted(maps.Keys(columns)) {
+		_, isBoolean := rows[0].columnValue(column).(bool)
 		switch source := columns[column]; {
+		case isBoolean && (strings.EqualFold(source, "true") || strings.EqualFold(source, "false")):
+			extra[column] = strings.EqualFold(source, "true")
 		case !strings.HasPrefix(source, columnDocument+"."):
 			extra[column] = source
 		case extra.columnText(source) == "":

@@ -97,11 +97,17 @@ func requireColumns(rows []tableRow, options hooks.RowOptions, columns ...string
 // meets reports whether the row matches a condition. A missing column is empty.
 func (r tableRow) meets(condition kustomize.RowCondition, source querySource) bool {
 	for column := range condition {
-		if !condition.Matches(column, r.columnText(column), source.host, source.port) {
+		if !r.isBooleanSpelledAs(column, condition[column]) && !condition.Matches(column, r.columnText(column), source.host, source.port) {
 			return false
 		}
 	}
 	return true
+}
+
+// isBooleanSpelledAs reports whether a column is a JSON Boolean that equals a YAML one, such as True.
+func (r tableRow) isBooleanSpelledAs(column, text string) bool {
+	value, isBoolean := r.columnValue(column).(bool)
+	return isBoolean && strings.EqualFold(text, strconv.FormatBool(value))
 }
 
 // lookupColumn returns the value of a column or dotted path, and whether it exists. A JSON null exists.

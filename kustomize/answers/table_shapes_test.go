@@ -274,3 +274,14 @@ func TestKeyValueMatchesAnyGeneration(t *testing.T) {
 			"a replica twice":       {outputs: same(list("s2.us-7")), lastMayBeDown: true},
 		})
 }
+
+func TestEveryYAMLSpellingMatchesJSONBoolean(t *testing.T) {
+	t.Parallel()
+	const follower = `{"leads": false, "stale": false}`
+	runReplicaCases(t, "format: json, rows: ., exactlyOne: {leads: True}, mustBeOneOf: {stale: [FALSE]}", map[string]replicaCase{
+		"Boolean":                {outputs: [3]string{`{"leads": true, "stale": false}`, follower, follower}, healthy: true},
+		"the same text":          {outputs: [3]string{`{"leads": "True", "stale": false}`, follower, follower}, healthy: true},
+		"text is case-sensitive": {outputs: [3]string{`{"leads": "true", "stale": false}`, follower, follower}},
+		"the other Boolean":      {outputs: [3]string{`{"leads": true, "stale": true}`, follower, follower}},
+	})
+}

@@ -31,6 +31,10 @@ func (d *Deployment) checkManifests() {
 				lines[f.source] = regions.LineOfPath(d.topologyFile.Data, d.File, f.source)
 			}
 			d.findingSources[f.Key(c.Name)] = fmt.Sprintf("%s at %s:%d", f.source, d.File, lines[f.source])
+			if _, file, found := strings.Cut(f.FindFile(d.Rendering.Files), "/"); found { // below base/ or topology/
+				f.Message += " (from file " + regions.SafeValue(file) + ")"
+				d.findingSources[f.Key(c.Name)] = "file " + regions.SafeValue(file) + " in " + d.findingSources[f.Key(c.Name)]
+			}
 			repeats := func(r findingWithSource) bool {
 				return r.source == f.source && d.isDuplicateFinding(f.Finding, r.Finding)
 			}

@@ -4,20 +4,22 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/internal/recommended"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
-// inputWarnings checks the certificates in tls.alsoTrust against the session's clock, if it has one, and the encoding of components
-// and patches.
+// inputWarnings checks the certificates in tls.alsoTrust against the session's clock, if it has one, the encoding of components and
+// patches, and the load balancers' annotations.
 func (s *Session) inputWarnings(d *Deployment) regions.Problems {
 	var now time.Time
 	if s.Now != nil {
 		now = s.Now()
 	}
-	return d.topologyFile.withLineNumbers(slices.Concat(regions.CheckAlsoTrust(d.Topology, now), d.Rendering.CheckEncodings()))
+	return d.topologyFile.withLineNumbers(slices.Concat(regions.CheckAlsoTrust(d.Topology, now), d.Rendering.CheckEncodings(),
+		loadbalancer.Warnings(d.Topology)))
 }
 
 // EvictionNotes returns a note if node drains can lose the quorum despite the PodDisruptionBudgets.

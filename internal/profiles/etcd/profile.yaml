@@ -172,9 +172,98 @@ commandLine:
       --unsafe-no-fsync: disables fsync, so a node failure loses acknowledged writes and can corrupt the member
     exitsOnFlagAndVariable: true # pkg/flags/flag.go, verifyEnv
     # server/embed/config.go, AddFlags
-    integerFlags: [--quota-backend-bytes, --max-request-bytes, --max-txn-ops, --heartbeat-interval, --election-timeout, --snapshot-count, --snapshot-catchup-entries, --max-snapshots, --max-wals, --max-learners, --backend-batch-limit, --compaction-batch-limit, --auth-token-ttl, --bootstrap-defrag-threshold-megabytes]
-    durationFlags: [--backend-batch-interval, --grpc-keepalive-min-time, --grpc-keepalive-interval, --grpc-keepalive-timeout, --corrupt-check-time, --compact-hash-check-time, --compaction-sleep-interval, --watch-progress-notify-interval, --warning-apply-duration, --warning-unary-request-duration]
+    integerFlags: [--auth-token-ttl, --backend-batch-limit, --bcrypt-cost, --bootstrap-defrag-threshold-megabytes,
+      --compaction-batch-limit, --distributed-tracing-sampling-rate, --election-timeout,
+      --experimental-bootstrap-defrag-threshold-megabytes, --experimental-compaction-batch-limit,
+      --experimental-distributed-tracing-sampling-rate, --experimental-snapshot-catchup-entries, --heartbeat-interval,
+      --max-concurrent-streams, --max-learners, --max-request-bytes, --max-snapshots, --max-txn-ops, --max-wals, --quota-backend-bytes,
+      --self-signed-cert-validity, --snapshot-catchup-entries, --snapshot-count]
+    durationFlags: [--backend-batch-interval, --compact-hash-check-time, --compaction-sleep-interval, --corrupt-check-time,
+      --discovery-dial-timeout, --discovery-keepalive-time, --discovery-keepalive-timeout, --discovery-request-timeout,
+      --downgrade-check-time, --experimental-compact-hash-check-time, --experimental-compaction-sleep-interval,
+      --experimental-corrupt-check-time, --experimental-downgrade-check-time, --experimental-warning-apply-duration,
+      --experimental-warning-unary-request-duration, --experimental-watch-progress-notify-interval, --grpc-keepalive-interval,
+      --grpc-keepalive-min-time, --grpc-keepalive-timeout, --raft-read-timeout, --raft-write-timeout, --warning-apply-duration,
+      --warning-unary-request-duration, --watch-progress-notify-interval]
     topologyFields: {--quota-backend-bytes: spec.dataQuota}
+    # From server/embed/config.go and server/etcdmain/config.go. `make soak/snapshots` checks these rules against v3.5.37, v3.6.16 and v3.7.3.
+    versions: [v3.5, v3.6, v3.7]
+    renamedPrefix: --experimental-
+    flags:
+      - names: [--advertise-client-urls, --auth-token, --auth-token-ttl, --auto-compaction-mode, --auto-compaction-retention, --auto-tls,
+          --backend-batch-interval, --backend-batch-limit, --backend-bbolt-freelist-type, --bcrypt-cost, --cert-file, --cipher-suites,
+          --client-cert-allowed-hostname, --client-cert-auth, --client-cert-file, --client-crl-file, --client-key-file, --config-file,
+          --cors, --data-dir, --discovery-fallback, --discovery-srv, --discovery-srv-name, --election-timeout, --enable-grpc-gateway,
+          --enable-log-rotation, --enable-pprof, --force-new-cluster, --grpc-keepalive-interval, --grpc-keepalive-min-time,
+          --grpc-keepalive-timeout, --heartbeat-interval, --host-whitelist, --initial-advertise-peer-urls, --initial-cluster,
+          --initial-cluster-state, --initial-cluster-token, --initial-election-tick-advance, --key-file, --listen-client-http-urls,
+          --listen-client-urls, --listen-metrics-urls, --listen-peer-urls, --log-level, --log-outputs, --log-rotation-config-json,
+          --logger, --max-concurrent-streams, --max-request-bytes, --max-snapshots, --max-txn-ops, --max-wals, --metrics, --name,
+          --peer-auto-tls, --peer-cert-allowed-cn, --peer-cert-allowed-hostname, --peer-cert-file, --peer-client-cert-auth,
+          --peer-client-cert-file, --peer-client-key-file, --peer-crl-file, --peer-key-file, --peer-trusted-ca-file, --pre-vote,
+          --quota-backend-bytes, --raft-read-timeout, --raft-write-timeout, --self-signed-cert-validity, --snapshot-count,
+          --socket-reuse-address, --socket-reuse-port, --strict-reconfig-check, --tls-max-version, --tls-min-version, --trusted-ca-file,
+          --unsafe-no-fsync, --v2-deprecation, --version, --wal-dir]
+      - removedIn: v3.6
+        names: [--enable-v2, --experimental-enable-v2v3, --proxy, --proxy-dial-timeout, --proxy-failure-wait, --proxy-read-timeout,
+          --proxy-refresh-interval, --proxy-write-timeout]
+      - since: v3.6
+        names: [--bootstrap-defrag-threshold-megabytes, --compact-hash-check-time, --compaction-batch-limit, --compaction-sleep-interval,
+          --corrupt-check-time, --discovery-cacert, --discovery-cert, --discovery-dial-timeout, --discovery-endpoints,
+          --discovery-insecure-skip-tls-verify, --discovery-insecure-transport, --discovery-keepalive-time, --discovery-keepalive-timeout,
+          --discovery-key, --discovery-password, --discovery-request-timeout, --discovery-token, --discovery-user,
+          --distributed-tracing-address, --distributed-tracing-instance-id, --distributed-tracing-sampling-rate,
+          --distributed-tracing-service-name, --downgrade-check-time, --enable-distributed-tracing, --feature-gates, --log-format,
+          --max-learners, --memory-mlock, --peer-skip-client-san-verification, --snapshot-catchup-entries, --warning-apply-duration,
+          --warning-unary-request-duration, --watch-progress-notify-interval]
+      - removedIn: v3.7
+        names: [--discovery, --discovery-proxy, --experimental-bootstrap-defrag-threshold-megabytes,
+          --experimental-compact-hash-check-enabled, --experimental-compact-hash-check-time, --experimental-compaction-batch-limit,
+          --experimental-compaction-sleep-interval, --experimental-corrupt-check-time, --experimental-distributed-tracing-address,
+          --experimental-distributed-tracing-instance-id, --experimental-distributed-tracing-sampling-rate,
+          --experimental-distributed-tracing-service-name, --experimental-downgrade-check-time, --experimental-enable-distributed-tracing,
+          --experimental-enable-lease-checkpoint, --experimental-enable-lease-checkpoint-persist, --experimental-initial-corrupt-check,
+          --experimental-memory-mlock, --experimental-peer-skip-client-san-verification, --experimental-snapshot-catchup-entries,
+          --experimental-stop-grpc-service-on-defrag, --experimental-txn-mode-write-with-shared-buffer,
+          --experimental-warning-apply-duration, --experimental-watch-progress-notify-interval]
+      - since: v3.6
+        removedIn: v3.7
+        names: [--experimental-warning-unary-request-duration]
+    booleanFlags: [--auto-tls, --client-cert-auth, --discovery-insecure-skip-tls-verify, --discovery-insecure-transport,
+      --enable-distributed-tracing, --enable-grpc-gateway, --enable-log-rotation, --enable-pprof, --enable-v2,
+      --experimental-compact-hash-check-enabled, --experimental-enable-distributed-tracing, --experimental-enable-lease-checkpoint,
+      --experimental-enable-lease-checkpoint-persist, --experimental-initial-corrupt-check, --experimental-memory-mlock,
+      --experimental-peer-skip-client-san-verification, --experimental-stop-grpc-service-on-defrag,
+      --experimental-txn-mode-write-with-shared-buffer, --force-new-cluster, --initial-election-tick-advance, --memory-mlock,
+      --peer-auto-tls, --peer-client-cert-auth, --peer-skip-client-san-verification, --pre-vote, --socket-reuse-address,
+      --socket-reuse-port, --strict-reconfig-check, --unsafe-no-fsync]
+    onlyFlags: true
+    values:
+      - {flag: --heartbeat-interval, default: "100", min: 1, expected: a positive number of milliseconds}
+      - {flag: --election-timeout, default: "1000", min: 1, max: 50000, expected: 1 to 50000 milliseconds, atLeast: {times: 5, flag: --heartbeat-interval}}
+      - {flag: --auto-compaction-mode, pattern: '^(periodic|revision|)$', expected: periodic or revision}
+      - {flag: --auto-compaction-retention, pattern: '^(\+?\d*|\+?([\d.]+([nuµm]?s|m|h))+)$', expected: "an integer, or a duration in s, m or h, such as 24h"}
+      - {flag: --initial-cluster-state, pattern: '^(new|existing)$', expected: new or existing}
+      - {flag: --log-level, pattern: '(?i)^(debug|info|warn|warning|error|d?panic|fatal|)$', expected: "debug, info, warn, error, panic or fatal"}
+      - {flag: --log-format, pattern: '^(json|console|)$', expected: json or console}
+      - {flag: --logger, pattern: '^zap$', expected: zap}
+      - {flag: --tls-min-version, pattern: '^(TLS1\.[23])?$', expected: TLS1.2 or TLS1.3}
+      - {flag: --tls-max-version, pattern: '^(TLS1\.[23])?$', expected: TLS1.2 or TLS1.3}
+      - {flag: --feature-gates, pattern: '(?i)^((\s*\w+\s*=\s*(t|true|1|f|false|0)\s*)?(,|$))*$', expected: "a list of NAME=true or NAME=false, separated by commas"}
+      - flag: --feature-gates
+        pattern: '^((\s*(All(Alpha|Beta)|(InitialCorrupt|CompactHash)Check|LeaseCheckpoint(Persist)?|StopGRPCServiceOnDefrag|TxnModeWriteWithSharedBuffer|SetMemberLocalAddr|FastLeaseKeepAlive|PriorityRequest)\b[^,]*)?(,|$))*$'
+        expected: a list of the feature gates that `etcd --help` shows
+        warnOnly: true
+      - {flag: --auto-compaction-mode, since: v3.6, pattern: ., expected: periodic or revision}
+      - {flag: --v2-deprecation, since: v3.6, pattern: '^(write-only|gone)', expected: write-only}
+      - {flag: --cipher-suites, pattern: '^(TLS_\w+,?)*$', expected: "a list of IANA names, which start with TLS_"}
+      - {flag: --auth-token, pattern: '^(simple|jwt|)(,|$)', expected: "simple, or jwt with its options"}
+      - {flag: --snapshot-count, min: 0, expected: a positive integer}
+    conflicts:
+      - [--cipher-suites, --tls-min-version=TLS1.3]
+      - [--tls-max-version=TLS1.2, --tls-min-version=TLS1.3]
+      - [--experimental-initial-corrupt-check, --feature-gates=InitialCorruptCheck]
+      - [--experimental-compact-hash-check-enabled, --feature-gates=CompactHashCheck]
   # own/spread.yaml sets these through environment variables, and etcd exits if the equivalent flag is also set (pkg/flags/flag.go,
   # verifyEnv).
   expansion:
