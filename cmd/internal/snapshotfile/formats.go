@@ -56,7 +56,7 @@ func wrappers() []wrapper {
 		{"encrypted with SOPS", `\{\s*"data": *"ENC\[`, "sops --decrypt --output-type binary" + to},
 		{"encrypted with Ansible Vault", `\$ANSIBLE_VAULT;`, "ansible-vault decrypt --output snapshot.db FILE"},
 		{"a Git LFS pointer", `version https://git-lfs`, "git lfs pull"},
-		{"encoded as hexadecimal", `[0-9a-fA-F\r\n]{512}`, "xxd -r -p" + to},
+		{"encoded as hexadecimal", `[0-9a-fA-F]{60}[0-9a-fA-F\r\n]{452}`, "xxd -r -p" + to},
 		{"encoded as base64", `[A-Za-z0-9+/]{60}[A-Za-z0-9+/=\r\n]*$`, `tr -d '\r' < FILE | base64 -d > snapshot.db`},
 		{"base64 in UTF-16", `\xff\xfe([A-Za-z0-9+/]\x00){60}`, `iconv -f UTF-16 FILE | tr -d '\r' | base64 -d > snapshot.db`},
 	}

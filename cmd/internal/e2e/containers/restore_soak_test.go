@@ -103,7 +103,11 @@ func TestRestoreAndUndo(t *testing.T) {
 	d.expectEmptyPlan()
 
 	d.mustRunAndLog("destroy", "--delete-data", "rewind", "--auto-approve")
-	d.mustRunAndLog("backup", "restore", file, "--auto-approve")
+	// Without its checksum, a snapshot is a raw copy of the database file. Another entry precedes it in the archive.
+	assert.NilError(t, exec.CommandContext(t.Context(), "sh", "-ec", `cd "$(dirname "$0")"; seq 100000 > notes; head -c -32 "$0" > db
+tar -czf "$0.tgz" notes db`, file).Run())
+	d.expectExit(exitInvalidInput, "backup", "restore", file+".tgz", "--auto-approve")
+	d.mustRunAndLog("backup", "restore", file+".tgz", "--allow-raw-copy", "--auto-approve")
 	d.expectRestored(revision, backedUp, previous, clusterNames...)
 	d.expectEmptyPlan()
 }
