@@ -93,7 +93,8 @@ func newDNSServerValues(governing map[string]string, t *regions.Topology, c regi
 			"query it) are required")
 	}
 	served := *t.WithCustomizations("", nil) // the DNS server needs no patches or components
-	served.Spec.HelperImage = ""             // an older DNS server would reject the field
+	// An older DNS server would reject these fields.
+	served.Spec.HelperImage, served.Spec.PreferredLeaderRegions = "", nil
 	canonical, err := regions.CanonicalYAML(&served)
 	if err != nil {
 		return dnsServerValues{}, err

@@ -90,7 +90,7 @@ func (p *Plan) noteIfRotationComplete(states []regions.ClusterState, rotation Ro
 // BuildRenewal builds a plan that only issues the certificates that are due. It must change nothing else, because a scheduled renewal may
 // use an outdated topology.
 func BuildRenewal(in Input) *Plan {
-	plan := Build(in)
+	plan := buildApply(in, false)
 	restarts := slices.ContainsFunc(plan.Steps, Step.Disruptive) && !in.Profile.Certificates.TrustedAtStart
 	if len(plan.Refusals) > 0 || plan.Empty() || plan.changesOnlyCertificates() && !restarts {
 		return plan

@@ -27,6 +27,7 @@ const (
 	effectNeedsBackup                              // rollout.requireBackup applies
 	effectBeginsRecovery                           // starts to continue without lost clusters, or to replace all data
 	effectCleansUp                                 // cleans up a tombstoned cluster, or drops its tombstone
+	effectMovesLeader                              // transfers leadership at the user's request
 	everyPlan                                      // matches every step, and a plan without steps
 )
 
@@ -54,6 +55,7 @@ func effectsOf(s Step, t Traits) effects {
 		{effectReleasesPartition, p.Release || p.TakeBack},
 		{effectNeedsBackup, t.Backup},
 		{effectBeginsRecovery, p.Phase == regions.RestoreSwitching},
+		{effectMovesLeader, t.News == regions.ChangeLeader},
 		{effectCleansUp, p.isCleanUp()},
 	} {
 		if e.has {

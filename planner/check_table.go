@@ -51,7 +51,7 @@ const (
 
 // safetyChecks returns the table, in the order of evaluation. docs/reference/safety-checks.md describes every row.
 func safetyChecks() []safetyCheck {
-	const changesDatabase = effectTakesDown | effectRemovesMember | effectGivesUpVolume | effectIrreversible
+	const changesDatabase = effectTakesDown | effectRemovesMember | effectGivesUpVolume | effectIrreversible | effectMovesLeader
 	destroy := exemption{isDestroy, "the user has confirmed by name that the whole database stops"}
 	recovery := exemption{isRecovery, "a restore or recovery stops all replicas, and must work without a quorum"}
 	cleanUp := exemption{isCleanUp, "a tombstoned cluster is no longer part of the database"}
@@ -60,7 +60,7 @@ func safetyChecks() []safetyCheck {
 	return []safetyCheck{
 		{name: "cluster-identity", effects: everyPlan, precondition: true, evaluate: ignoringSteps(refuseWrongClusters)},
 		{
-			name: checkPause, effects: effectPlannedOutage | effectFinalizes, beforeStep: true, evaluate: refuseWhilePaused,
+			name: checkPause, effects: effectPlannedOutage | effectFinalizes | effectMovesLeader, beforeStep: true, evaluate: refuseWhilePaused,
 		},
 		{
 			name: "membership-change", effects: changesDatabase | effectReleasesPartition, precondition: true,
@@ -84,7 +84,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{name: "steady-state", effects: effectPlannedOutage, precondition: true, evaluate: ignoringSteps(refuseUnlessSteadyState)},
 		{
-			name: checkLockQuorum, effects: effectAppliesTopology, precondition: true,
+			name: checkLockQuorum, effects: effectAppliesTopology | effectMovesLeader, precondition: true,
 			evaluate:   whenOnline(refuseUnreachableMajority, refuseLostLockState),
 			exemptions: []exemption{{isRecovery, "a restore or recovery needs the Lease of every remaining cluster instead"}},
 		},

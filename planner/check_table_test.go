@@ -17,19 +17,20 @@ import (
 func harmlessSteps() map[string]string {
 	reasons := map[string]string{}
 	for reason, kinds := range map[string][]Kind{
-		"it only reads or waits":              {KindVerifyDNS, KindCheckConnectivity, KindWait, KindHealthCheck, KindSoak},
-		"no plan contains it":                 {KindDNS, KindApprove, KindHook},
-		"it only creates what is missing":     {KindNamespace, KindCreateLoadBalancers},
-		"it restarts no replica":              {KindCredentials, KindMemberList, KindPartition, HookReload, HookCertificates},
-		"it restores service":                 {KindHeal, KindCancelRemoval, HookRestored},
-		"it stops if a database exists":       {KindInit},
-		"no replica is reached through it":    {KindSwitchDNS, KindDeleteLoadBalancers},
-		"it works on copies or on the lock":   {KindStageVolumes, KindResetLock},
-		"its effects follow from its payload": {KindRecordRestore},
-		"it has the checks of the next step":  {HookEvacuated},
+		"it only reads or waits":               {KindVerifyDNS, KindCheckConnectivity, KindWait, KindHealthCheck, KindSoak},
+		"no plan contains it":                  {KindDNS, KindApprove, KindHook},
+		"it only creates what is missing":      {KindNamespace, KindCreateLoadBalancers},
+		"it restarts no replica":               {KindCredentials, KindMemberList, KindPartition, HookReload, HookCertificates},
+		"it restores service":                  {KindHeal, KindCancelRemoval, HookRestored},
+		"it checks its target, and only warns": {KindSwitchover},
+		"it stops if a database exists":        {KindInit},
+		"no replica is reached through it":     {KindSwitchDNS, KindDeleteLoadBalancers},
+		"it works on copies or on the lock":    {KindStageVolumes, KindResetLock},
+		"its effects follow from its payload":  {KindRecordRestore},
+		"it has the checks of the next step":   {HookEvacuated},
 		"it only writes the state ConfigMap": {
 			HookClusterID, HookAcceptID, HookStartRollbackWindow, HookRebuilt, HookApproveProfile, HookScaleIn, HookRestart, HookRestarted,
-			HookOwner,
+			HookOwner, HookLeaderRegions,
 		},
 		"it changes a setting, and can be undone": {
 			HookReplication, HookPlacement, HookSettings, HookBlockFinalization, HookFinalize, HookDisarm,

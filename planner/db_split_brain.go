@@ -40,7 +40,8 @@ func (ps *planState) identifiesDatabase() bool {
 
 // splitBrainEvidence queries the IDs for every plan (the zero step), but only the steps that change the database must wait for them.
 func splitBrainEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
-	dependsOnIt := s.ID == "" || s.effects()&(effectTakesDown|effectRemovesMember|effectFinalizes) != 0 && !s.Payload.isCleanUp()
+	dependsOnIt := s.ID == "" || s.effects()&(effectTakesDown|effectRemovesMember|effectFinalizes|effectMovesLeader) != 0 &&
+		!s.Payload.isCleanUp()
 	return onlyIf(dependsOnIt && ps.identifiesDatabase(), evidence.Identities)
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -116,6 +117,8 @@ type Input struct {
 	Quorum []answers.QuorumStatus
 	// Reports has what each running replica reports about itself, if the replicas were queried.
 	Reports []regions.ReplicaReport
+	// Leadership has the replicas' roles and, for a switchover, its target, if they were queried.
+	Leadership leadership.Selection
 	// QueriesSkippedIn are the clusters in which a query did not run, because they have not approved the directory profile.
 	QueriesSkippedIn []string
 	// Evidence says which of the query results above are known. If it is nil, each counts as complete, and only the engine notices

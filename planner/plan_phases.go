@@ -8,7 +8,9 @@ import (
 
 // Build builds the plan for an apply. It never fails: a forbidden change becomes a refusal, and a cluster that could not be read is
 // marked unreachable. The same input yields the same plan, regardless of the order of its observations.
-func Build(in Input) *Plan {
+func Build(in Input) *Plan { return buildApply(in, in.Rotation == "") }
+
+func buildApply(in Input, appliesLeaderRegions bool) *Plan {
 	if in.ChangesTombstones() {
 		return buildCleanUp(in)
 	}
@@ -20,7 +22,7 @@ func Build(in Input) *Plan {
 	if in.LoseDisk != (regions.ReplicaID{}) {
 		return runPlanningPasses(ps, applyRequest{}, []planningPass{restartWithEmptyVolume})
 	}
-	ps.approvesProfile = true
+	ps.approvesProfile, ps.appliesLeaderRegions = true, appliesLeaderRegions
 	first, last := []planningPass{repairLoadBalancers, ensureMemberListsFirst, removeClusters}, []planningPass{listDNSChanges}
 	return runPlanningPasses(ps.withMembershipChanges(), applyRequest{},
 		slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
@@ -131,6 +133,7 @@ func runPlanningPasses(ps *planState, request Request, ops []planningPass, final
 		op(ps, b)
 	}
 	checkSteps(ps, b)
+	planPreferredLeader(ps, b)
 	listSettingChanges(ps, b)
 	planProfileApproval(ps, b)
 	markDeclaredLost(ps, b)

@@ -116,7 +116,7 @@ func EvidenceForApply(in Input) []evidence.Kind {
 		ps.toleranceEvidence(), onlyIf(ps.initialised && ps.identifiesDatabase(), evidence.Identities),
 		onlyIf(len(ReplicasToRemove(in)) > 0, evidence.DiskUsage, evidence.VolumePermissions),
 		onlyIf(DataVersionQuery(in) != nil, evidence.DataVersion), onlyIf(DataSizeQuery(in) != nil, evidence.DataSizes),
-		onlyIf(NeedsBackup(in), evidence.Backup),
+		onlyIf(NeedsBackup(in), evidence.Backup), onlyIf(ps.notesLeaderDeviation(), evidence.Leadership),
 	), func(k evidence.Kind) bool { return in.Evidence[k].Status == evidence.NotQueried })
 }
 

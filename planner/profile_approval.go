@@ -121,7 +121,7 @@ func refuseSkippedProfileQueries(p *Plan, in Input) {
 // dependsOnDatabaseQueries reports whether a missing query result could make the plan unsafe, or be the reason for its refusals.
 func dependsOnDatabaseQueries(p *Plan) bool {
 	return len(p.Refusals)+len(p.Held)+len(p.Settings) > 0 || p.HasStep(func(t Traits) bool {
-		return t.Replicas != "" && t.Replicas != EffectChecks || t.Final != ""
+		return t.Replicas != "" && t.Replicas != EffectChecks || t.Final != "" || t.News == regions.ChangeLeader
 	})
 }
 

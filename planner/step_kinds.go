@@ -51,6 +51,9 @@ const (
 	KindResetLock           Kind = "relock"      // make the remaining clusters the lock quorum
 )
 
+// KindSwitchover transfers leadership to its target if Payload.Asked is set, and otherwise to a preferred region.
+const KindSwitchover Kind = "switchover"
+
 // KindDropTombstone deletes the tombstone of a removed cluster from the state ConfigMaps.
 const KindDropTombstone Kind = "drop-tombstone"
 
@@ -87,6 +90,8 @@ const (
 	HookScaleIn             = "scaleIn"   // records the scale-in protection setting and the approved removal
 	HookOwner               = "owner"     // records the owner ID of a Terraform state
 	HookAcceptID            = "acceptID"  // replaces the recorded database ID
+	// HookLeaderRegions records spec.preferredLeaderRegions. Payload.Asked is set if the user has changed the field.
+	HookLeaderRegions = "leaderRegions"
 	// HookApproveProfile records the digest of a directory profile.
 	HookApproveProfile = "approveProfile"
 	// HookRestart records which pods to restart, and HookRestarted marks the restart as complete.
@@ -183,6 +188,8 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{Kind: KindHook, Hook: HookApproveProfile, Everywhere: true, News: regions.ChangeProfile},
 	{Kind: KindHook, Hook: HookOwner, Everywhere: true, AsTheyWere: true, Completes: true},
+	{Kind: KindHook, Hook: HookLeaderRegions, matches: func(p Payload) bool { return p.Asked }, News: regions.ChangeLeaderRegions},
+	{Kind: KindHook, Hook: HookLeaderRegions},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
 	{Kind: KindHook, Hook: HookRestart, Serves: true, Everywhere: true, News: regions.ChangeRestarted},
 	{
@@ -195,6 +202,11 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Backup: true, Rights: "drill",
 		News: regions.ChangeDrilled,
 	},
+	{
+		Kind: KindSwitchover, matches: func(p Payload) bool { return p.Asked }, requirements: []payloadRequirement{requireOneTarget},
+		AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeLeader,
+	},
+	{Kind: KindSwitchover},
 	{Kind: KindHeal, BringsBack: true, Whole: true},
 	{
 		Kind: KindStop, requirements: []payloadRequirement{requireObjects}, Replicas: EffectStops, Destroys: true, DeletesObjects: true,

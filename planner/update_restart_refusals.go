@@ -72,7 +72,9 @@ const codeRestartUnfinished = "restart-unfinished"
 // IsRefusedRegardlessOfOutage reports whether the plan has a refusal that would remain if the unreachable clusters became reachable.
 func (p *Plan) IsRefusedRegardlessOfOutage() bool {
 	return slices.ContainsFunc(p.Refusals, func(r Refusal) bool {
-		return slices.Contains([]string{codeRestartUnfinished, codeSplitBrain, codeRestoreUnfinished, codeTombstonedCluster}, r.Code)
+		return slices.Contains([]string{
+			codeRestartUnfinished, codeSplitBrain, codeRestoreUnfinished, codeTombstonedCluster, codeSwitchoverUnsupported, codeTargetLagging,
+		}, r.Code) || r.Code == codeTargetUnhealthy && !p.SkipsAsUnreachable(r.Cluster)
 	})
 }
 

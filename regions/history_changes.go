@@ -58,6 +58,8 @@ const (
 	ChangeRecovered         ChangeKind = "recovered"     // from a surviving member
 	ChangeRestoreUndone     ChangeKind = "restore-undone"
 	ChangeDatabaseID        ChangeKind = "database-id" // a different ID was accepted
+	ChangeLeader            ChangeKind = "leader"
+	ChangeLeaderRegions     ChangeKind = "leader-regions"
 	ChangeFenced            ChangeKind = "fenced"
 	ChangeLoadBalancers     ChangeKind = "load-balancers"
 	ChangeAssumedSafe       ChangeKind = "assumed-safe" // --assume-safe named a safety check
@@ -101,6 +103,8 @@ func changeTemplates() map[ChangeKind][2]string {
 		ChangeRecovered:         {"rebuilt from a survivor"},
 		ChangeRestoreUndone:     {"restore undone"},
 		ChangeDatabaseID:        {"database ID accepted"},
+		ChangeLeader:            {"switchover to {where}"},
+		ChangeLeaderRegions:     {"preferred leader regions"},
 		ChangeFenced:            {"{where} fenced"},
 		ChangeLoadBalancers:     {"load balancers"},
 		ChangeAssumedSafe:       {"check {to} assumed safe"},

@@ -258,6 +258,8 @@ type StateConfigMap struct {
 	ReplicaIDs ReplicaIDRanges
 	// NonVoting are the pools that were last applied as non-voting.
 	NonVoting NonVotingPools
+	// LeaderRegions are the preferred leader regions that were last applied.
+	LeaderRegions LeaderRegions
 	// StaleConfig are this cluster's pods that were running when a run changed a ConfigMap or Secret that they use.
 	StaleConfig StaleConfigPods
 	// LoadBalancers is set while this cluster may have load balancer Services.

@@ -42,6 +42,7 @@ func fitSettingsToLayout(t *Topology) {
 		return slices.ContainsFunc(t.Spec.Regions, func(r Region) bool { return r.Name == region })
 	}
 	rollout.Order, rollout.Approve = lists.Filter(rollout.Order, remains), lists.Filter(rollout.Approve, remains)
+	t.Spec.PreferredLeaderRegions = lists.Filter(t.Spec.PreferredLeaderRegions, remains)
 	rollout.MaxUnavailable, rollout.Canary.Replicas = 1, min(rollout.Canary.Replicas, total)
 }
 

@@ -1,5 +1,9 @@
 package regions
 
+import (
+	"slices"
+)
+
 // Topology defaults. The survival goals default to what the layout tolerates (see validate_survival.go).
 const (
 	defaultDNSTTL           = "10s"
@@ -52,6 +56,7 @@ func (t *Topology) applyRolloutDefaults(isSet func(path string) bool) {
 		for _, region := range t.Spec.Regions {
 			r.Order = append(r.Order, region.Name)
 		}
+		slices.SortStableFunc(r.Order, func(a, b string) int { return t.LeaderPreference(b) - t.LeaderPreference(a) })
 	}
 	if !isSet("spec.rollout.maxUnavailable") {
 		r.MaxUnavailable = defaultMaxUnavailable

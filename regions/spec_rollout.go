@@ -2,7 +2,8 @@ package regions
 
 // Rollout controls the order and pace of updates.
 type Rollout struct {
-	// Order lists the region names in the order in which they are updated. Default: the order of spec.regions.
+	// Order lists the region names in the order in which they are updated. Default: the order of spec.regions, with those of
+	// spec.preferredLeaderRegions at the end and the most preferred last.
 	Order []string `yaml:"order,omitempty" json:"order,omitempty"`
 	// MaxUnavailable is the maximum number of replicas that can be down during an update, across all clusters.
 	MaxUnavailable int    `yaml:"maxUnavailable,omitempty" json:"maxUnavailable,omitempty"`

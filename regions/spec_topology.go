@@ -97,6 +97,10 @@ type Spec struct {
 	Locality      Locality       `yaml:"locality,omitempty" json:"locality,omitzero"`
 	DNS           DNS            `yaml:"dns,omitempty" json:"dns,omitzero"`
 	Rollout       Rollout        `yaml:"rollout,omitempty" json:"rollout,omitzero"`
+	// PreferredLeaderRegions lists the regions for the database's leader, most preferred first. A run that starts or restarts replicas,
+	// or changes this field, ends by moving the leader to the first healthy one. After a failover, nothing moves until the next such run.
+	// Only for profiles that support `quorate switchover`. Default: no preference.
+	PreferredLeaderRegions []string `yaml:"preferredLeaderRegions,omitempty" json:"preferredLeaderRegions,omitempty"`
 	// Regions lists the regions, their clusters and the number of replicas in each cluster.
 	Regions []Region `yaml:"regions" json:"regions"`
 }

@@ -92,6 +92,7 @@ const (
 	codeInvalidWindow         = "invalid-window"
 	codeLocalTimeZone         = "local-time-zone"
 	codeInvalidCommand        = "invalid-command"
+	codeInvalidLeaderRegion   = "invalid-leader-region"
 	codeOrderUnknownRegion    = "order-unknown-region"
 	codeOrderRepeatsRegion    = "order-repeats-region"
 	codeOrderMissesRegion     = "order-misses-region"

@@ -12,6 +12,7 @@ type rolloutValidator struct{ validator }
 func (c rolloutValidator) validate() {
 	r := c.t.Spec.Rollout
 	c.validateRegionOrder(r.Order)
+	c.validateLeaderRegions()
 	if r.MaxUnavailable < 1 {
 		c.errorf("spec.rollout.maxUnavailable", codeInvalidMaxUnavailable, "use an integer of 1 or more",
 			"maxUnavailable %d would not allow any replica to be updated", r.MaxUnavailable)

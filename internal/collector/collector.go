@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -39,7 +40,7 @@ type Collector struct {
 func Reset(in planner.Input) planner.Input {
 	in.Evidence = evidence.Log{}
 	in.Replication, in.Placing, in.Reports, in.Quorum, in.Obstacles, in.Space, in.DataVersion = nil, nil, nil, nil, nil, nil, ""
-	in.Room, in.RemovalCheck = planner.Headroom{}, planner.RemovalCheck{}
+	in.Room, in.RemovalCheck, in.Leadership = planner.Headroom{}, planner.RemovalCheck{}, leadership.Selection{}
 	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied = nil, nil, nil, nil
 	return in
 }

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -58,7 +59,7 @@ func (c Collector) query(ctx context.Context, in planner.Input, plan *planner.Pl
 		evidence.DataSizes: c.dataSizes, evidence.DiskUsage: c.diskUsage, evidence.RemovalDryRun: c.removalDryRun,
 		evidence.UpgradeBlockers: c.upgradeBlockers, evidence.ConfigMaps: c.configMaps, evidence.Backup: c.backup,
 		evidence.WriteDryRuns: c.writeDryRuns, evidence.ExpansionDryRuns: c.expansionDryRuns,
-		evidence.VolumePermissions: c.volumePermissions, evidence.RetainedVolumes: c.retainedVolumes,
+		evidence.VolumePermissions: c.volumePermissions, evidence.RetainedVolumes: c.retainedVolumes, evidence.Leadership: c.leadership,
 	}[kind]
 	if query == nil {
 		return outcome{err: fmt.Errorf("quorate has no query for %s. Report this bug", kind)}
@@ -122,6 +123,30 @@ func StatesToReport(in planner.Input) []regions.ClusterState {
 func (c Collector) reports(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
 	reports := c.Database.ReplicaReports(ctx, in.EffectiveProfile(), planner.ReachableStates(in.Observed))
 	return outcome{store: func(in *planner.Input) { in.Reports = reports }}
+}
+
+// leadership also selects the target of a switchover.
+func (c Collector) leadership(ctx context.Context, in planner.Input, plan *planner.Plan) outcome {
+	if in.Profile.Hooks.Handover == nil {
+		return outcome{err: errNotInProfile}
+	}
+	var candidates [][]regions.ReplicaID
+	if plan != nil {
+		if request, is := plan.Request.(planner.Switchover); is {
+			c, candidates = c.withProfileTimeouts(), append(candidates, request.Candidates(in.Topology))
+		}
+	}
+	choice := c.Database.SelectLeader(ctx, in.EffectiveProfile(), StatesToReport(in), candidates)
+	return outcome{func(in *planner.Input) { in.Leadership = choice }, leadershipError(choice.Status)}
+}
+
+// leadershipError returns nil if any replica responded.
+func leadershipError(s leadership.Status) error {
+	errs := lists.Map(s.Replicas, func(r leadership.Replica) error { return r.Err })
+	if slices.Contains(errs, nil) {
+		return nil
+	}
+	return cmp.Or(append(errs, dbclient.ErrNoReadyPod)...)
 }
 
 func (c Collector) quorum(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {

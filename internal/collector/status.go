@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -55,7 +57,7 @@ func (c Collector) ForStatus(ctx context.Context, in planner.Input, limits Statu
 	in.Reports, in.Evidence = reported.Reports, in.Evidence.With(kind, reported.Evidence[kind])
 
 	var healthErr error
-	c.runBoth(func() { out.Input = c.collectStatusPlacement(ctx, in, limits) },
+	c.runBoth(func() { out.Input = c.collectStatusPlacement(ctx, c.collectStatusLeadership(ctx, in), limits) },
 		func() { out.HealthProblems, healthErr = c.checkHealthGivenReports(ctx, in) })
 	out.Evidence = out.Evidence.With(evidence.Health, c.classify(healthErr))
 	return out
@@ -82,6 +84,25 @@ func (c Collector) collectStatusReports(ctx context.Context, in planner.Input, l
 	in.Reports = c.Database.ReplicaReports(ctx, in.EffectiveProfile(), states)
 	in.Evidence = in.Evidence.With(evidence.Reports, evidence.Result{Status: evidence.Known}) // each report says whether it succeeded
 	return in, evidence.Reports
+}
+
+// collectStatusLeadership does not wait again for a replica whose report has failed. It leaves the roles empty if the query is forbidden.
+func (c Collector) collectStatusLeadership(ctx context.Context, in planner.Input) planner.Input {
+	how := in.EffectiveProfile().Hooks.Handover
+	if how == nil {
+		return in
+	}
+	status := c.Database.Leadership(ctx, how, lists.FlatMap(StatesToReport(in), func(state regions.ClusterState) []dbclient.Pod {
+		if len(in.Reports) == 0 {
+			return c.Database.ReadyPods(state)
+		}
+		responding := lists.Filter(in.Reports, func(r regions.ReplicaReport) bool { return r.Replica.Cluster == state.Cluster && r.Responded() })
+		return lists.Map(responding, func(r regions.ReplicaReport) dbclient.Pod { return c.Database.PodOf(state, r.Replica) })
+	}))
+	if result := c.classify(leadershipError(status)).Status; result == evidence.Known || result == evidence.Failed {
+		in.Leadership.Status = status
+	}
+	return in
 }
 
 // collectStatusPlacement leaves the placement unknown unless the database reports it. After a multi-region expansion, that counts against

@@ -20,6 +20,7 @@ const (
 	DiskUsage       Kind = "disk-usage"
 	RemovalDryRun   Kind = "removal-dry-run"
 	UpgradeBlockers Kind = "upgrade-blockers"
+	Leadership      Kind = "leadership"
 	Health          Kind = "database-health" // collected for a status; a run has its own health checks
 )
 

@@ -58,7 +58,9 @@ func columnsOf(pointer any) (OutputShape, map[string][]string) {
 			"state": {q.State}, "dataCopies": {q.Holds},
 		}
 	case *LeaderQuery:
-		return q.Shape(), byKey{"member": {q.Member}, "leader": {q.Leader}, "isLeader": q.IsLeader.Columns()}
+		return q.Shape(), byKey{
+			"member": {q.Member}, "leader": {q.Leader}, "isLeader": q.IsLeader.Columns(), "learner": {q.Learner}, "position": {q.Position},
+		}
 	case *OwnStatusQuery:
 		return q.Shape(), byKey{
 			"databaseID": {q.DatabaseID}, "member": {q.Member}, "leader": {q.Leader}, "revision": {q.Revision}, "learner": {q.Learner},

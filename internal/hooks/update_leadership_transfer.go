@@ -15,6 +15,8 @@ type LeadershipTransfer struct {
 	// Move makes another member the leader, and runs in the leader's pod. In its Argv, {target} is the member ID that Ask returns, and
 	// {target:hex} is that ID in hexadecimal. Without either, it is a step-down: the database elects the successor. It is optional.
 	Move Hook `yaml:"transfer"`
+	// MaxLag is the highest replication lag of a switchover's target, in the query's PositionUnit. Without it, the lag is only shown.
+	MaxLag *int64 `yaml:"maxLag" json:"-"`
 }
 
 // CanTransfer reports whether the profile has a command that moves leadership.
@@ -22,6 +24,22 @@ func (h *LeadershipTransfer) CanTransfer() bool { return h != nil && len(h.Move.
 
 // IsStepDown reports whether the transfer command cannot name the successor.
 func (h *LeadershipTransfer) IsStepDown() bool { return h.CanTransfer() && !usesTarget(h.Move.Argv...) }
+
+// CanChooseLeader reports whether the transfer command can name the successor.
+func (h *LeadershipTransfer) CanChooseLeader() bool { return h.DescribeLimit() == "" }
+
+// DescribeLimit returns why the profile cannot make a given replica the leader, or "".
+func (h *LeadershipTransfer) DescribeLimit() string {
+	switch {
+	case h == nil:
+		return "it describes no single leader"
+	case !h.CanTransfer():
+		return "it has no command that transfers leadership"
+	case h.IsStepDown():
+		return "the leader can step down, but cannot choose its successor"
+	}
+	return ""
+}
 
 // LeaderQuery is a command that prints one row, as in HealthTable, about the replica in which it runs.
 type LeaderQuery struct {
@@ -38,6 +56,13 @@ type LeaderQuery struct {
 	Leader string `yaml:"leader"`
 	// IsLeader is a condition that only the leader's row meets. Without it, the leader is the replica whose member ID equals Leader.
 	IsLeader RowCondition `yaml:"isLeader"`
+	// Learner is the column that is true if the replica has no vote.
+	Learner string `yaml:"learner" json:"-"`
+	// Position is the column with the replica's position in the replicated log, as an integer. Its replication lag is the leader's
+	// position minus its own.
+	Position string `yaml:"position" json:"-"`
+	// PositionUnit is what Position counts: entries or bytes.
+	PositionUnit string `yaml:"positionUnit" json:"-"`
 }
 
 // Shape returns the fields that describe the output.
@@ -50,6 +75,9 @@ func (q LeaderQuery) validate(fieldPath string, port int) []error {
 		q.IsLeader.validate(fieldPath+".isLeader", port, true), validatePlaceholders(fieldPath+".memberValue", q.MemberValue, port))
 	if q.Member != "" && q.MemberValue != "" {
 		errs = append(errs, errors.New(fieldPath+`.memberValue: cannot be combined with "member"`))
+	}
+	if q.Position+q.PositionUnit != "" && (q.Position == "" || !slices.Contains([]string{"entries", "bytes"}, q.PositionUnit)) {
+		errs = append(errs, errors.New(fieldPath+`: set "position" together with "positionUnit", which is "entries" or "bytes"`))
 	}
 	if len(q.IsLeader) == 0 && (q.Leader == "" || q.Member+q.MemberValue == "") {
 		errs = append(errs, errors.New(fieldPath+`: set "isLeader", or set "leader" together with "member" or "memberValue"`))
@@ -87,6 +115,9 @@ func (h Hook) CommandFor(host string, port int, member string) ([]string, error)
 
 func (h *LeadershipTransfer) validate(fieldPath string, port int) []error {
 	errs := h.Ask.validate(fieldPath+".query", port)
+	if h.MaxLag != nil && (*h.MaxLag < 0 || h.Ask.Position == "") {
+		errs = append(errs, errors.New(fieldPath+`.maxLag: requires "query.position", and must not be negative`))
+	}
 	if h.CanTransfer() {
 		errs = append(errs, h.Move.validateWithTarget(fieldPath+".transfer", port)...)
 	}

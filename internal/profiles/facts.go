@@ -62,6 +62,8 @@ type Facts struct {
 	BringsManifests bool `yaml:"-"`
 	// VerifiesMembership is true if a command of the profile shows that the replicas form one database.
 	VerifiesMembership bool `yaml:"-" json:"-"`
+	// SwitchoverLimit is why the profile cannot make a given replica the leader. It is empty if it can.
+	SwitchoverLimit string `yaml:"-" json:"-"`
 	// SystemVoters is hooks.placement.internal: the default number of voters of the system ranges, or 0.
 	SystemVoters int `yaml:"-" json:"-"`
 }
@@ -277,7 +279,7 @@ func factsOf(d hooks.Definition[Certificates, Topology, CommandLine], hasManifes
 	}
 	f.Identity = d.Identity
 	f.Members.ListedIn, f.StartupState = d.Members.ListedIn, d.Members.StartupState
-	f.VerifiesMembership = d.VerifiesMembership()
+	f.VerifiesMembership, f.SwitchoverLimit = d.VerifiesMembership(), d.Hooks.Handover.DescribeLimit()
 	if d.Upgrade.Finalization != nil {
 		f.Upgrade.Finalization = &struct{}{}
 	}

@@ -53,6 +53,8 @@ func TestFactsMatchProfileYAML(t *testing.T) {
 		data, err := fs.ReadFile(FS(), got.Name+"/profile.yaml")
 		assert.NilError(t, err)
 		want := Facts{BringsManifests: got.BringsManifests, Snapshots: bytes.Contains(data, []byte("\nsnapshots:\n"))}
+		assert.Equal(t, got.SwitchoverLimit == "", got.Name == "etcd")
+		want.SwitchoverLimit = got.SwitchoverLimit
 		want.DNSZoneOptional, want.VerifiesMembership = got.Name == Generic, got.Name != Generic
 		want.SystemVoters = map[string]int{"cockroachdb": 5}[got.Name]
 		assert.NilError(t, yaml.Unmarshal(bytes.ReplaceAll(data, []byte("initialListFlag:"), []byte("listedIn:")), &want))

@@ -3,6 +3,7 @@ package answers
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
@@ -17,6 +18,11 @@ type Leadership struct {
 	IsLeader bool
 	// NoLeader is true if the query names the leader, and the replica has none.
 	NoLeader bool
+	// Learner is true if the replica reports that it has no vote.
+	Learner bool
+	// Position is the replica's position in the replicated log. It is valid only with HasPosition.
+	Position    int64
+	HasPosition bool
 }
 
 // ReadLeadership parses the output of the leader query in the replica whose stable DNS name is host. port is the profile's SeedPort.
@@ -55,7 +61,15 @@ func parseLeadership(query kustomize.LeaderQuery, stdout string, source querySou
 		status.Leader = cmp.Or(status.Leader, self)
 	}
 	status.NoLeader = query.Leader != "" && status.Leader == ""
-	return status, nil
+	return status.withProgress(query, rows[0]), nil
+}
+
+func (status Leadership) withProgress(query kustomize.LeaderQuery, row tableRow) Leadership {
+	if position, err := strconv.ParseInt(row.columnText(query.Position), 10, 64); query.Position != "" && err == nil && position >= 0 {
+		status.Position, status.HasPosition = position, true
+	}
+	status.Learner = query.Learner != "" && row.isTrue(query.Learner)
+	return status
 }
 
 // ownMemberID validates the ID, because it becomes an argument of the transfer command.

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -111,7 +112,7 @@ func rollbackAndOutageCases() []commandCase {
 
 // maintenanceCases cover drills, volume deletion, quota increases, certificate rotation, evacuation, restart and destroy.
 func maintenanceCases() []commandCase {
-	out := append(append(drillCases(), volumeDeletionCases()...), quotaIncreaseCases()...)
+	out := slices.Concat(drillCases(), volumeDeletionCases(), quotaIncreaseCases(), leadershipCases())
 	secure, plain := map[string]testTopology{"": withBuiltinTLS(fiveNodeCockroachAt(imageV1))},
 		map[string]testTopology{"": fiveNodeCockroachAt(imageV1)}
 	if isExhaustiveMode() {

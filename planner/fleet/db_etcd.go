@@ -21,6 +21,7 @@ type fakeEtcd struct {
 	leaderReports     map[regions.ReplicaID]leaderReport
 	leaderTransfers   int // counts successful move-leader commands
 	refusesLeadership map[regions.ReplicaID]bool
+	lag               map[regions.ReplicaID]int64            // committed entries that a member has not applied
 	unresponsive      map[regions.ReplicaID]bool             // members in which etcdctl times out
 	onTransfer        func(to regions.ReplicaID) (fail bool) // test hook
 	onLeaderReport    func(id regions.ReplicaID, leads bool) // test hook

@@ -194,6 +194,9 @@ func (d *fakeEtcd) reportedClusterID(queried regions.ReplicaID) json.Number {
 	return json.Number(d.id)
 }
 
+// etcdCommitIndex is constant, because only the distance from it is simulated.
+const etcdCommitIndex = 1_000_000
+
 // etcdEndpointStatus is a row of `endpoint status`.
 type etcdEndpointStatus struct {
 	Endpoint string `json:"Endpoint"`
@@ -202,13 +205,14 @@ type etcdEndpointStatus struct {
 			ClusterID json.Number `json:"cluster_id"`
 			MemberID  uint64      `json:"member_id"`
 		} `json:"header"`
-		RaftTerm       int      `json:"raftTerm"`
-		DBSize         int64    `json:"dbSize"`
-		DBSizeInUse    int64    `json:"dbSizeInUse"`
-		DBSizeQuota    *int64   `json:"dbSizeQuota,omitempty"`
-		StorageVersion string   `json:"storageVersion,omitempty"`
-		Leader         uint64   `json:"leader,omitempty"`
-		Errors         []string `json:"errors,omitempty"`
+		RaftTerm         int      `json:"raftTerm"`
+		RaftAppliedIndex int64    `json:"raftAppliedIndex"`
+		DBSize           int64    `json:"dbSize"`
+		DBSizeInUse      int64    `json:"dbSizeInUse"`
+		DBSizeQuota      *int64   `json:"dbSizeQuota,omitempty"`
+		StorageVersion   string   `json:"storageVersion,omitempty"`
+		Leader           uint64   `json:"leader,omitempty"`
+		Errors           []string `json:"errors,omitempty"`
 	} `json:"Status"`
 }
 
@@ -228,6 +232,7 @@ func (d *fakeEtcd) endpointStatuses(ids []regions.ReplicaID) []etcdEndpointStatu
 				status.StorageVersion = version + ".0"
 			}
 		}
+		status.RaftAppliedIndex = etcdCommitIndex - d.lag[id]
 		status.Errors = etcdAlarms{d}.formatAlarms()
 		if d.leader != (regions.ReplicaID{}) && !d.partitioned[id] {
 			status.Leader = d.memberIDOf(d.leader)

@@ -62,7 +62,7 @@ func TestPlansSavedByCommit15f7125StillRun(t *testing.T) {
 	}
 	// These step kinds are not in those plans. They are unused, belong to commands other than apply, or are newer.
 	never := []string{
-		"discard", "hookowner",
+		"discard", "hookowner", "switchover", "hookleaderRegions",
 		"dns", "approve", "fault", "heal", "stop", "erase", "leave", "restart", "hookevacuated", "hookrestored", "hookrebuilt",
 		"hookdisarm", "grow", "remount", "remake",
 		"hookrestart", "hookrestarted", "hook", "list", "join", "remove", "recall", "shrink", "give-up", "disk",

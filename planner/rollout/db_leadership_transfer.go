@@ -166,7 +166,7 @@ func (h leadershipTransfer) waitForNewLeader(ctx context.Context, seen clusterSn
 }
 
 // leaderCandidates returns the healthy replicas, best first: updated ones in rollout order, so that leadership need not move again, then
-// the others in reverse order.
+// the others in reverse order. The preferred leader regions take precedence over both.
 func (h leadershipTransfer) leaderCandidates(ctx context.Context, seen clusterSnapshot) []regions.ReplicaID {
 	unhealthy := h.disruptionGuard().unhealthyReplicas(ctx, seen)
 	var updated, others []regions.ReplicaID
@@ -182,7 +182,11 @@ func (h leadershipTransfer) leaderCandidates(ctx context.Context, seen clusterSn
 		}
 	}
 	slices.Reverse(others)
-	return append(updated, others...)
+	t, all := h.run.Topology, append(updated, others...)
+	slices.SortStableFunc(all, func(a, b regions.ReplicaID) int {
+		return t.LeaderPreference(t.RegionOf(a.Cluster)) - t.LeaderPreference(t.RegionOf(b.Cluster))
+	})
+	return all
 }
 
 // lastLine returns the last line of a command's output. Clients print log lines before the actual error.

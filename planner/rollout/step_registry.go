@@ -57,6 +57,8 @@ func stepHandlers() []stepHandler {
 		{planner.KindHook, planner.HookApproveProfile, newApproveProfileAction},
 		{planner.KindHook, planner.HookOwner, func(b stepBase) stepAction { return recordOwnerStep{b} }},
 		{planner.KindHook, planner.HookScaleIn, newScaleDownPolicyAction},
+		{planner.KindHook, planner.HookLeaderRegions, func(b stepBase) stepAction { return recordLeaderRegionsStep{b} }},
+		{planner.KindSwitchover, "", newSwitchoverAction},
 		{planner.KindFault, "", newFaultAction},
 		{planner.KindHeal, "", newRevertFaultAction},
 		{planner.KindStop, "", func(b stepBase) stepAction { return deleteStatefulSetsStep{b} }},

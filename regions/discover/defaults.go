@@ -75,7 +75,7 @@ func (b *proposalBuilder) regionNames() []string {
 	return slices.Compact(lists.Map(b.clusters, func(f ProposedCluster) string { return f.Region }))
 }
 
-// rolloutOrder puts the regions with the fewest replicas first, to limit the impact of a bad change.
+// rolloutOrder puts the regions with the fewest replicas first, to limit the impact of a bad change. The leader's region is last.
 func (b *proposalBuilder) rolloutOrder() []string {
 	sizes := map[string]int{}
 	for _, f := range b.clusters {
@@ -83,6 +83,9 @@ func (b *proposalBuilder) rolloutOrder() []string {
 	}
 	out := b.regionNames()
 	slices.SortStableFunc(out, func(x, y string) int { return cmp.Compare(sizes[x], sizes[y]) })
+	if at := slices.Index(out, b.choices.LeaderRegion); at >= 0 {
+		out = append(slices.Delete(out, at, at+1), b.choices.LeaderRegion)
+	}
 	return out
 }
 

@@ -73,6 +73,7 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 	b.writeSurvivalTLSAndLocality(w, p)
 	w.writeSettings(2, "spec", slices.DeleteFunc(slices.Clone(b.settings), recommended.Setting.RestartsReplicas))
 	b.writeDNS(w)
+	b.writeLeaderRegion(w)
 	w.writeComment(2, "Regions are updated in the order listed. The smallest region is listed first, to limit the impact of a bad "+
 		"change. If you know which region has the least traffic, move it to the front.")
 	w.writeLinef("  rollout:\n    order: %s", yamlFlowSequence(b.rolloutOrder()))
@@ -80,6 +81,19 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 	w.writeLinef("    maxUnavailable: 1\n  regions:")
 	b.writeClusters(w)
 	return []byte(w.String())
+}
+
+// writeLeaderRegion writes the user's choice even if it is invalid, so that validation reports it.
+func (b *proposalBuilder) writeLeaderRegion(w *yamlWriter) {
+	region := b.choices.LeaderRegion
+	if order := b.rolloutOrder(); region == "" && len(order) > 1 && b.profile.SwitchoverLimit == "" {
+		region = order[len(order)-1]
+	}
+	if region != "" {
+		w.writeComment(2, "Rollouts end with the leader in the first healthy region of this list. Name the region of the applications "+
+			"that write most, and keep it last in rollout.order.")
+		w.writeLinef("  preferredLeaderRegions: %s", yamlFlowSequence([]string{region}))
+	}
 }
 
 func (b *proposalBuilder) namespace() string { return cmp.Or(b.choices.Namespace, b.choices.Name) }

@@ -82,6 +82,8 @@ type Choices struct {
 	PreferProfileReplicas bool
 	// Regions maps contexts to regions, overriding node labels.
 	Regions map[string]string
+	// LeaderRegion is the preferred leader region. If it is empty and the profile can move the leader, it is the largest region.
+	LeaderRegion string
 	// OpenProfile opens Profile, if that is a directory.
 	OpenProfile regions.ProfileOpener
 }

@@ -131,7 +131,7 @@ func TestCorruptStateKeys(t *testing.T) {
 	for _, key := range []string{
 		"clusters.json", "control.json", "evacuations.json", "epoch.json", "upgrade.json", "drills.json", "rebuilt.json", "trust.json",
 		"restart.json", "changes.json", "drill-notes.json", "backups.json", "discarded-disks.json", "tombstones.json", "replica-ids.json",
-		"non-voting.json", "stale-config.json", "load-balancers.json",
+		"non-voting.json", "leader-regions.json", "stale-config.json", "load-balancers.json",
 	} {
 		if record, err := decodeCorrupt(key); err != nil || len(record.Clusters)+len(record.Evacuations) > 0 {
 			t.Errorf("%s: %+v, %v", key, record, err)

@@ -12,13 +12,15 @@ import (
 func TestStateRoundTripsNonVotingPoolsAndStaleConfig(t *testing.T) {
 	t.Parallel()
 	want := regions.StateConfigMap{
-		NonVoting: regions.NonVotingPools{"cache"},
+		LeaderRegions: regions.LeaderRegions{"west"},
+		NonVoting:     regions.NonVotingPools{"cache"},
 		StaleConfig: regions.StaleConfigPods{
 			{Pod: "db-0", UID: "one", Objects: []regions.ConfigUse{{Kind: "Secret", Name: "db", MayReload: true}}},
 		},
 	}
 	data, err := encodeState(want, nil)
 	assert.NilError(t, err)
+	assert.Equal(t, data["leader-regions.json"], "{\n \"format_version\": \"1.0\",\n \"regions\": [\n  \"west\"\n ]\n}")
 	assert.Equal(t, data["non-voting.json"], "{\n \"format_version\": \"1.0\",\n \"pools\": [\n  \"cache\"\n ]\n}")
 	assert.Equal(t, data["stale-config.json"], `{
  "format_version": "1.0",
@@ -38,6 +40,7 @@ func TestStateRoundTripsNonVotingPoolsAndStaleConfig(t *testing.T) {
 }`)
 	got, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: data})
 	assert.NilError(t, err)
+	assert.DeepEqual(t, got.LeaderRegions, want.LeaderRegions)
 	assert.DeepEqual(t, got.NonVoting, want.NonVoting)
 	assert.DeepEqual(t, got.StaleConfig, want.StaleConfig)
 

@@ -70,6 +70,7 @@ func layerRules() []layerRule {
 		{"internal/hostnetwork", layerPure, []string{"regions", "regions/addresses", "internal/manifest"}},
 		{"kustomize", layerPure, []string{"regions", "regions/certificates", "internal/profiles", "internal/hooks", "internal/manifest"}},
 		{"kustomize/answers", layerPure, []string{"regions", "kustomize", "internal/hooks", "internal/survival"}},
+		{"internal/leadership", layerPure, []string{"regions", "kustomize/answers", "internal/hooks"}},
 		{"kustomize/lint", layerPure, []string{"regions", "kustomize", "internal/profiles"}},
 		{"kustomize/startup", layerPure, []string{"internal/profiles", "internal/hooks"}},
 		{"kustomize/adopt", layerPure, []string{"regions", "internal/profiles", "kustomize/startup", "internal/manifest"}},

@@ -62,8 +62,9 @@ func commandAlternatives() map[string]string {
 		"diff":      "to show what would change, run `quorate plan`",
 		"uninstall": "to uninstall the database, run `quorate destroy`",
 		"delete":    "to uninstall the database, run `quorate destroy`. To delete retained PVCs, run `quorate volumes delete`",
-		"failover":  evacuate + ". To test a failover, run `quorate drill run failover-failback --lose REGION`",
-		"drain":     evacuate + ". To drain a node, use `kubectl drain`",
+		"failover": "to move only the leader, run `quorate switchover REGION`; " + evacuate + ". To test a failover, run `quorate drill " +
+			"run failover-failback --lose REGION`",
+		"drain": evacuate + ". To drain a node, use `kubectl drain`",
 		"decommission": "to decommission replicas, scale down with `quorate scale CLUSTER=N`. To replace a failed replica, run `quorate " +
 			"replace CLUSTER/POD`",
 		"restore": "to restore an evacuated region, run `quorate region restore REGION`. To revert a change, run `quorate rollback`. To " +

@@ -89,6 +89,12 @@ func (a shellCompleter) placeholderCompletion(placeholder, suffix string) cobra.
 	switch {
 	case word == "cluster/pod":
 		return a.completeReplicaArg
+	case word == "region|cluster/pod":
+		return func(cmd *cobra.Command, args []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
+			names, _ := a.regionOrClusterCompletion(true, false, "")(cmd, args, prefix)
+			replicas, directive := a.completeReplicaArg(cmd, args, prefix)
+			return append(names, replicas...), directive
+		}
 	case clusters || includeRegions:
 		return a.regionOrClusterCompletion(includeRegions, clusters, suffix)
 	case word == "run":

@@ -23,7 +23,7 @@ type commandGroup struct {
 func rootCommandGroups() []commandGroup {
 	return []commandGroup{
 		{"Basic Commands", []string{"init", "plan", "apply", "status"}},
-		{"Deployment Commands", []string{"validate", "preflight", "adopt", "scale", "restart", "replace", "destroy"}},
+		{"Deployment Commands", []string{"validate", "preflight", "adopt", "scale", "restart", "switchover", "replace", "destroy"}},
 		{"Rollout Commands", []string{"history", "rollback", "pause", "resume", "approve", "finalize", "release"}},
 		{"Failure Testing and Recovery Commands", []string{"rehearse", "drill", "backup", "recover", "region", "lock", "unlock"}},
 		{"Database, Storage and Network Commands", []string{"sql", "profile", "volumes", "certs", "dns"}},

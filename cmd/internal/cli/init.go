@@ -93,6 +93,8 @@ func initCommand(a *app) *cobra.Command {
 	flags.StringVar(&f.Class, "storage-class", "", "StorageClass `name` (default: one that exists in every cluster)")
 	flags.StringToStringVar(&f.Regions, "region", nil, "region of a cluster whose nodes have no region label, as `CONTEXT=REGION` "+
 		"(repeatable)")
+	flags.StringVar(&f.LeaderRegion, "leader-region", "", "`name` of the region for the leader, which is updated last (default: the "+
+		"largest region)")
 	flags.StringVar(&f.output, "output-file", "", "`file` to write, or - for standard output (default: the value of -f)")
 	for _, name := range []string{"profile", "context", "region"} {
 		cmd.MarkFlagsMutuallyExclusive("example", name)

@@ -50,8 +50,8 @@ func monitorCommand(a *app) *cobra.Command {
 	flags.DurationVar(&o.interval, "refresh-interval", 30*time.Second, "time between two reads of the clusters")
 	flags.DurationVar(&o.timeout, "refresh-timeout", 45*time.Second, "time limit for one refresh; a cluster counts as unreachable after "+
 		"a third of it")
-	flags.BoolVar(&o.access.QueryDatabase, "query-database", false, "also query the replicas for health, quorum, disk and quota usage "+
-		"(needs the RBAC mode monitor-exec)")
+	flags.BoolVar(&o.access.QueryDatabase, "query-database", false, "also query the replicas for health, quorum, leadership, disk and "+
+		"quota usage (needs the RBAC mode monitor-exec)")
 	flags.DurationVar(&o.access.Limiter.CacheTTL, "query-cache-ttl", 10*time.Minute, "how long to reuse the database's disk usage, "+
 		"backup time, ID and data placement while no pod changes; 0s disables the cache")
 	flags.BoolVar(&o.access.QueryKubelets, "query-kubelets", false, "also read volume usage from the kubelets (needs nodes/proxy, which "+

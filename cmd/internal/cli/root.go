@@ -85,7 +85,7 @@ func (a *app) rootCommand() *cobra.Command {
 		completionCommand(a), manCommand(), schemaCommand(a), rbacCommand(a), preflightCommand(a), probeCommand(a), rehearseCommand(a),
 		certsCommand(a), historyCommand(a), rollbackCommand(a), drillCommand(a), regionCommand(a), destroyCommand(a), terraformCommand(a),
 		sqlCommand(a), volumesCommand(a), profileCommand(a),
-		backupCommand(a), recoverCommand(a), monitorCommand(a),
+		backupCommand(a), recoverCommand(a), monitorCommand(a), switchoverCommand(a),
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples
 	addFlagAliases(root)

@@ -27,7 +27,8 @@ func statusCommand(a *app) *cobra.Command {
 		Long: "Show the current state of the deployment in all clusters.\n\n" +
 			"The first line gives the overall state and, if action is needed, the command to run. In JSON output, the `state` field has " +
 			"the corresponding code. The details show each cluster's replicas and why any are not ready, their DNS records, the lock " +
-			"holder, the current fault tolerance, the highest disk usage, and PVCs that differ from the topology.\n\n" +
+			"holder, the current fault tolerance, the highest disk usage, and PVCs that differ from the topology. For a database " +
+			"with a single leader, they also show each replica's role and replication lag.\n\n" +
 			"The command is read-only and takes no lock. It exits with code 17 if a cluster is unreachable.\n\n" +
 			"With --check, it exits with code 19 if the survival goal is not met or cannot be determined. That code takes precedence " +
 			"over 17. An evacuated region and a drill count as outages.\n\n" +
@@ -114,6 +115,7 @@ func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, obser
 	}
 	status.CanRebuild, status.HasHealthCheck = w.Profile.Snapshots != nil, w.Profile.Hooks.Gate != nil
 	status.AddEvidence(in.Reports, in.Evidence)
+	status.AddLeadership(in.Leadership.Status, in.Reports)
 	status.ProfileNotApprovedIn = w.ClustersWithoutProfileApproval(in.Observed)
 	status.HealthProblems = collected.HealthProblems
 	status.HealthUnchecked = collected.IsHealthUnchecked() || len(status.ProfileNotApprovedIn) > 0

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/internal/safety"
@@ -114,6 +115,7 @@ func deploymentMetrics(s Snapshot, check safety.SurvivalCheck) []*dto.MetricFami
 	for _, state := range s.States {
 		m.addExpiryTimes(s.Topology, state)
 	}
+	m.addLeadership(s.Topology, s.Status.Leadership)
 	m.addLastBackup(s)
 	m.addLastDrill(s)
 	for _, kind := range s.Expected {
@@ -169,6 +171,31 @@ func (m *metricSet) addReplicaCounts(t *regions.Topology, c view.ClusterStatus) 
 	if c.Reachable {
 		m.add("quorate_cluster_replicas_ready", "Number of ready replicas in the cluster. Absent while the cluster is unreachable.",
 			float64(ready), labels...)
+	}
+}
+
+func (m *metricSet) addLeadership(t *regions.Topology, l *view.LeadershipStatus) {
+	if l == nil {
+		return
+	}
+	labels := func(id regions.ReplicaID, more ...string) []string {
+		return append([]string{"cluster", id.Cluster, "region", t.RegionOf(id.Cluster), "replica", id.Pod()}, more...)
+	}
+	if l.Region != "" {
+		m.add("quorate_leader_info", "The replica that is the leader. Absent while the leader is unknown.", 1, labels(l.Leader)...)
+	}
+	if l.InPreferredRegion != nil {
+		m.add("quorate_leader_in_preferred_region", "1 if the leader is in the first of spec.preferredLeaderRegions.",
+			oneIf(*l.InPreferredRegion))
+	}
+	for _, r := range l.Replicas {
+		for _, role := range leadership.Roles() {
+			m.add("quorate_replica_role", "1 for the replica's current role.", oneIf(r.Role == role), labels(r.ID, "role", string(role))...)
+		}
+		if r.Lag != nil {
+			m.add("quorate_replication_lag", "The leader's position in the replicated log, minus the replica's.", float64(*r.Lag),
+				labels(r.ID, "unit", l.LagUnit)...)
+		}
 	}
 }
 

@@ -91,12 +91,13 @@ func CheckPlanRunnable(plan *planner.Plan) error {
 // the topology after the run.
 func DeferredStepsError(plan *planner.Plan) error {
 	unreachable, terminating := plan.UnreachableClusters(), plan.ClustersWithTerminatingNamespace()
+	_, isSwitchover := plan.Request.(planner.Switchover) // it has no step if the target is the leader already
 	unknown := slices.IndexFunc(plan.Unknown, func(u planner.UnknownResult) bool { return u.Defers })
 	switch {
 	case unknown >= 0:
 		u := plan.Unknown[unknown]
 		return failure.WithHint(failure.UnreachableClusters(errors.New("some steps were deferred, because "+u.String())), u.Hint())
-	case len(plan.Held) == 0 && (len(unreachable)+len(terminating) == 0 || slices.ContainsFunc(plan.Steps, completesRequest)):
+	case len(plan.Held) == 0 && (len(unreachable)+len(terminating) == 0 || isSwitchover || slices.ContainsFunc(plan.Steps, completesRequest)):
 		return nil
 	case len(unreachable) == 0 && len(terminating) > 0:
 		return newDeferredError(fmt.Errorf("some steps were deferred because the namespace is being deleted in %s",

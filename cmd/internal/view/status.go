@@ -38,6 +38,8 @@ type Status struct {
 	StaleConfig []planner.StaleConfig `json:"stale_config,omitempty"`
 	// Quorum is omitted until the database exists, and if its quorum model is unknown.
 	Quorum *QuorumStatus `json:"quorum,omitempty"`
+	// Leadership is omitted if the database has no single leader, or was not queried.
+	Leadership *LeadershipStatus `json:"leadership,omitempty"`
 	// Restore is omitted unless a restore or recovery is recorded.
 	Restore *RestoreStatus `json:"restore,omitempty"`
 	// Replication holds the database's rules from which the fault tolerance is computed, weakest first. If it is empty, survive.voters

@@ -16,7 +16,7 @@ func (p statusPage) detailLines() []string {
 	all := append(quorumSection{p.Status}.detailLines(p.style), lists.FlatMap(p.Clusters, p.clusterDetails)...)
 	all = append(all, tombstoneSection{p.Status}.detailLines(p.style)...)
 	all = slices.Concat(all, p.lockDetails(), p.deploymentDetails(), []string{volumeDriftSection{p.Status}.nextStepHint(p.style)},
-		diskUsageSection{p.Status}.detailLines(p.style))
+		diskUsageSection{p.Status}.detailLines(p.style), lists.Map(p.Leadership.detailLines(), p.addFileFlag))
 	return slices.DeleteFunc(all, func(line string) bool { return line == "" })
 }
 

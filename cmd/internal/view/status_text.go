@@ -51,6 +51,7 @@ func (p statusPage) overviewRows() [][]string {
 	rows := [][]string{
 		{"Deployment:", p.Deployment},
 		{"Database ID:", p.describeDatabaseID()},
+		{"Leader:", p.Leadership.describe()},
 		{"DNS zone:", p.Zone},
 		{"Survival goal:", describeSurvivalGoal(p.SurvivalGoal, p.WhileUpdating) + goalCondition(p.SurvivalGoal, p.Conditional)},
 		{"Non-voting pools:", strings.Join(p.topology.Spec.NonVotingPools, ", ")},
@@ -191,13 +192,13 @@ func describePartition(p PoolStatus) string {
 }
 
 func (p statusPage) replicaRows() [][]string {
-	rows := [][]string{{"REPLICA", "STATUS", "VERSION", "DNS", "ZONE", "NODE"}}
+	rows := [][]string{slices.Insert([]string{"REPLICA", "STATUS", "VERSION", "DNS", "ZONE", "NODE"}, 2, p.Leadership.columns()...)}
 	p.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		rows = append(rows, []string{
+		rows = append(rows, slices.Insert([]string{
 			regions.SafeValue(m.ID.String()), p.style.colourise(p.replicaState(m)), cellOrDash(imageTag(m.Image)), p.dnsState(m),
 			cellOrDash(m.Zone),
 			cellOrDash(m.Node),
-		})
+		}, 2, p.Leadership.cells(p.style, m.ID)...))
 	})
 	return rows
 }

@@ -42,7 +42,7 @@ func (w *StatusWatcher) ShowStatus(s *Status) error {
 	}
 	normalised := *s
 	normalised.omitTimeDependent, normalised.DiskUsage = true, s.DiskUsage.PeakPercentagesOnly()
-	normalised.LastBackup = s.LastBackup.withoutAge()
+	normalised.LastBackup, normalised.Leadership = s.LastBackup.withoutAge(), s.Leadership.withoutLag()
 	text, err := w.renderForComparison(&normalised)
 	if err != nil || text == w.last {
 		return err

@@ -522,6 +522,12 @@ hooks:
       timeout: 10s
       member: Status.header.member_id
       leader: Status.leader
+      learner: Status.isLearner
+      position: Status.raftAppliedIndex
+      positionUnit: entries
+    # A member rejects writes while more committed entries than this are unapplied (etcdserver/v3_server.go,
+    # maxGapBetweenApplyAndCommitIndex).
+    maxLag: 5000
     transfer:
       # move-leader takes a hexadecimal ID, but the JSON output has decimal IDs (etcdctl/ctlv3/command/move_leader_command.go).
       argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", move-leader, "{target:hex}"]

@@ -1,0 +1,73 @@
+package dbclient
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/leadership"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// Leadership runs the profile's leader query in the pods, concurrently.
+func (c Client) Leadership(ctx context.Context, how *kustomize.LeadershipTransfer, pods []Pod) leadership.Status {
+	reports := make([]leadership.Report, len(pods))
+	c.RunConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) { reports[i] = c.queryLeader(ctx, how.Ask, pods[i]) })
+	// A replica that responded before the leader seems to lag by the writes in between. Querying it afterwards gives a lower bound.
+	first := leadership.Assess(c.Topology, how, reports)
+	c.RunConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
+		if first.ExceedsMaxLag(first.Replicas[i]) {
+			reports[i] = c.queryLeader(ctx, how.Ask, pods[i])
+		}
+	})
+	return leadership.Assess(c.Topology, how, reports)
+}
+
+func (c Client) queryLeader(ctx context.Context, query kustomize.LeaderQuery, pod Pod) leadership.Report {
+	out, err := c.RunHook(ctx, pod, query.Hook)
+	report := leadership.Report{ID: pod.ID, Err: err}
+	if err == nil && out.ExitCode != 0 {
+		text := strings.TrimSpace(out.Stderr + out.Stdout)
+		report.Err = fmt.Errorf("exit code %d: %s", out.ExitCode, regions.SafeLine(text[strings.LastIndexByte(text, '\n')+1:]))
+	} else if err == nil {
+		report.Leadership, report.Err = answers.ReadLeadership(query, out.Stdout, pod.Host, c.Port)
+	}
+	return report
+}
+
+// SelectLeader queries the ready replicas, and chooses a leader from the groups of candidates (see leadership.Status.Select).
+func (c Client) SelectLeader(ctx context.Context, p kustomize.Profile, states []regions.ClusterState,
+	groups [][]regions.ReplicaID,
+) leadership.Selection {
+	pods := lists.FlatMap(states, c.ReadyPods)
+	status := c.Leadership(ctx, p.Hooks.Handover, pods)
+	return status.Select(groups, func(id regions.ReplicaID) string {
+		if slices.ContainsFunc(regions.PendingMembershipChanges(states...), func(m regions.MembershipChange) bool { return m.Replica == id }) {
+			return "its membership is being changed"
+		}
+		return c.checkHealthOf(ctx, p, states, lists.Filter(pods, func(pod Pod) bool { return pod.ID == id || pod.ID == status.Leader }))
+	})
+}
+
+// checkHealthOf returns the first problem that the health check finds with these replicas, or "". All others may be down.
+func (c Client) checkHealthOf(ctx context.Context, p kustomize.Profile, states []regions.ClusterState, pods []Pod) string {
+	if p.Hooks.Gate == nil {
+		return ""
+	}
+	c.Timeout = 0 // the commands may wait for the replicas that are down
+	check, responses := p.Hooks.Gate.AllowingQuotaAlarm(), make([][]answers.HealthResponse, len(pods))
+	c.RunConcurrently(len(pods), 0, func(i int) { responses[i], _ = c.QueryHealth(ctx, check, pods[i].ID.Cluster, pods[i:i+1]) })
+	hosts, all := lists.Map(pods, func(pod Pod) string { return pod.Host }), planner.UnavailableHostnames(c.Topology, states)
+	for _, state := range states {
+		all = slices.AppendSeq(all, maps.Values(planner.CurrentHostnames(c.Topology, state)))
+	}
+	others := lists.Difference(lists.SortedUnique(all), hosts)
+	return cmp.Or(answers.EvaluateHealthExcluding(check, c.Port, slices.Concat(responses...), hosts, others)...)
+}

@@ -1,0 +1,170 @@
+package planner
+
+import (
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/leadership"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// The refusal codes of a switchover.
+const (
+	codeSwitchoverUnsupported = "switchover-unsupported"
+	codeLeaderUnknown         = "leader-unknown"
+	codeTargetUnhealthy       = "target-unhealthy"
+	codeTargetLagging         = "target-lagging"
+)
+
+// Switchover selects the new leader: one replica, or else any healthy voter of a region.
+type Switchover struct {
+	Region  string
+	Replica regions.ReplicaID
+}
+
+// Candidates returns the replicas that satisfy the request.
+func (r Switchover) Candidates(t *regions.Topology) []regions.ReplicaID {
+	if r.Region == "" {
+		return []regions.ReplicaID{r.Replica}
+	}
+	return leadership.Candidates(t, r.Region)[0]
+}
+
+// BuildSwitchover builds the plan that transfers leadership, and restarts nothing. The plan is empty if a candidate is the leader.
+func BuildSwitchover(in Input, r Switchover) *Plan {
+	p := runPlanningPasses(newPlanState(in), r, []planningPass{checkPreconditions(effectMovesLeader), r.addStep})
+	p.Summary.Added = 0 // only an apply adds replicas
+	return p
+}
+
+func (r Switchover) build(in Input) *Plan { return BuildSwitchover(in, r) }
+
+func (Switchover) evidence(ps *planState) []evidence.Kind {
+	return append(ps.toleranceEvidence(), onlyIf(ps.initialised && ps.Profile.Hooks.Handover.CanChooseLeader(), evidence.Leadership)...)
+}
+
+func (r Switchover) addStep(ps *planState, b *planBuilder) {
+	switch choice, limit := ps.Leadership, ps.Profile.Hooks.Handover.DescribeLimit(); {
+	case limit != "":
+		b.addRefusal(Refusal{
+			Code: codeSwitchoverUnsupported, Message: "profile " + ps.Profile.Name + " does not support a switchover: " + limit,
+			Hint: "use the database's own tools. To move all work out of a region, run `quorate region evacuate REGION`",
+		})
+	case len(b.plan.Refusals) > 0:
+	case !ps.initialised:
+		b.addRefusal(Refusal{Code: "not-installed", Message: "the database is not installed", Hint: "install it first: quorate apply"})
+	case !choice.HasLeader():
+		b.addRefusal(ps.unknownLeaderRefusal())
+	case !choice.HasTarget():
+		b.addRefusal(rejectedTargetsRefusal(choice.Rejected))
+	case choice.Target == choice.Leader:
+		b.addNote(choice.Leader.String() + " is already the leader")
+	default:
+		region := ps.Topology.RegionOf(choice.Target.Cluster)
+		b.chainStep(Step{
+			ID: "switchover", Kind: KindSwitchover, Cluster: choice.Target.Cluster, Region: region,
+			Summary: "Transfer leadership to " + choice.Target.String(), Why: "the leader is " + choice.Leader.String(),
+			Payload: Payload{Asked: true, Targets: []regions.ReplicaID{choice.Target}},
+		})
+		if preferred := ps.Topology.Spec.PreferredLeaderRegions; len(preferred) > 0 && preferred[0] != region {
+			b.addNote("the next run that starts or restarts replicas moves the leader to " + preferred[0] + ". To keep it in " + region +
+				", change spec.preferredLeaderRegions")
+		}
+	}
+}
+
+func (ps *planState) unknownLeaderRefusal() Refusal {
+	out := Refusal{
+		Code: codeLeaderUnknown, Message: "no reachable replica reports that it is the leader, and the transfer must run in the leader's pod",
+		Hint: "run `quorate status`. If an election is in progress, re-run the command",
+	}
+	result := ps.Evidence[evidence.Leadership]
+	if result.Cause != "" {
+		out.Message = "cannot query the replicas for the leader: " + regions.SafeLine(result.Cause)
+	}
+	if result.Status == evidence.Forbidden {
+		out.Hint = "obtain the permissions of `quorate rbac --mode apply`"
+	}
+	return out
+}
+
+func rejectedTargetsRefusal(rejected []leadership.Rejection) Refusal {
+	out := Refusal{
+		Code: codeTargetUnhealthy, Message: "the region has no replicas", Hint: "run `quorate status`, and choose a healthy voter",
+	}
+	if len(rejected) > 0 {
+		out.Cluster, out.Message = rejected[0].ID.Cluster, strings.Join(lists.Map(rejected, leadership.Rejection.String), "; ")
+	}
+	if slices.ContainsFunc(rejected, func(r leadership.Rejection) bool { return r.Lagging }) {
+		out.Code, out.Hint = codeTargetLagging, "re-run the command when `quorate status` shows that the replica has caught up"
+	}
+	return out
+}
+
+// notesLeaderDeviation reports whether an apply queries the leader. The result only adds a note, so it must not require that a directory
+// profile be approved first.
+func (ps *planState) notesLeaderDeviation() bool {
+	profile := ps.Topology.ProfileSource
+	return ps.initialised && len(ps.Topology.Spec.PreferredLeaderRegions) > 0 &&
+		!slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return profile != nil && !s.Record.Profile.Approves(profile) })
+}
+
+// planPreferredLeader ends a plan with a move of the leader, if the plan starts replicas or changes spec.preferredLeaderRegions. It runs
+// after the safety checks, so that deferred steps do not count.
+func planPreferredLeader(ps *planState, b *planBuilder) {
+	p, preferred := b.plan, ps.Topology.Spec.PreferredLeaderRegions
+	if len(p.Refusals)+len(b.blocked) > 0 || isRequest[Switchover](p) {
+		return
+	}
+	changed, outdated := ps.compareLeaderRegions(p)
+	if !changed && !ps.startsReplicas(p) {
+		if note := ps.Leadership.DescribeDeviation(ps.Topology); note != "" {
+			b.addNote(note)
+		}
+		return
+	}
+	if len(preferred) > 0 {
+		b.insertBarrier(indexBeforeCompletion(p.Steps), Step{
+			ID: "leader", Kind: KindSwitchover, Summary: "Move the leader to " + strings.Join(preferred, ", or else "),
+			Why: "spec.preferredLeaderRegions; if the move fails, the run only warns",
+		})
+	}
+	if outdated {
+		b.insertBarrier(len(p.Steps), Step{
+			ID: "leader/record", Kind: KindHook, Summary: "Record the preferred leader regions",
+			Why: "lets later plans detect a change of spec.preferredLeaderRegions", Payload: Payload{Hook: HookLeaderRegions, Asked: changed},
+		})
+	}
+}
+
+// compareLeaderRegions reports whether the plan applies other preferred regions than a majority of the state ConfigMaps record, and
+// whether any cluster's record is outdated.
+func (ps *planState) compareLeaderRegions(p *Plan) (changed, outdated bool) {
+	if !ps.appliesLeaderRegions || slices.ContainsFunc(p.Unknown, func(u UnknownResult) bool { return u.Defers }) {
+		return false, false
+	}
+	available := lists.Filter(ps.clusters, func(s *targetCluster) bool { return !s.isUnavailable() && !s.beingRemoved })
+	differing := len(lists.Filter(available, func(s *targetCluster) bool {
+		return !slices.Equal([]string(s.state.Record.LeaderRegions), ps.Topology.Spec.PreferredLeaderRegions)
+	}))
+	return 2*differing > len(available), differing > 0
+}
+
+// startsReplicas includes a plan that finishes the verification of an interrupted run.
+func (ps *planState) startsReplicas(p *Plan) bool {
+	resumes := (ps.unverifiedRun() != "" || p.Recovery != nil) && !isRequest[Evacuation](p)
+	return p.HasStep(func(t Traits) bool {
+		return t.Replicas == EffectAdds || t.Replicas == EffectRestarts || t.BringsBack || resumes && t.Replicas == EffectChecks
+	})
+}
+
+// indexBeforeCompletion returns the end of the steps, or the position of a last step that marks the operation as complete. After that
+// step, re-running the command would start the operation again instead of resuming it.
+func indexBeforeCompletion(steps []Step) int {
+	if last := len(steps) - 1; last >= 0 && (steps[last].Traits().Completes || steps[last].Payload.Phase != "") {
+		return last
+	}
+	return len(steps)
+}

@@ -1,0 +1,135 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"quorate.dev/quorate/internal/leadership"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// switchoverStep transfers leadership to the replica that the user selected, or else to the first healthy preferred region.
+type switchoverStep struct{ stepBase }
+
+func newSwitchoverAction(b stepBase) stepAction {
+	if !b.run.Profile.Hooks.Handover.CanChooseLeader() {
+		return nil
+	}
+	return switchoverStep{b}
+}
+
+func (s switchoverStep) performStep(ctx context.Context) error {
+	if s.step.Payload.Asked {
+		_, err := s.moveLeader(ctx, [][]regions.ReplicaID{s.step.Payload.Targets})
+		return err
+	}
+	preferred := s.run.Topology.Spec.PreferredLeaderRegions
+	if len(preferred) == 0 {
+		return nil
+	}
+	choice, err := s.moveLeader(ctx, leadership.Candidates(s.run.Topology, preferred...))
+	if fatal := cmp.Or(context.Cause(ctx), s.run.lock.checkNotLost()); fatal != nil {
+		return fatal
+	}
+	if err == nil && s.run.Topology.RegionOf(choice.Target.Cluster) != preferred[0] {
+		err = rejectionsError(choice)
+	}
+	if err != nil {
+		e := s.run.newStepEvent(EventNote, s.step, fmt.Sprintf("warning: could not move the leader to the preferred region %s: %v. "+
+			"Check `quorate status`, then run `quorate switchover %[1]s`", preferred[0], err))
+		e.Code = codeLeaderNotPreferred
+		s.run.emitEvent(e)
+	}
+	return nil
+}
+
+// codeLeaderNotPreferred is the Event.Code of that warning.
+const codeLeaderNotPreferred = "leader-not-preferred"
+
+func rejectionsError(choice leadership.Selection) error {
+	return errors.New(cmp.Or(summarisePending(lists.Map(choice.Rejected, leadership.Rejection.String)), "it has no replicas"))
+}
+
+// moveLeader transfers leadership to a candidate, unless one has it, and verifies the result.
+func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.ReplicaID) (choice leadership.Selection, err error) {
+	if err := s.requirePermit(ctx); err != nil { // before the selection, because the checks may wait
+		return choice, err
+	}
+	var seen clusterSnapshot
+	err = s.retryDuringElection(ctx, "a replica to report that it is the leader", func(ctx context.Context) bool {
+		seen = s.run.observeAll(ctx, s.run.activeClusters())
+		choice = s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), candidates)
+		return choice.HasLeader()
+	})
+	switch pause := s.run.describePause(seen); {
+	case err != nil:
+		return choice, err
+	case !choice.HasTarget():
+		return choice, rejectionsError(choice)
+	case choice.Target == choice.Leader:
+		s.emitNote(choice.Leader.String() + " is already the leader")
+		return choice, nil
+	case pause != "":
+		return choice, errors.New(pause)
+	}
+	transfer := leadershipTransfer{stepBase: s.stepBase, target: choice.Leader}
+	err = transfer.runTransferCommand(ctx, seen, choice.Target.String(), choice.Of(choice.Target).Member)
+	isLeading := func(ctx context.Context) bool { return s.isLeading(ctx, seen, choice.Target) }
+	if err != nil && !isLeading(ctx) { // the command may time out although leadership has moved
+		return choice, fmt.Errorf("cannot transfer leadership from %s to %s: %w", choice.Leader, choice.Target, err)
+	}
+	return choice, s.retryDuringElection(ctx, choice.Target.String()+" to become the leader and serve requests", isLeading)
+}
+
+// isLeading reports whether most replicas follow the target, and a read that needs a quorum succeeds on it.
+func (s switchoverStep) isLeading(ctx context.Context, seen clusterSnapshot, target regions.ReplicaID) bool {
+	if s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), nil).Leader != target {
+		return false
+	}
+	read := s.run.Profile.Hooks.Serves
+	if read == nil {
+		return true
+	}
+	out, err := s.databaseClient().runHook(ctx, target, *read)
+	return err == nil && out.ExitCode == 0
+}
+
+// retryDuringElection polls until the condition holds. It lets a slow evaluation finish, but starts none after leaderChangeTimeout.
+func (s switchoverStep) retryDuringElection(ctx context.Context, what string, holds func(context.Context) bool) error {
+	deadline := s.run.Now().Add(leaderChangeTimeout)
+	return s.waiter().pollUntil(ctx, waitSpec{
+		timeout: s.waitTimeout(), pollInterval: 4 * leaderPollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			switch {
+			case holds(ctx):
+				return nil, nil
+			case s.run.Now().After(deadline):
+				return nil, fmt.Errorf("timed out after %s waiting for %s", leaderChangeTimeout, what)
+			}
+			return []string{what}, nil
+		},
+	})
+}
+
+// recordLeaderRegionsStep stores spec.preferredLeaderRegions in every cluster.
+type recordLeaderRegionsStep struct{ stepBase }
+
+func (s recordLeaderRegionsStep) performStep(ctx context.Context) error {
+	preferred := s.run.Topology.Spec.PreferredLeaderRegions
+	if err := s.journalIntent(ctx, s.step.Summary, clusterSnapshot{}); err != nil {
+		return err
+	}
+	for _, cluster := range s.run.activeClusters() {
+		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+			r.LeaderRegions = preferred
+			return nil
+		})
+		if err != nil {
+			return fmt.Errorf("cannot record the preferred leader regions in %s: %w", cluster, err)
+		}
+	}
+	return nil
+}
