@@ -230,6 +230,11 @@ bench: needs-names needs-runc build sandbox-binaries container-binaries ## bench
 # Benchmark with the default garbage collector setting, as in production.
 bench microbench: export GOGC := 100
 
+.PHONY: bench-write-gap
+bench-write-gap: ## compare the write gaps of real etcd under `quorate restart` and `kubectl rollout restart` (needs root; 12 minutes)
+	@QUORATE_FIGURES=$(CURDIR)/bin/write-gap.md .ci/test-containers soak/write-gap -tags soak -count 1 -timeout 30m -run TestWriteGap
+	@cat bin/write-gap.md
+
 .PHONY: bench-build
 bench-build: ## time `make demo`, `make test` and .ci/run with cold and warm caches, and update docs/build-times.md: WHAT='demo test ci', FETCH=1 (takes hours)
 	go build -o $(BIN)/bench ./cmd/devtools/bench

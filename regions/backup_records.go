@@ -11,7 +11,7 @@ type BackupRecord struct {
 	At         time.Time `json:"at"`
 	Revision   int64     `json:"revision"`
 	DatabaseID string    `json:"databaseID"`
-	// ToFile is false for standard output, where quorate cannot tell whether the data was stored.
+	// ToFile is false for standard output, unless `quorate backup record` has confirmed that the data was stored.
 	ToFile bool `json:"toFile"`
 	// Quorum is set if the snapshot came from a voting member with a quorum.
 	Quorum bool `json:"quorum"`
@@ -38,6 +38,20 @@ func (all BackupRecords) With(b BackupRecord) BackupRecords {
 	return out[:min(len(out), maxRecordedBackups)]
 }
 
+// Merge is like With, but keeps later backups. Uploads can finish in another order than their snapshots were taken.
+func (all BackupRecords) Merge(b BackupRecord, now time.Time) BackupRecords {
+	out := all.With(b)
+	for _, other := range slices.Backward(all.ofDatabase(b.DatabaseID, now)) {
+		if other.At.After(b.At) {
+			out = out.With(other)
+		}
+	}
+	return out
+}
+
+// IsInFuture reports whether the backup is dated later than clock skew explains.
+func (b BackupRecord) IsInFuture(now time.Time) bool { return b.At.Sub(now) > maxBackupClockSkew }
+
 // MarshalJSON writes the versioned document.
 func (all BackupRecords) MarshalJSON() ([]byte, error) { return encodeVersionedList("backups", all) }
 
@@ -60,7 +74,7 @@ func RecordedBackups(states []ClusterState, databaseID string, now time.Time) Ba
 // ofDatabase returns the plausibly dated backups of one database.
 func (all BackupRecords) ofDatabase(id string, now time.Time) BackupRecords {
 	return slices.DeleteFunc(slices.Clone(all), func(b BackupRecord) bool {
-		return id == "" || b.DatabaseID != id || b.At.Sub(now) > maxBackupClockSkew
+		return id == "" || b.DatabaseID != id || b.IsInFuture(now)
 	})
 }
 

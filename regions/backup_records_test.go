@@ -61,3 +61,12 @@ func TestLatestQualifyingBackupNeedsMajority(t *testing.T) {
 		assert.Check(t, got.Equal(c.want), "%s: got %s, want %s", name, got, c.want)
 	}
 }
+
+func TestLateUploadKeepsNewerBackup(t *testing.T) {
+	t.Parallel()
+	now := backupAt(9).At
+	assert.DeepEqual(t, BackupRecords{backupAt(5)}.Merge(backupAt(4), now), BackupRecords{backupAt(5)})
+	assert.DeepEqual(t, BackupRecords{backupAt(5, backupToStdout), backupAt(3)}.Merge(backupAt(4), now),
+		BackupRecords{backupAt(5, backupToStdout), backupAt(4)})
+	assert.DeepEqual(t, BackupRecords{backupAt(10)}.Merge(backupAt(4), now), BackupRecords{backupAt(4)})
+}

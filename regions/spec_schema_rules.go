@@ -206,6 +206,7 @@ func dnsRules() map[string]func(*schemaNode) {
 
 func rolloutRules() map[string]func(*schemaNode) {
 	return map[string]func(*schemaNode){
+		"spec.preferredLeaderRegions": func(s *schemaNode) { s.UniqueItems = true },
 		"spec.rollout.order":          func(s *schemaNode) { s.UniqueItems = true },
 		"spec.rollout.maxUnavailable": func(s *schemaNode) { s.Minimum, s.Default = new(1), defaultMaxUnavailable },
 		"spec.rollout.canary.replicas": func(s *schemaNode) {

@@ -7,3 +7,6 @@ func SuggestName(name string, known []string) string { return didYouMeanHint(nam
 
 // ProfileNames returns the names of the built-in profiles.
 func ProfileNames() []string { return profiles.Names() }
+
+// ClosestName returns the known name that was most likely meant, or "".
+func ClosestName(name string, known []string) string { return closestMatch(name, known) }

@@ -43,6 +43,8 @@ const (
 	// Monitor reads no Secret and runs no command. MonitorExec supplements it with database queries.
 	Monitor     Mode = "monitor"
 	MonitorExec Mode = "monitor-exec"
+	// Logs reads the logs of all pods in the namespace. It works alone, and lets a failed run show them.
+	Logs Mode = "logs"
 	// Init reads whole clusters to generate a topology, so it does not depend on one.
 	Init Mode = "init"
 )
@@ -51,7 +53,7 @@ const (
 func Modes() []Mode {
 	return []Mode{
 		ReadOnly, Plan, Apply, Drill, Destroy, DestroyData, Volumes, Resize, Preflight, Probe, DNSServe, DNSSync, DNSVerify, DNSStub, SQL,
-		Backup, BackupVerify, Restore, ProfileTest, Monitor, MonitorExec, Init,
+		Backup, BackupVerify, Restore, ProfileTest, Monitor, MonitorExec, Logs, Init,
 	}
 }
 
@@ -111,7 +113,7 @@ type Requirement struct {
 func Requirements(mode Mode, s TargetCluster) []Requirement {
 	b := &requirementsBuilder{cluster: s}
 	if add, standalone := map[Mode]func(){
-		SQL: b.addDatabaseClient, Volumes: b.addVolumeRetention, Init: b.addDiscovery,
+		SQL: b.addDatabaseClient, Volumes: b.addVolumeRetention, Init: b.addDiscovery, Logs: b.addLogs,
 		Resize: b.addVolumeExpansion, ProfileTest: b.addProfileTest, Monitor: b.addMonitor, MonitorExec: b.addMonitorExec,
 	}[mode]; standalone {
 		add() // these modes do not need the reads below

@@ -27,6 +27,7 @@ func (b *requirementsBuilder) addProfileTest() {
 	add("to apply the scratch DNS server's Role", coreGroup, "serviceaccounts/token", "create")
 	add("to avoid volumes that share a directory with production", "storage.k8s.io", "storageclasses", "list")
 	add("to avoid existing PVs, and to delete the scratch PVs", coreGroup, "persistentvolumes", "get", "list", "patch")
+	b.addVerbs("to show the log of a failing container", true, coreGroup, "pods/log", "", "", "get")
 	for _, r := range [][2]string{
 		{coreGroup, "nodes"}, {coreGroup, "events"}, {coreGroup, "resourcequotas"}, {coreGroup, "limitranges"},
 	} {

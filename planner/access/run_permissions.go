@@ -59,6 +59,11 @@ func (b *requirementsBuilder) addCommonRunPermissions() {
 	b.addNamespaced("to update the state ConfigMap", coreGroup, "configmaps", stateName, "update")
 }
 
+func (b *requirementsBuilder) addLogs() {
+	b.addNamespaced("to find the replicas and DNS servers", coreGroup, "pods", "", "list")
+	b.addNamespaced("to read container logs", coreGroup, "pods/log", "", "get")
+}
+
 func (b *requirementsBuilder) addDatabaseClient() {
 	if b.cluster.NeedsProfileApproval {
 		b.addNamespaced("to check that the profile is approved", coreGroup, "configmaps", regions.StateConfigMapName(b.cluster.Deployment),

@@ -19,6 +19,7 @@ type StoppedError struct {
 	Err   error
 	Where []string // one status line per cluster
 	Next  string   // what to do next; if empty, the caller derives it from the kind of Err
+	Pods  []string // lines about the failing pods, which the caller may add
 }
 
 // Error returns only the cause. Report includes the cluster status.
@@ -28,7 +29,11 @@ func (s *StoppedError) Unwrap() error { return s.Err }
 
 // Report returns the cause and the status of every cluster, as human-readable lines.
 func (s *StoppedError) Report() string {
-	return strings.Join(append([]string{splitStepErrors(s.Err.Error(), s.Err), "cluster status:"}, s.Where...), "\n")
+	lines := append([]string{splitStepErrors(s.Err.Error(), s.Err), "cluster status:"}, s.Where...)
+	if len(s.Pods) > 0 {
+		lines = append(append(lines, "failing pods:"), s.Pods...)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // stepError is the error of a step that did not finish.

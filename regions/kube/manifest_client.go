@@ -127,6 +127,19 @@ func hasOnlyUnstructuredTypes(value any) bool {
 	return false
 }
 
+// ReadObject returns a live object as it is, including the values of a Secret. It returns nil if the object does not exist.
+func (o objectClient) ReadObject(ctx context.Context, ref regions.ObjectRef) (map[string]any, error) {
+	resolved, err := o.resolveRef(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	live, err := o.getLiveObject(ctx, resolved)
+	if live == nil {
+		return nil, err
+	}
+	return live.Object, nil
+}
+
 // getLiveObject returns nil if the object does not exist.
 func (o objectClient) getLiveObject(ctx context.Context, t resolvedObject) (*unstructured.Unstructured, error) {
 	var live *unstructured.Unstructured

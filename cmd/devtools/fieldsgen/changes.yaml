@@ -42,6 +42,7 @@ spec.dataChecks: {to: enabled, with: {spec.profile: etcd, spec.image: "quay.io/c
 spec.dataQuota:
   {to: 4Gi, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts, but: but not below the current data size}
 spec.nonVotingPools: {later: free, but: but only with `--allow-voting-change`}
+spec.preferredLeaderRegions: {to: [us-east1], with: {spec.profile: etcd, spec.image: "registry.example.com/etcd:v3.6.16"}, later: free}
 spec.scaleInProtection: {to: enabled, later: free}
 spec.membership: {to: dynamic, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
 spec.spread:

@@ -35,7 +35,7 @@ func layerRules() []layerRule {
 	}
 	running := append(slices.Clone(core), "planner/clock", "planner/journal", "planner/rollout", "planner/fleet", "planner/drill",
 		"planner/access", "planner/preflight")
-	all := append(slices.Clone(running), "atomicfile", "docs/schema", "cmd/internal/*", "regions/*", "kustomize/*", "dns/*")
+	all := append(slices.Clone(running), "atomicfile", "docs/*", "cmd/internal/*", "regions/*", "kustomize/*", "dns/*")
 	return []layerRule{
 		{"atomicfile", layerAdapter, nil},
 		{"internal/sampling", layerTestSupport, nil},
@@ -105,6 +105,7 @@ func layerRules() []layerRule {
 		{"planner/*", layerTestSupport, core},
 
 		{"docs/schema", layerPure, nil},
+		{"docs/reference", layerPure, nil},
 		{"cmd/quorate", layerCommand, []string{"cmd/internal/cli"}},
 		{"cmd/internal/architecture", layerTestSupport, nil},
 		{"cmd/devtools/*", layerTestSupport, []string{"..."}},
@@ -114,6 +115,8 @@ func layerRules() []layerRule {
 		{"cmd/internal/clusterdns", layerCommand, []string{"regions", "regions/kube", "dns", "dns/stub", "planner/preflight"}},
 		{"cmd/internal/drillprobe", layerCommand, append(slices.Clone(running), "dns/query", "cmd/internal/extcommand")},
 		{"cmd/internal/failure", layerCommand, nil},
+		{"cmd/internal/explain", layerCommand, []string{"docs/reference"}},
+		{"cmd/internal/podlogs", layerCommand, []string{"regions", "cmd/internal/failure"}},
 		{"cmd/internal/gitsync", layerCommand, []string{"regions"}},
 		{"cmd/internal/certissuer", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/failure")},
 		{"cmd/internal/podtools", layerCommand, []string{"atomicfile"}},
@@ -159,7 +162,7 @@ func restrictedLibraries() []restrictedLibrary {
 		{
 			"k8s.io/client-go", []string{
 				"regions/kube", "dns/*", "cmd/internal/cli", "cmd/internal/session", "cmd/internal/dnsservers", "cmd/internal/e2e/...",
-				"cmd/devtools/bench",
+				"cmd/devtools/bench", "cmd/internal/podlogs",
 			}, "only adapters talk to clusters",
 		},
 		{

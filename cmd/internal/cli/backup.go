@@ -14,8 +14,8 @@ import (
 type backupCmd struct{ *app }
 
 func backupCommand(a *app) *cobra.Command {
-	cmd := newGroupCommand("backup", "Create, verify and restore database snapshots",
-		backupCreateCommand(a), backupVerifyCommand(a), backupRestoreCommand(a))
+	cmd := newGroupCommand("backup", "Create, schedule, verify and restore database snapshots",
+		backupCreateCommand(a), backupVerifyCommand(a), backupRestoreCommand(a), backupScheduleCommand(a), backupRecordCommand(a))
 	cmd.SuggestFor = []string{"snapshot"}
 	return cmd
 }

@@ -16,6 +16,7 @@ import (
 
 func backupCreateCommand(a *app) *cobra.Command {
 	var from string
+	var request session.BackupRequest
 	cmd := &cobra.Command{
 		Use: "create FILE|-", SuggestFor: []string{"save", "take"},
 		Short: "Save a snapshot of the database to a file or standard output",
@@ -33,7 +34,9 @@ func backupCreateCommand(a *app) *cobra.Command {
 			"  quorate backup create - | gzip > ledger.db.gz",
 		Args: exactlyOneArg("one file name, or - for standard output"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var request session.BackupRequest
+			if cmd.Flags().Changed("receipt") && request.Receipt == "" { // an unset variable must not record a backup before its upload
+				return failure.WithHint(failure.InvalidInput(errors.New("--receipt is empty")), "pass a file name")
+			}
 			if cmd.Flags().Changed("from") {
 				ids, err := parseReplicaIDs("--from", []string{from})
 				if err != nil {
@@ -45,6 +48,9 @@ func backupCreateCommand(a *app) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "take the snapshot from the member `cluster/pod`")
+	cmd.Flags().StringVar(&request.PreferCluster, "prefer-cluster", "", "use a member in this `cluster` if one there has a quorum")
+	cmd.Flags().StringVar(&request.Receipt, "receipt", "", "do not record the backup yet, but write a `file` for \"quorate backup record\"")
+	cmd.MarkFlagsMutuallyExclusive("from", "prefer-cluster")
 	return cmd
 }
 

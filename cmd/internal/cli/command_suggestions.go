@@ -69,7 +69,6 @@ func commandAlternatives() map[string]string {
 			"replace CLUSTER/POD`",
 		"restore": "to restore an evacuated region, run `quorate region restore REGION`. To revert a change, run `quorate rollback`. To " +
 			"restore a snapshot, run `quorate backup restore FILE`",
-		"logs": "to show past runs, use `quorate history`; for the logs of a replica, use `kubectl logs`",
 		"rollout": "to roll out a change, run `quorate apply`. The equivalents of `kubectl rollout` are `quorate status`, `quorate " +
 			"history`, `quorate pause`, `quorate resume` and `quorate rollback`",
 	}

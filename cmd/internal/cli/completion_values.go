@@ -89,7 +89,7 @@ func (a shellCompleter) placeholderCompletion(placeholder, suffix string) cobra.
 	switch {
 	case word == "cluster/pod":
 		return a.completeReplicaArg
-	case word == "region|cluster/pod":
+	case includeRegions && strings.HasSuffix(word, "/pod"):
 		return func(cmd *cobra.Command, args []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			names, _ := a.regionOrClusterCompletion(true, false, "")(cmd, args, prefix)
 			replicas, directive := a.completeReplicaArg(cmd, args, prefix)

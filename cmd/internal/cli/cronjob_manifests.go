@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cronJobOptions holds the flags shared by `certs schedule` and `drill schedule`.
+// cronJobOptions holds the flags shared by the `schedule` commands.
 type cronJobOptions struct{ cron, timeZone, name, image, namespace string }
 
 // scheduledCommand is the quorate command that a CronJob runs.
@@ -24,6 +25,11 @@ type scheduledCommand struct {
 	name  string // names the ConfigMap volume and its mount path
 	args  []any
 	files map[string]any // by file name, including topology.yaml
+	// topologyPath, if set, is used instead of that file.
+	topologyPath string
+	// deadline and labels are optional.
+	deadline time.Duration
+	labels   map[string]any
 }
 
 func (s *cronJobOptions) addFlags(cmd *cobra.Command, name, namespace string) {
@@ -74,7 +80,12 @@ func (a *app) printCronJobManifests(run scheduledCommand, s cronJobOptions, head
 	fmt.Fprintf(&out, "# %s\n# The CronJob needs a Secret with a kubeconfig that can reach every cluster:\n", header)
 	fmt.Fprintf(&out, "#   kubectl -n %s create secret generic %s --from-file=config=KUBECONFIG\n", s.namespace, s.name)
 	fmt.Fprintf(&out, "# Applying this replaces an existing schedule with the same name; use --name to keep both.\n")
-	for i, object := range cronJobObjects(run, s) {
+	return a.printManifests(out.String(), cronJobObjects(run, s, cronJobPod(run, s)))
+}
+
+func (a *app) printManifests(header string, objects []map[string]any) error {
+	out := bytes.NewBufferString(header)
+	for i, object := range objects {
 		text, err := yaml.Marshal(object)
 		if err != nil {
 			return err
@@ -88,23 +99,21 @@ func (a *app) printCronJobManifests(run scheduledCommand, s cronJobOptions, head
 	return err
 }
 
-// cronJobObjects returns the Namespace, ConfigMap and CronJob. The pod meets the restricted Pod Security Standard and has no ServiceAccount
-// token.
-func cronJobObjects(run scheduledCommand, s cronJobOptions) []map[string]any {
+// cronJobPod returns a pod spec that meets the restricted Pod Security Standard and has no ServiceAccount token.
+func cronJobPod(run scheduledCommand, s cronJobOptions) map[string]any {
 	name, dir := s.name, "/"+run.name
-	meta := map[string]any{"name": name, "namespace": s.namespace}
 	mount := func(name, path string) map[string]any {
 		return map[string]any{"name": name, "mountPath": path, "readOnly": name != "state"}
 	}
-	pod := map[string]any{
+	return map[string]any{
 		"restartPolicy": "Never", "automountServiceAccountToken": false,
 		"securityContext": map[string]any{
 			"runAsNonRoot": true, "runAsUser": 65532, "fsGroup": 65532, "seccompProfile": map[string]any{"type": "RuntimeDefault"},
 		},
 		"containers": []any{map[string]any{
 			"name": "quorate", "image": s.image,
-			"args": append(slices.Clip(run.args), "--file", dir+"/topology.yaml", "--kubeconfig", "/kubeconfig/config",
-				"--state-dir", "/state"),
+			"args": append(slices.Clip(run.args), "--file", cmp.Or(run.topologyPath, dir+"/topology.yaml"),
+				"--kubeconfig", "/kubeconfig/config", "--state-dir", "/state"),
 			"resources": map[string]any{
 				"requests": map[string]any{"cpu": "100m", "memory": "128Mi"}, "limits": map[string]any{"memory": "512Mi"},
 			},
@@ -119,15 +128,24 @@ func cronJobObjects(run scheduledCommand, s cronJobOptions) []map[string]any {
 			map[string]any{"name": "state", "emptyDir": map[string]any{}},
 		},
 	}
-	job := map[string]any{
-		"schedule": s.cron, "concurrencyPolicy": "Forbid",
-		"jobTemplate": map[string]any{"spec": map[string]any{"backoffLimit": 0, "template": map[string]any{"spec": pod}}},
+}
+
+// cronJobObjects returns the Namespace, ConfigMap and CronJob.
+func cronJobObjects(run scheduledCommand, s cronJobOptions, pod map[string]any) []map[string]any {
+	namespace, meta := map[string]any{"name": s.namespace}, map[string]any{"name": s.name, "namespace": s.namespace}
+	attempt := map[string]any{"backoffLimit": 0, "template": map[string]any{"spec": pod}}
+	job := map[string]any{"schedule": s.cron, "concurrencyPolicy": "Forbid", "jobTemplate": map[string]any{"spec": attempt}}
+	if seconds := int64(run.deadline.Seconds()); seconds > 0 {
+		job["startingDeadlineSeconds"], attempt["activeDeadlineSeconds"] = seconds, seconds
+	}
+	if run.labels != nil {
+		namespace["labels"], meta["labels"] = run.labels, run.labels
 	}
 	if s.timeZone != "" {
 		job["timeZone"] = s.timeZone
 	}
 	return []map[string]any{
-		{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": s.namespace}},
+		{"apiVersion": "v1", "kind": "Namespace", "metadata": namespace},
 		{"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": run.files},
 		{"apiVersion": "batch/v1", "kind": "CronJob", "metadata": meta, "spec": job},
 	}

@@ -25,6 +25,7 @@ func rootCommandGroups() []commandGroup {
 		{"Basic Commands", []string{"init", "plan", "apply", "status"}},
 		{"Deployment Commands", []string{"validate", "preflight", "adopt", "scale", "restart", "switchover", "replace", "destroy"}},
 		{"Rollout Commands", []string{"history", "rollback", "pause", "resume", "approve", "finalize", "release"}},
+		{"Troubleshooting Commands", []string{"logs", "explain", "support-bundle"}},
 		{"Failure Testing and Recovery Commands", []string{"rehearse", "drill", "backup", "recover", "region", "lock", "unlock"}},
 		{"Database, Storage and Network Commands", []string{"sql", "profile", "volumes", "certs", "dns"}},
 		{"Integration Commands", []string{"monitor", "render", "rbac", "schema", "terraform"}},

@@ -29,8 +29,9 @@ func profileTestCommand(a *app) *cobra.Command {
 		Long: "Test the topology's profile against the real database, without touching the deployment.\n\n" +
 			"The command installs three replicas with your image, manifests and patches in a new namespace of one cluster, with " +
 			"their own name, DNS zone and CA. It runs the profile's commands, restarts, adds, removes and replaces replicas, and prints " +
-			"a table of results with each failed command and its output. Afterwards it deletes the namespace and its PVs, also after " +
-			"a failure or Ctrl-C.\n\nIt refuses manifests that refer to production names, Secrets or volumes, and blocks traffic that " +
+			"a table of results with each failed command and its output. Unless you pass --keep, it then deletes the namespace and " +
+			"its PVs, also after a failure or Ctrl-C.\n\n" +
+			"It refuses manifests that refer to production names, Secrets or volumes, and blocks traffic that " +
 			"leaves the namespace if the cluster enforces NetworkPolicies. It needs the permissions printed by " +
 			"`quorate rbac --mode profile-test`. It exits with code 1 if a check fails.",
 		Example: "  quorate profile test --dry-run\n  quorate profile test --cluster use1 --copy-secret registry\n" +
@@ -53,7 +54,9 @@ func profileTestCommand(a *app) *cobra.Command {
 	flags.BoolVar(&o.AllowEgress, "allow-egress", false, "let the scratch pods connect to addresses outside their namespace")
 	flags.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "maximum `duration` of each wait, such as for a pod to become ready")
 	flags.DurationVar(&o.GracePeriod, "grace-period", 20*time.Second, "`duration` for which a command may fail after the pods are ready")
-	flags.StringVar(&c.cleanUp, "clean-up", "", "only delete the scratch `namespace` and PVs of a test that was killed")
+	flags.BoolVar(&o.Keep, "keep", false, "keep the scratch namespace for inspection; delete it later with --clean-up")
+	flags.StringVar(&c.cleanUp, "clean-up", "", "only delete the scratch `namespace` and PVs of a test that was killed or kept")
+	cmd.MarkFlagsMutuallyExclusive("keep", "clean-up")
 	flags.BoolVar(&c.approval.dryRun, "dry-run", false, "show the commands and check the manifests without creating anything")
 	flags.BoolVar(&c.approval.autoApprove, "auto-approve", false, "skip the approval prompt")
 	return cmd
@@ -95,7 +98,7 @@ func (c *profileTestCmd) testProfile(ctx context.Context) error {
 	if failed := test.Report.Count(profiletest.Fail); failed > 0 {
 		err = errors.Join(err, failure.WithHint(fmt.Errorf("%d of %d checks failed", failed, len(test.Report.Checks)),
 			"correct the profile, the image or the manifests, then re-run the command. If the database only needs more time, raise "+
-				"--grace-period or --timeout"))
+				"--grace-period or --timeout. To inspect the pods afterwards, pass --keep"))
 	}
 	return errors.Join(err, c.printReport(test.Report))
 }

@@ -42,6 +42,7 @@ func rbacCommand(a *app) *cobra.Command {
 			"    sql           sql\n    init          init (needs no topology; the same for every cluster)\n" +
 			"    monitor       monitor (reads no Secrets and runs no commands)\n" +
 			"    monitor-exec  monitor --query-database, in addition to monitor\n" +
+			"    logs          logs, and the log lines of failed runs and bundles\n" +
 			"    backup        backup create\n    backup-verify backup verify (cluster-wide, because it creates a namespace)\n" +
 			"    profile-test  profile test (cluster-wide, including all Secrets)\n" +
 			"    restore       backup restore, recover (includes the modes apply and volumes)\n\n" +

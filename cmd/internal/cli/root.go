@@ -85,7 +85,8 @@ func (a *app) rootCommand() *cobra.Command {
 		completionCommand(a), manCommand(), schemaCommand(a), rbacCommand(a), preflightCommand(a), probeCommand(a), rehearseCommand(a),
 		certsCommand(a), historyCommand(a), rollbackCommand(a), drillCommand(a), regionCommand(a), destroyCommand(a), terraformCommand(a),
 		sqlCommand(a), volumesCommand(a), profileCommand(a),
-		backupCommand(a), recoverCommand(a), monitorCommand(a), switchoverCommand(a),
+		backupCommand(a), recoverCommand(a), monitorCommand(a), switchoverCommand(a), logsCommand(a), supportBundleCommand(a),
+		explainCommand(a),
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples
 	addFlagAliases(root)
@@ -122,6 +123,9 @@ func (a *app) loadSettings(cmd *cobra.Command) error {
 	}
 	a.log = slog.New(a.newLogHandler(cmd, level))
 	a.session = a.newSession(cmd.CommandPath())
+	if a.errScreen != nil {
+		a.session.Terminal = a.err
+	}
 	a.session.AlsoRead = a.extraReadableDirs(cmd.Flags())
 	a.session.PlanOptions.AssumeSafe = assumedSafeChecks(cmd)
 	return a.beginReport(cmd)

@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -74,6 +75,7 @@ spec:
   image: gcr.io/etcd-development/etcd:v3.7.3
   storage: {size: 10Gi, className: fast}
   dns: {zone: db.example.com}
+  preferredLeaderRegions: [region-c]
   regions:
     - {name: region-a, clusters: [{name: a, replicas: 1}]}
     - {name: region-b, clusters: [{name: b, replicas: 1}]}
@@ -88,6 +90,9 @@ spec:
 	})
 	status, first := view.NewStatus(topology, observed, sampleTime()), regions.ReplicaID{Cluster: "a", Pool: "db"}
 	status.CanRebuild, status.HasHealthCheck = true, true
+	status.AddLeadership(leadership.Status{Leader: first, LagUnit: "entries", Replicas: []leadership.Replica{
+		{Report: leadership.Report{ID: first}, Role: leadership.Leader, Lag: new(int64(0))},
+	}}, nil)
 	status.DiskUsage = &diskusage.Report{
 		Disks: []diskusage.ReplicaUsage{
 			{ID: first, Used: 70, Capacity: 100}, {ID: first, Used: 60, Capacity: 100}, {ID: first, PVC: "data-db-0", Used: 5, Capacity: 9},

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
@@ -45,6 +46,8 @@ type checker struct {
 	grace, timeout time.Duration
 	now            func() time.Time
 	onResult       func(Result)
+	// findFailures describes the failing pods. It may be nil.
+	findFailures func(Result) []podlogs.Failure
 
 	results []Result
 	// blocker is the failed check after which the database is in an unknown state.
@@ -122,6 +125,9 @@ func (c *checker) runCheck(ctx context.Context, next check) { c.addResult(next, 
 func (c *checker) addResult(of check, result Result) {
 	if result.Verdict == Fail && of.blocking && c.blocker == "" {
 		c.blocker = of.name
+	}
+	if result.Verdict == Fail && c.findFailures != nil && !slices.ContainsFunc(c.results, func(r Result) bool { return len(r.Pods) > 0 }) {
+		result.Pods = c.findFailures(result)
 	}
 	c.results = append(c.results, result)
 	c.onResult(result)

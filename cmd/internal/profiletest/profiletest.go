@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
@@ -43,6 +44,8 @@ type Options struct {
 	DNSImage, ForwarderImage string
 	// AllowEgress omits the NetworkPolicy that confines the pods to the scratch namespace.
 	AllowEgress bool
+	// Keep leaves the scratch deployment in place.
+	Keep bool
 	// Timeout limits each wait of a run. GracePeriod is how long a command may fail after all replicas are ready.
 	Timeout, GracePeriod time.Duration
 }
@@ -120,7 +123,7 @@ func (t *Test) RefusalError() error {
 func (t *Test) Run(ctx context.Context, onResult func(Result)) (err error) {
 	scratch := *t.session
 	scratch.Narration, scratch.Interrupts, scratch.Notify = io.Discard, &session.InterruptDispatcher{}, session.NotifyConfig{}
-	scratch.PlanOptions = planner.Input{}
+	scratch.PlanOptions, scratch.Terminal = planner.Input{}, nil
 	w, err := scratch.ConnectToScratch(t.preview)
 	if err != nil {
 		return err
@@ -139,6 +142,10 @@ func (t *Test) Run(ctx context.Context, onResult func(Result)) (err error) {
 	fmt.Fprintf(t.session.Narration, "creating namespace %s in %s; if this process is killed, run `%s`\n", namespace.Name,
 		t.spec.cluster.Name, cleanUpCommand(t.session, t.spec.cluster.Name, namespace.Name))
 	defer func() {
+		if t.spec.options.Keep && len(t.Report.Checks) > 0 {
+			t.reportKeptNamespace()
+			return
+		}
 		cleanUpErr := deleteNamespace(ctx, t.session, t.spec.cluster.Name, client, namespace)
 		t.Report.CleanedUp, err = cleanUpErr == nil, errors.Join(err, cleanUpErr)
 	}()
@@ -154,6 +161,12 @@ func (t *Test) Run(ctx context.Context, onResult func(Result)) (err error) {
 	defer target.clusters.CloseTunnels()
 	t.runChecks(ctx, target, onResult)
 	return context.Cause(ctx)
+}
+
+func (t *Test) reportKeptNamespace() {
+	fmt.Fprintf(t.session.Narration, "keeping namespace %s, with its volumes and any copied Secrets\n  inspect it: kubectl --context %s "+
+		"-n %[1]s get pods\n  delete it:  %[3]s\n", t.spec.name, planner.ShellQuote(t.spec.cluster.Context),
+		cleanUpCommand(t.session, t.spec.cluster.Name, t.spec.name))
 }
 
 // checkStorage refuses StorageClasses that could give a scratch PVC existing data.
@@ -260,6 +273,12 @@ func (t *Test) runChecks(ctx context.Context, target *scratchDeployment, onResul
 	}
 	if d.Topology.Spec.Base != "" {
 		c.pool = t.spec.scaledPool()
+	}
+	c.findFailures = func(r Result) []podlogs.Failure {
+		since := c.now().Add(-time.Duration(r.DurationSeconds * float64(time.Second)))
+		failures := podlogs.FindFailures(ctx, target.clusters.LogSources(target.cluster), since, r.Message)
+		podlogs.WriteTails(ctx, t.session.Terminal, failures)
+		return lists.Map(failures, func(f podlogs.Failure) podlogs.Failure { f.LogsCommand = ""; return f }) // it would read production
 	}
 	c.initMonitor()
 	target.intercept = c.monitor.intercept

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -54,6 +55,8 @@ type Result struct {
 	DurationSeconds float64 `json:"duration_seconds"`
 	// Command is the command that caused a failure, if any.
 	Command *Execution `json:"command,omitempty"`
+	// Pods is set for the first failed check during which pods were failing.
+	Pods []podlogs.Failure `json:"failing_pods,omitempty"`
 }
 
 // Execution is one run of a profile's command. Its texts are untrusted.

@@ -34,6 +34,10 @@ const backupQueryTimeout = 30 * time.Second
 type BackupRequest struct {
 	// From is the member to back up. If it is zero, CreateBackup chooses one.
 	From regions.ReplicaID
+	// PreferCluster is tried first, if it is set.
+	PreferCluster string
+	// Receipt, if set, is a file to write instead of recording the backup (see RecordBackup).
+	Receipt string
 	// Path is the file to write. If it is empty, the snapshot is written to Stream.
 	Path   string
 	Stream io.Writer
@@ -73,9 +77,16 @@ func (s *Session) printProgress(line string) { fmt.Fprintln(s.Narration, line) }
 // CreateBackup saves a snapshot of one member, and records it in the reachable clusters. It needs neither the lock nor a quorum.
 func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (BackupResult, error) {
 	warnings := &warningList{out: s.Narration}
-	w, observed, err := s.observeForSnapshots(ctx, func(kustomize.Profile) error { return checkSnapshotPath(request.Path) })
+	w, observed, err := s.observeForSnapshots(ctx, func(kustomize.Profile) error {
+		return cmp.Or(checkSnapshotPath(request.Path), checkReceiptPath(ctx, request))
+	})
 	if err != nil {
 		return BackupResult{}, err
+	}
+	if at := slices.IndexFunc(observed, func(o planner.Observation) bool { return o.Cluster == request.PreferCluster }); at >= 0 {
+		observed = slices.Concat(observed[at:], observed[:at])
+	} else if request.PreferCluster != "" {
+		warnings.add("ignoring --prefer-cluster, because " + regions.SafeValue(request.PreferCluster) + " is not a cluster of the deployment")
 	}
 	started := w.Now()
 	candidates, source, err := w.chooseBackupSource(ctx, observed, request.From, warnings)
@@ -95,23 +106,26 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 		At: started.UTC().Truncate(time.Second), Revision: result.Snapshot.Revision, DatabaseID: source.DatabaseID,
 		ToFile: request.Path != "", Quorum: source.Serves,
 	}
-	if source.IsAuthoritative {
+	if request.Receipt != "" {
+		err = writeReceipt(request.Receipt, result.Deployment, result.Record, source.IsAuthoritative)
+	} else if source.IsAuthoritative {
 		w.recordBackup(ctx, candidates, &result, warnings)
 	}
 	result.Warnings = warnings.lines
-	return result, nil
+	return result, err
 }
 
 // SaveSnapshot saves a snapshot of one running replica to a file, and records nothing. The replica's cluster need not be in the topology.
 func (s *Session) SaveSnapshot(ctx context.Context, w *Clusters, from regions.ReplicaID, path string) error {
-	if err := cmp.Or(requireSnapshotSupport(w.Topology, w.Profile), checkSnapshotPath(path)); err != nil {
+	if err := cmp.Or(RequireSnapshotSupport(w.Topology, w.Profile), checkSnapshotPath(path)); err != nil {
 		return err
 	}
 	_, err := s.writeSnapshotFile(ctx, w, from, path, &warningList{out: s.Narration})
 	return err
 }
 
-func requireSnapshotSupport(t *regions.Topology, p kustomize.Profile) error {
+// RequireSnapshotSupport fails unless the profile has snapshot commands and the topology has a helper image.
+func RequireSnapshotSupport(t *regions.Topology, p kustomize.Profile) error {
 	if err := snapshotfile.RequireSupport(p); err != nil || t.HelperImage() != "" {
 		return err
 	}
@@ -126,7 +140,7 @@ func (s *Session) observeForSnapshots(ctx context.Context, check func(kustomize.
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := requireSnapshotSupport(d.Topology, d.Profile); err != nil {
+	if err := RequireSnapshotSupport(d.Topology, d.Profile); err != nil {
 		return nil, nil, err
 	}
 	if err := check(d.Profile); err != nil {
@@ -297,7 +311,7 @@ func (w *Clusters) recordBackup(ctx context.Context, candidates safety.BackupCan
 				if !r.Exists {
 					return errors.New("the cluster has no state ConfigMap")
 				}
-				r.Backups = r.Backups.With(record)
+				r.Backups = r.Backups.Merge(record, w.Now())
 				return nil
 			})
 		})
@@ -308,7 +322,7 @@ func (w *Clusters) recordBackup(ctx context.Context, candidates safety.BackupCan
 			warnings.add(fmt.Sprintf("could not record this backup in %s: %v", states[i].Cluster, err))
 			continue
 		}
-		states[i].Record.Backups = states[i].Record.Backups.With(record)
+		states[i].Record.Backups = states[i].Record.Backups.Merge(record, w.Now())
 		result.RecordedIn = append(result.RecordedIn, states[i].Cluster)
 	}
 	if rollout := w.Topology.Spec.Rollout; record.Qualifies() && len(rollout.BackupCommand) == 0 {

@@ -90,3 +90,24 @@ func TestFailedSnapshotKeepsExistingFile(t *testing.T) {
 	entries, _ := os.ReadDir(filepath.Dir(path))
 	assert.Check(t, string(content) == "previous" && len(entries) == 1, "%q, %v", content, entries)
 }
+
+func TestReceiptCountsOnlyForItsDatabase(t *testing.T) {
+	t.Parallel()
+	file, taken := filepath.Join(t.TempDir(), "receipt"), time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	assert.NilError(t, writeReceipt(file, "ledger", regions.BackupRecord{At: taken, Revision: 7, DatabaseID: "42", Quorum: true}, true))
+	data, err := os.ReadFile(file)
+	assert.NilError(t, err)
+	assert.Equal(t, string(data), `{"format_version":"1.0","deployment":"ledger","time":"2030-01-02T03:04:05Z","revision":7,`+
+		`"database_id":"42","quorum":true,"recordable":true}`+"\n")
+	receipt, err := readReceipt(t.Context(), file)
+	assert.NilError(t, err)
+	record, err := receipt.toRecord("ledger", "42", taken.Add(time.Hour))
+	assert.Assert(t, err == nil && record.At.Equal(taken) && record.Qualifies())
+
+	isRefused := func(_ regions.BackupRecord, err error) bool { return errors.As(err, new(failure.UnsafePlanError)) }
+	assert.Check(t, isRefused(receipt.toRecord("other", "42", taken)))
+	assert.Check(t, isRefused(receipt.toRecord("ledger", "43", taken)))
+	assert.Check(t, isRefused(receipt.toRecord("ledger", "42", taken.Add(-time.Hour))))
+	receipt.Recordable = new(false)
+	assert.Check(t, isRefused(receipt.toRecord("ledger", "42", taken)))
+}

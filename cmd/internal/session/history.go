@@ -26,6 +26,11 @@ func (s *Session) ReadHistory(ctx context.Context) (History, error) {
 	if err != nil {
 		return History{}, err
 	}
+	return s.HistoryOf(w, observed)
+}
+
+// HistoryOf is ReadHistory for clusters that are already observed.
+func (s *Session) HistoryOf(w *Clusters, observed []planner.Observation) (_ History, err error) {
 	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return History{}, err
 	}

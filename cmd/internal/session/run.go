@@ -70,6 +70,8 @@ func (s *Session) RunPlan(
 		return err
 	}
 	defer func() { err = errors.Join(err, unlockLiveness()) }()
+	began := s.Now()
+	defer func() { s.explainFailedRun(ctx, w.LogSources(plan.ReachableClusters()...), began, err) }() // once the listener is closed
 	listener := newListener(fmt.Sprintf("run %s; journal %s\n%s\n%s", run, file.Name(), where, publishNote))
 	defer listener.Close()
 	ports, notifications := w.enginePorts(dnsServer, leaseOptions{

@@ -28,6 +28,8 @@ type Session struct {
 	Random     io.Reader
 	Interrupts *InterruptDispatcher
 	Notify     NotifyConfig
+	// Terminal is standard error if that is a terminal, and otherwise nil. Only it receives the logs of failing containers.
+	Terminal io.Writer
 	// DryRun makes Pause, Approve and Unlock report what they would write, without writing.
 	DryRun bool
 	// Monitor is set only by `quorate monitor`.

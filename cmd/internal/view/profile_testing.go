@@ -93,6 +93,9 @@ func (s Style) writeFailedCheck(w io.Writer, c profiletest.Result) {
 	for line := range strings.Lines(c.Message) {
 		s.writeWrapped(w, "  "+strings.TrimRight(line, "\n"), 4)
 	}
+	for _, pod := range c.Pods {
+		WriteWrappedLines(w, s, strings.Join(pod.Lines(), "\n"))
+	}
 	e := c.Command
 	if e == nil {
 		return

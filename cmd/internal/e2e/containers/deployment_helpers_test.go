@@ -61,6 +61,8 @@ type topologySettings struct {
 	PodSecurity     string // empty: pods run as the image's user
 	Secure          bool   // quorate issues certificates, and all connections use them
 	Optional        bool   // members have certificates but do not require them
+	LeaderRegion    string // empty: no preference
+	Patch           string // one more JSON patch operation on the StatefulSet
 	Soak, Canary    string
 	Timeout         string // empty: 5m
 	Guarded         bool   // a NetworkPolicy admits only labelled clients and monitoring
@@ -93,6 +95,9 @@ spec:
   membership: dynamic
 {{- end}}
   storage: {size: {{or .Storage "1Gi"}}, className: {{.Class}}}
+{{- with .LeaderRegion}}
+  preferredLeaderRegions: [{{.}}]
+{{- end}}
 {{- with .DataQuota}}
   dataQuota: {{.}}
 {{- end}}
@@ -120,6 +125,9 @@ spec:
         - {op: replace, path: /spec/template/spec/containers/0/lifecycle/preStop/sleep/seconds, value: 1}
         - {op: replace, path: /spec/template/spec/containers/0/startupProbe/periodSeconds, value: 1}
         - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/periodSeconds, value: 1}
+{{- with .Patch}}
+        - {{.}}
+{{- end}}
   resources: {requests: {cpu: {{.CPU}}, memory: 256Mi}, limits: {memory: {{or .Memory "256Mi" -}} }}
   survive: {failure: {{.Survives}}{{if .Crowded}}, whileUpdating: none{{end}}}
 {{- if .Optional}}

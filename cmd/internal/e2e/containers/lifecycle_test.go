@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gotest.tools/v3/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
@@ -22,6 +23,7 @@ func TestLifecycle(t *testing.T) {
 	d := newEtcdDeployment(t, "ledger", 11)
 	d.writeTopology(func(s *topologySettings) {
 		s.Class, s.Crowded, s.Static = localStorageClass, true, variants.All
+		s.LeaderRegion, s.Patch = "ap-south", plantedVariable
 		if !variants.All {
 			s.Secure, s.PodSecurity = true, "restricted"
 		}
@@ -40,7 +42,10 @@ func TestLifecycle(t *testing.T) {
 		d.checkClientPutAndGet()
 		d.checkMigrationToTLS(c)
 	}
+	d.checkSwitchover(c)
 	d.checkUpgradeWithRegionOutage(c)
+	assert.Equal(t, d.leaderCluster(), "ap1")
+	d.checkSupportBundle()
 	d.checkTLSIsRequired()
 	d.checkClientPutAndGet()
 	d.checkCertReissueWithoutRestart()
@@ -52,7 +57,8 @@ func TestLifecycle(t *testing.T) {
 	}
 	c.beginPhase("after it")
 	c.waitForWrites(100)
-	assertNoWriteLossOrStall(t, c.stopAndCollectResults(), append([]string{"upgrade", "the upgrade goes on"}, membershipChangePhases...)...)
+	assertNoWriteLossOrStall(t, c.stopAndCollectResults(),
+		append([]string{"switchover", "upgrade", "the upgrade goes on"}, membershipChangePhases...)...)
 	d.checkNoSecondBootstrap()
 }
 

@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
 )
 
@@ -24,10 +25,12 @@ const (
 	exitRefused      = 12
 )
 
-// statusDocument is the part of `quorate status --output json` that the restore tests read.
+// statusDocument is the part of `quorate status --output json` that the tests read.
 type statusDocument struct {
-	State   string
-	Restore struct {
+	State      string
+	Leadership view.LeadershipStatus
+	LastBackup *view.BackupStatus `json:"last_backup"`
+	Restore    struct {
 		Revision      int64
 		Keys          int
 		StartRevision int64 `json:"start_revision"`

@@ -17,6 +17,7 @@ type workloadClient struct {
 	*etcdDeployment
 	dir     string // holds its certificates and log
 	starts  int
+	flags   []string // of `sandbox witness write`
 	process *subprocess.Process
 }
 
@@ -32,12 +33,12 @@ type phaseResult struct {
 }
 
 // startWorkload starts a client and its own DNS server, both outside the clusters.
-func (d *etcdDeployment) startWorkload() *workloadClient {
+func (d *etcdDeployment) startWorkload(flags ...string) *workloadClient {
 	d.t.Helper()
 	dnsServer := d.sandbox.startOnExternalHost(d.t, "client", append([]string{binaryPaths.quorate}, d.quorateArgs("dns", "serve",
 		"--listen", "127.0.0.1:53")...)...)
 	dnsServer.WaitForOutput(d.t, "", d.settings.Name+".db.example.com. at ")
-	c := &workloadClient{etcdDeployment: d}
+	c := &workloadClient{etcdDeployment: d, flags: flags}
 	c.startProcess()
 	d.t.Cleanup(func() {
 		for _, p := range []*subprocess.Process{c.process, dnsServer} {
@@ -70,7 +71,7 @@ func (c *workloadClient) startProcess() {
 		c.expectExit(0, "certs", "client", "witness", "--output-dir", c.dir)
 		argv = append(argv, "--certificates", c.dir)
 	}
-	c.process = c.sandbox.startOnExternalHost(c.t, "client", argv...)
+	c.process = c.sandbox.startOnExternalHost(c.t, "client", append(argv, c.flags...)...)
 }
 
 func (c *workloadClient) logPath() string { return filepath.Join(c.dir, "client.jsonl") }

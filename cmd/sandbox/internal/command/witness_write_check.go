@@ -46,6 +46,7 @@ func (a writeCheckCommands) newWriteLoopCommand() *cobra.Command {
 	cmd.Flags().StringSliceVar(&w.Endpoints, "endpoints", nil, "client `URLs` of the etcd members, using their DNS names")
 	cmd.Flags().StringVar(&server, "dns", "", "DNS server to query, as `host:port` (default: from /etc/resolv.conf)")
 	cmd.Flags().DurationVar(&w.WriteInterval, "pause", 20*time.Millisecond, "delay between writes")
+	cmd.Flags().BoolVar(&w.RoundRobin, "round-robin", false, "use all connected members in turn, instead of one until a request fails")
 	cmd.Flags().StringVar(&w.CertDir, "certificates", "", "`directory` containing ca.crt, client.witness.crt and "+
 		"client.witness.key, if etcd requires TLS")
 	cmd.Flags().StringVar(&file, "log", "witness.jsonl", "file to log every operation to")

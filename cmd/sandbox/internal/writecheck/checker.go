@@ -36,6 +36,9 @@ type Checker struct {
 	Now           func() time.Time
 	// CertDir contains ca.crt, client.witness.crt and client.witness.key. If it is empty, TLS is not used.
 	CertDir string
+	// RoundRobin gives all endpoints to one etcd client, which skips a member that it is not connected to. Otherwise a request to a
+	// stopped member waits for requestTimeout.
+	RoundRobin bool
 
 	clients       []*clientv3.Client
 	currentClient int
@@ -54,9 +57,12 @@ func (c *Checker) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if c.RoundRobin {
+		c.Endpoints = []string{strings.Join(c.Endpoints, ",")}
+	}
 	for _, endpoint := range c.Endpoints {
 		client, err := clientv3.New(clientv3.Config{
-			Endpoints: []string{endpoint}, DialTimeout: requestTimeout, Logger: zap.NewNop(), TLS: tlsConfig,
+			Endpoints: strings.Split(endpoint, ","), DialTimeout: requestTimeout, Logger: zap.NewNop(), TLS: tlsConfig,
 		})
 		if err != nil {
 			return fmt.Errorf("create an etcd client for %s: %w", endpoint, err)

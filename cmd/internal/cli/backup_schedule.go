@@ -1,0 +1,150 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-multierror"
+	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/uploader"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// backupClusterLabel selects one cluster's objects in the output of `quorate backup schedule`.
+const backupClusterLabel = "quorate.dev/backup-cluster"
+
+type backupScheduleCmd struct {
+	*app
+	cronJobOptions
+	uploaderFile, imageTopology string
+	clusters                    []string
+	deadline                    time.Duration
+}
+
+func backupScheduleCommand(a *app) *cobra.Command {
+	c := &backupScheduleCmd{app: a}
+	cmd := &cobra.Command{
+		Use:   "schedule",
+		Short: "Print CronJobs that create and upload backups in two regions",
+		Long: "Print a CronJob for each of two regions, so that backups continue if one region is lost. No cluster is contacted. The " +
+			"output starts with the commands that apply it.\n\n" +
+			"Each Job saves a snapshot, runs your uploader container, and records the backup only if that container exits with code 0. " +
+			"The uploader gets the snapshot's path in QUORATE_BACKUP_FILE and a unique object name in QUORATE_BACKUP_NAME, but no " +
+			"cluster credentials. docs/guides/backups.md has an example for rclone.\n\n" +
+			"quorate's containers use a kubeconfig from a Secret. Its users need the permissions printed by `quorate rbac --mode backup`.",
+		Example: "  quorate backup schedule --cron @hourly --uploader rclone.yaml > backup.yaml",
+		Args:    noArguments,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.printSchedule(cmd.Context()) },
+	}
+	c.addFlags(cmd, "quorate-backup-DEPLOYMENT", "quorate-backup")
+	flags := cmd.Flags()
+	flags.Lookup("image").Usage = "`image` of this quorate version (default: the topology's helper image)"
+	flags.StringVar(&c.uploaderFile, "uploader", "", "YAML `file` with a pod spec whose only container stores the snapshot (required)")
+	flags.StringArrayVar(&c.clusters, "cluster", nil, "print a CronJob for this `cluster` (repeatable; default: one in each of the "+
+		"first two regions)")
+	flags.DurationVar(&c.deadline, "deadline", time.Hour, "`duration` after which an unfinished Job fails")
+	flags.StringVar(&c.imageTopology, "topology-in-image", "", "absolute `path` of the topology file inside --image; required with spec.base")
+	return cmd
+}
+
+func (c *backupScheduleCmd) printSchedule(ctx context.Context) error {
+	d, err := c.session.LoadDeployment(ctx)
+	if err != nil {
+		return err
+	}
+	t := d.Topology
+	if err := cmp.Or(session.RequireSnapshotSupport(t, d.Profile), c.completeOptions(t)); err != nil {
+		return err
+	}
+	spec, err := c.readUploader(ctx)
+	if err != nil {
+		return err
+	}
+	// A backup derives its helper pod from a running replica, so it needs no patches, which may contain Secrets or name local files.
+	topology, err := regions.CanonicalYAML(t.WithCustomizations("", nil))
+	if err != nil {
+		return err
+	}
+	run := scheduledCommand{name: "topology", files: map[string]any{"topology.yaml": string(topology)}, topologyPath: c.imageTopology}
+	var objects []map[string]any
+	for _, cluster := range c.clusters {
+		const receipt = "/state/receipt.json"
+		pod, err := spec.BuildPod(cronJobPod(run, c.cronJobOptions), cluster,
+			[]string{"backup", "create", uploader.SnapshotPath, "--receipt", receipt, "--prefer-cluster", cluster},
+			[]string{"backup", "record", receipt})
+		if err != nil {
+			return err
+		}
+		run.deadline, run.labels = c.deadline, map[string]any{backupClusterLabel: cluster}
+		objects = append(objects, cronJobObjects(run, c.cronJobOptions, pod)...)
+	}
+	return c.printManifests(c.header(t), objects)
+}
+
+// completeOptions sets the defaults that depend on the topology, and validates the flags.
+func (c *backupScheduleCmd) completeOptions(t *regions.Topology) error {
+	if t.Spec.Base != "" && (c.imageTopology == "" || c.image == "") {
+		return failure.WithHint(failure.InvalidInput(errors.New("a ConfigMap cannot store the directory in spec.base")),
+			"build an image from quorate's that contains the topology file and its directories, and pass --image and --topology-in-image")
+	}
+	c.name, c.image = cmp.Or(c.name, "quorate-backup-"+t.Metadata.Name), cmp.Or(c.image, t.HelperImage())
+	problems := multierror.Append(nil, c.validate())
+	if c.uploaderFile == "" {
+		problems = multierror.Append(problems, errors.New("--uploader is required; docs/guides/backups.md has an example"))
+	}
+	if c.deadline < time.Minute {
+		problems = multierror.Append(problems, errors.New("--deadline must be at least 1m"))
+	}
+	for _, name := range lists.Difference(c.clusters, regions.ClusterNames(t)) {
+		problems = multierror.Append(problems, fmt.Errorf("--cluster %q is not in the topology: %s", name,
+			regions.SuggestName(name, regions.ClusterNames(t))))
+	}
+	if err := problems.ErrorOrNil(); err != nil {
+		return failure.InvalidInput(err)
+	}
+	if c.clusters = lists.SortedUnique(c.clusters); len(c.clusters) == 0 {
+		c.clusters = lists.Map(t.Spec.Regions[:min(2, len(t.Spec.Regions))], func(r regions.Region) string { return r.Clusters[0].Name })
+	}
+	if covered := lists.SortedUnique(lists.Map(c.clusters, t.RegionOf)); len(covered) == 1 {
+		fmt.Fprintf(c.err, "note: backups stop if region %s is lost, unless another region has a schedule too\n", covered[0])
+	}
+	return nil
+}
+
+func (c *backupScheduleCmd) readUploader(ctx context.Context) (spec uploader.Spec, err error) {
+	data, err := session.ReadFile(ctx, c.uploaderFile, c.session.AlsoRead...)
+	if data = regions.ToUTF8(data); err == nil {
+		if spec, err = uploader.Parse(data, c.name); err == nil {
+			warnInvisibleCharacter(c.err, c.uploaderFile, data)
+			return spec, nil
+		}
+		if !hasErrorType[yamlalias.LimitError](err) {
+			err = explainYAMLError(err, data)
+		}
+	}
+	return spec, failure.WithHint(failure.InvalidInput(fmt.Errorf("--uploader %s: %w", c.uploaderFile, err)),
+		"correct the file; see docs/guides/backups.md#schedule-backups")
+}
+
+func (c *backupScheduleCmd) header(t *regions.Topology) string {
+	var out strings.Builder
+	out.WriteString("# Save this output as backup.yaml, and run the commands below. KUBECONFIG is a file that can reach every cluster.\n" +
+		"# Also create the uploader's Secrets in that namespace. Regenerate and re-apply the output when the topology changes.\n")
+	for _, name := range c.clusters {
+		cluster, _ := t.ClusterByName(name)
+		kubectl := "#   kubectl --context " + regions.SafeLine(planner.ShellQuote(cluster.Context))
+		fmt.Fprintf(&out, "%s apply -f backup.yaml -l %s=%s\n", kubectl, backupClusterLabel, name)
+		fmt.Fprintf(&out, "%s -n %s create secret generic %s --from-file=config=KUBECONFIG\n", kubectl, c.namespace, c.name)
+	}
+	return out.String()
+}

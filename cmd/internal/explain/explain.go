@@ -1,0 +1,173 @@
+// Package explain looks up codes and topology fields in the tables of the reference pages.
+package explain
+
+import (
+	"cmp"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/docs/reference"
+	"quorate.dev/quorate/internal/lists"
+)
+
+const (
+	directory = "docs/reference"
+	kindField = "field"
+)
+
+// Entry is one row of a table.
+type Entry struct {
+	// Name is a code, or the full path of a field.
+	Name string `json:"name"`
+	Kind string `json:"kind"`
+	// Details are the other columns, as plain text.
+	Details []Detail `json:"details"`
+	// Fields are the keys inside a field that is an object, or a list of objects.
+	Fields []string `json:"fields,omitempty"`
+	Source string   `json:"source"`
+
+	section string // the path of the section that describes Fields
+}
+
+// Detail is one cell and the header of its column.
+type Detail struct {
+	Label string `json:"label"`
+	Text  string `json:"text"`
+}
+
+// Entries is the whole reference.
+type Entries []Entry
+
+// Load reads the embedded pages.
+func Load() (Entries, error) {
+	var all Entries
+	for _, t := range []table{
+		{"refusals.md", "Code", "refusal"},
+		{"problems.md", "Code", "validation problem"},
+		{"states.md", "Code", "state"},
+		{"states.md", "Reason", "survival check reason"},
+		{"safety-checks.md", "Check", "safety check"},
+		{"manifest-checks.md", "Code", "manifest check"},
+		{"preflight.md", "Check", "preflight check"},
+		{"preflight.md", "Code", "preflight result"},
+		{"exit-codes.md", "Code", "exit code"},
+		{"topology.md", "Field", kindField},
+	} {
+		text, err := fs.ReadFile(reference.Pages(), t.page)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, t.parse(string(text))...)
+	}
+	return all.withNestedFields(), nil
+}
+
+// table selects the tables of a page by the header of their first column.
+type table struct{ page, header, kind string }
+
+var (
+	namePattern      = regexp.MustCompile("`([^`]+)`|^([0-9]+)$")
+	linkPattern      = regexp.MustCompile(`\[((?:[^\[\]]|\[\])+)\]\(([^)]+)\)`)
+	sectionPattern   = regexp.MustCompile(`^\[((?:spec|metadata)[\w.\[\]]*)\]\(#`)
+	subscriptPattern = regexp.MustCompile(`\[[0-9*]*\]`)
+)
+
+func (t table) parse(text string) (out Entries) {
+	var header []string
+	prefix := ""
+	for line := range strings.Lines(text) {
+		if heading, is := strings.CutPrefix(line, "## "); is && t.kind == kindField {
+			prefix = subscriptPattern.ReplaceAllString(strings.TrimSpace(heading), "") + "."
+		}
+		switch cells := splitRow(line); {
+		case cells == nil || header == nil:
+			header = cells
+		case header[0] == t.header:
+			for _, name := range namePattern.FindAllStringSubmatch(cells[0], -1) {
+				entry := Entry{Name: prefix + name[1] + name[2], Kind: t.kind, Details: t.details(header, cells), Source: directory + "/" + t.page}
+				if link := sectionPattern.FindStringSubmatch(cells[len(cells)-1]); link != nil {
+					entry.section, entry.Details = subscriptPattern.ReplaceAllString(link[1], ""), entry.Details[:len(entry.Details)-1]
+				}
+				out = append(out, entry)
+			}
+		}
+	}
+	return out
+}
+
+// splitRow returns nil for a line that is not part of a table.
+func splitRow(line string) []string {
+	line, isRow := strings.CutPrefix(strings.TrimSpace(line), "|")
+	if !isRow {
+		return nil
+	}
+	return lists.Map(strings.Split(strings.ReplaceAll(strings.TrimSuffix(line, "|"), `\|`, "\x00"), "|"), func(cell string) string {
+		return strings.TrimSpace(strings.ReplaceAll(cell, "\x00", "|"))
+	})
+}
+
+func (t table) details(header, cells []string) (out []Detail) {
+	for i := 1; i < min(len(header), len(cells)); i++ {
+		if cells[i] != "" {
+			out = append(out, Detail{header[i], linkPattern.ReplaceAllStringFunc(strings.ReplaceAll(cells[i], "**", ""), plainLink)})
+		}
+	}
+	return out
+}
+
+// plainLink keeps the target of a link to another page, as a path in the repository.
+func plainLink(link string) string {
+	parts := linkPattern.FindStringSubmatch(link)
+	switch text, target := parts[1], parts[2]; {
+	case strings.HasPrefix(target, "#"):
+		return text
+	case strings.Contains(target, "://"):
+		return text + " (" + target + ")"
+	default:
+		return text + " (" + path.Join(directory, target) + ")"
+	}
+}
+
+// withNestedFields sets Entry.Fields. The page describes a type only once, so its fields are copied to the other paths that use it.
+func (all Entries) withNestedFields() Entries {
+	documented := slices.Clone(all)
+	for i := 0; i < len(all); i++ {
+		for _, child := range documented {
+			key, isInside := strings.CutPrefix(child.Name, cmp.Or(all[i].section, all[i].Name)+".")
+			if all[i].Kind != kindField || !isInside || strings.Contains(key, ".") {
+				continue
+			}
+			all[i].Fields = append(all[i].Fields, key)
+			if name := all[i].Name + "." + key; name != child.Name {
+				child.Name, child.section = name, cmp.Or(child.section, child.Name)
+				all = append(all, child)
+			}
+		}
+	}
+	return all
+}
+
+// Find returns the entries for a code or a field. It ignores case, hyphens, list indexes and the brackets in which messages print codes.
+// A field may omit "spec.", or any other start of its path if nothing else matches.
+func (all Entries) Find(query string) Entries {
+	normalise := func(name string) string {
+		return strings.ToLower(strings.ReplaceAll(strings.Trim(subscriptPattern.ReplaceAllString(name, ""), "[]. "), "-", ""))
+	}
+	query = normalise(query)
+	exact := lists.Filter(all, func(e Entry) bool {
+		return normalise(e.Name) == query || normalise(e.Name) == "spec."+query ||
+			slices.ContainsFunc(e.Details, func(d Detail) bool { return d.Label == "State" && normalise(d.Text) == query })
+	})
+	if len(exact) > 0 {
+		return exact
+	}
+	return lists.Filter(all, func(e Entry) bool { return strings.HasSuffix(normalise(e.Name), "."+query) })
+}
+
+// Names returns all codes and fields, sorted.
+func (all Entries) Names() []string {
+	return lists.SortedUnique(lists.Map(all, func(e Entry) string { return e.Name }))
+}
