@@ -60,7 +60,8 @@ func safetyChecks() []safetyCheck {
 	return []safetyCheck{
 		{name: "cluster-identity", effects: everyPlan, precondition: true, evaluate: ignoringSteps(refuseWrongClusters)},
 		{
-			name: checkPause, effects: effectPlannedOutage | effectFinalizes | effectMovesLeader, beforeStep: true, evaluate: refuseWhilePaused,
+			name: checkPause, effects: effectPlannedOutage | effectFinalizes | effectMovesLeader, beforeStep: true,
+			evaluate: refuseWhilePaused,
 		},
 		{
 			name: "membership-change", effects: changesDatabase | effectReleasesPartition, precondition: true,

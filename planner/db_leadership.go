@@ -42,7 +42,8 @@ func BuildSwitchover(in Input, r Switchover) *Plan {
 func (r Switchover) build(in Input) *Plan { return BuildSwitchover(in, r) }
 
 func (Switchover) evidence(ps *planState) []evidence.Kind {
-	return append(ps.toleranceEvidence(), onlyIf(ps.initialised && ps.Profile.Hooks.Handover.CanChooseLeader(), evidence.Leadership)...)
+	return append(ps.toleranceEvidence(),
+		onlyIf(ps.initialised && ps.Profile.Hooks.Handover.CanChooseLeader(), evidence.SwitchoverTarget)...)
 }
 
 func (r Switchover) addStep(ps *planState, b *planBuilder) {
@@ -77,10 +78,11 @@ func (r Switchover) addStep(ps *planState, b *planBuilder) {
 
 func (ps *planState) unknownLeaderRefusal() Refusal {
 	out := Refusal{
-		Code: codeLeaderUnknown, Message: "no reachable replica reports that it is the leader, and the transfer must run in the leader's pod",
+		Code: codeLeaderUnknown, Message: "no reachable replica reports that it is the leader, and the transfer must run in the " +
+			"leader's pod",
 		Hint: "run `quorate status`. If an election is in progress, re-run the command",
 	}
-	result := ps.Evidence[evidence.Leadership]
+	result := ps.Evidence[evidence.SwitchoverTarget]
 	if result.Cause != "" {
 		out.Message = "cannot query the replicas for the leader: " + regions.SafeLine(result.Cause)
 	}
@@ -108,7 +110,9 @@ func rejectedTargetsRefusal(rejected []leadership.Rejection) Refusal {
 func (ps *planState) notesLeaderDeviation() bool {
 	profile := ps.Topology.ProfileSource
 	return ps.initialised && len(ps.Topology.Spec.PreferredLeaderRegions) > 0 &&
-		!slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return profile != nil && !s.Record.Profile.Approves(profile) })
+		!slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
+			return profile != nil && !s.Record.Profile.Approves(profile)
+		})
 }
 
 // planPreferredLeader ends a plan with a move of the leader, if the plan starts replicas or changes spec.preferredLeaderRegions. It runs
@@ -134,7 +138,8 @@ func planPreferredLeader(ps *planState, b *planBuilder) {
 	if outdated {
 		b.insertBarrier(len(p.Steps), Step{
 			ID: "leader/record", Kind: KindHook, Summary: "Record the preferred leader regions",
-			Why: "lets later plans detect a change of spec.preferredLeaderRegions", Payload: Payload{Hook: HookLeaderRegions, Asked: changed},
+			Why:     "lets later plans detect a change of spec.preferredLeaderRegions",
+			Payload: Payload{Hook: HookLeaderRegions, Asked: changed},
 		})
 	}
 }

@@ -73,7 +73,8 @@ const codeRestartUnfinished = "restart-unfinished"
 func (p *Plan) IsRefusedRegardlessOfOutage() bool {
 	return slices.ContainsFunc(p.Refusals, func(r Refusal) bool {
 		return slices.Contains([]string{
-			codeRestartUnfinished, codeSplitBrain, codeRestoreUnfinished, codeTombstonedCluster, codeSwitchoverUnsupported, codeTargetLagging,
+			codeRestartUnfinished, codeSplitBrain, codeRestoreUnfinished, codeTombstonedCluster, codeSwitchoverUnsupported,
+			codeTargetLagging,
 		}, r.Code) || r.Code == codeTargetUnhealthy && !p.SkipsAsUnreachable(r.Cluster)
 	})
 }

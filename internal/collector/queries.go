@@ -60,6 +60,7 @@ func (c Collector) query(ctx context.Context, in planner.Input, plan *planner.Pl
 		evidence.UpgradeBlockers: c.upgradeBlockers, evidence.ConfigMaps: c.configMaps, evidence.Backup: c.backup,
 		evidence.WriteDryRuns: c.writeDryRuns, evidence.ExpansionDryRuns: c.expansionDryRuns,
 		evidence.VolumePermissions: c.volumePermissions, evidence.RetainedVolumes: c.retainedVolumes, evidence.Leadership: c.leadership,
+		evidence.SwitchoverTarget: c.leadership,
 	}[kind]
 	if query == nil {
 		return outcome{err: fmt.Errorf("quorate has no query for %s. Report this bug", kind)}

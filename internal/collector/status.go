@@ -96,7 +96,9 @@ func (c Collector) collectStatusLeadership(ctx context.Context, in planner.Input
 		if len(in.Reports) == 0 {
 			return c.Database.ReadyPods(state)
 		}
-		responding := lists.Filter(in.Reports, func(r regions.ReplicaReport) bool { return r.Replica.Cluster == state.Cluster && r.Responded() })
+		responding := lists.Filter(in.Reports, func(r regions.ReplicaReport) bool {
+			return r.Replica.Cluster == state.Cluster && r.Responded()
+		})
 		return lists.Map(responding, func(r regions.ReplicaReport) dbclient.Pod { return c.Database.PodOf(state, r.Replica) })
 	}))
 	if result := c.classify(leadershipError(status)).Status; result == evidence.Known || result == evidence.Failed {

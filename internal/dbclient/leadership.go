@@ -49,7 +49,9 @@ func (c Client) SelectLeader(ctx context.Context, p kustomize.Profile, states []
 	pods := lists.FlatMap(states, c.ReadyPods)
 	status := c.Leadership(ctx, p.Hooks.Handover, pods)
 	return status.Select(groups, func(id regions.ReplicaID) string {
-		if slices.ContainsFunc(regions.PendingMembershipChanges(states...), func(m regions.MembershipChange) bool { return m.Replica == id }) {
+		if slices.ContainsFunc(regions.PendingMembershipChanges(states...), func(m regions.MembershipChange) bool {
+			return m.Replica == id
+		}) {
 			return "its membership is being changed"
 		}
 		return c.checkHealthOf(ctx, p, states, lists.Filter(pods, func(pod Pod) bool { return pod.ID == id || pod.ID == status.Leader }))

@@ -9,19 +9,20 @@ type Kind string
 
 // The kinds of evidence that the database supplies.
 const (
-	Replication     Kind = "replication-rules"
-	Placement       Kind = "voter-placement"
-	Identities      Kind = "database-ids"
-	Reports         Kind = "replica-reports"
-	Quorum          Kind = "quorum-reports"
-	Members         Kind = "member-list"
-	DataVersion     Kind = "data-version"
-	DataSizes       Kind = "data-sizes"
-	DiskUsage       Kind = "disk-usage"
-	RemovalDryRun   Kind = "removal-dry-run"
-	UpgradeBlockers Kind = "upgrade-blockers"
-	Leadership      Kind = "leadership"
-	Health          Kind = "database-health" // collected for a status; a run has its own health checks
+	Replication      Kind = "replication-rules"
+	Placement        Kind = "voter-placement"
+	Identities       Kind = "database-ids"
+	Reports          Kind = "replica-reports"
+	Quorum           Kind = "quorum-reports"
+	Members          Kind = "member-list"
+	DataVersion      Kind = "data-version"
+	DataSizes        Kind = "data-sizes"
+	DiskUsage        Kind = "disk-usage"
+	RemovalDryRun    Kind = "removal-dry-run"
+	UpgradeBlockers  Kind = "upgrade-blockers"
+	Leadership       Kind = "leadership"
+	SwitchoverTarget Kind = "switchover-target"
+	Health           Kind = "database-health" // collected for a status; a run has its own health checks
 )
 
 // The kinds of evidence that Kubernetes or an external program supplies.

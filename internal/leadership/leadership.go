@@ -141,7 +141,8 @@ func (s Status) Reject(id regions.ReplicaID) *Rejection {
 	case s.MaxLag != nil && r.Lag == nil:
 		out.Reason = "has an unknown replication lag"
 	case s.ExceedsMaxLag(r):
-		out.Reason, out.Lagging = fmt.Sprintf("has a replication lag of %d %s; the profile's limit is %d", *r.Lag, s.LagUnit, *s.MaxLag), true
+		out.Reason, out.Lagging = fmt.Sprintf("has a replication lag of %d %s; the profile's limit is %d", *r.Lag, s.LagUnit, *s.MaxLag),
+			true
 	default:
 		return nil
 	}

@@ -30,11 +30,14 @@ func TestRoles(t *testing.T) {
 		reports []Report
 		want    []Role
 	}{
-		"deposed leader":     {[]Report{report("a", "a", 0), report("b", "b", 0), report("c", "b", 0)}, []Role{Disconnected, Leader, Follower}},
-		"unqueried leader":   {[]Report{report("a", "a", 0), report("b", "x", 0), report("c", "x", 0)}, []Role{Disconnected, Follower, Follower}},
-		"two claims":         {[]Report{report("a", "a", 0), report("b", "b", 0)}, []Role{Disconnected, Disconnected}},
-		"only the leader's":  {[]Report{report("a", "", 0), report("b", "b", 0)}, []Role{Follower, Leader}},
-		"learner and errors": {[]Report{report("a", "a", 0), learner, electing, {Err: errors.New("timeout")}}, []Role{Leader, NonVoter, Disconnected, Unknown}},
+		"deposed leader": {[]Report{report("a", "a", 0), report("b", "b", 0), report("c", "b", 0)},
+			[]Role{Disconnected, Leader, Follower}},
+		"unqueried leader": {[]Report{report("a", "a", 0), report("b", "x", 0), report("c", "x", 0)},
+			[]Role{Disconnected, Follower, Follower}},
+		"two claims":        {[]Report{report("a", "a", 0), report("b", "b", 0)}, []Role{Disconnected, Disconnected}},
+		"only the leader's": {[]Report{report("a", "", 0), report("b", "b", 0)}, []Role{Follower, Leader}},
+		"learner and errors": {[]Report{report("a", "a", 0), learner, electing, {Err: errors.New("timeout")}},
+			[]Role{Leader, NonVoter, Disconnected, Unknown}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -47,7 +50,9 @@ func TestSelectSkipsHighAndUnknownLag(t *testing.T) {
 	t.Parallel()
 	s := assess(report("a", "a", 100), report("b", "a", 89), report("c", "a", 0), report("d", "a", 101), report("e", "a", 90))
 	ids := lists.Map(s.Replicas, func(r Replica) regions.ReplicaID { return r.ID })
-	choice := s.Select([][]regions.ReplicaID{ids[1:], ids[:1]}, func(id regions.ReplicaID) string { return map[string]string{"d": "alarm"}[id.Cluster] })
+	choice := s.Select([][]regions.ReplicaID{ids[1:], ids[:1]}, func(id regions.ReplicaID) string {
+		return map[string]string{"d": "alarm"}[id.Cluster]
+	})
 	assert.Equal(t, choice.Target, ids[4])
 	assert.DeepEqual(t, lists.Map(choice.Rejected, func(r Rejection) bool { return r.Lagging }), []bool{true, false, false})
 	assert.Equal(t, *s.Of(ids[3]).Lag, int64(0))

@@ -22,7 +22,9 @@ func (f *testSimulator) prepareSwitchover(w testTopology, target, id string) *pr
 	if replica, err := regions.ParseReplicaID(target); err == nil {
 		request = planner.Switchover{Replica: replica}
 	}
-	return f.prepareWithEvidence(f.observeInput(w, id), id, func(in planner.Input) *planner.Plan { return planner.BuildSwitchover(in, request) })
+	return f.prepareWithEvidence(f.observeInput(w, id), id, func(in planner.Input) *planner.Plan {
+		return planner.BuildSwitchover(in, request)
+	})
 }
 
 func (f *testSimulator) forceLeader(id regions.ReplicaID) {
@@ -184,9 +186,8 @@ func TestSwitchoverRefusals(t *testing.T) {
 func TestSwitchoverWhileOtherReplicasAreDown(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
-		w := fiveMemberStaticEtcd(etcdImageV1)
+		w := fiveMemberStaticEtcd(etcdImageV1).preferringLeaderIn("r-east")
 		f.mustApply(w, "install")
-		f.forceLeader(replicaIn("east", 0))
 		f.setRegionLost("north", true)
 		f.hangReplicas("west/bank-0")
 		f.mutateLocked(func() { f.asEtcd().lag = map[regions.ReplicaID]int64{replicaIn("west", 1): 5000} })

@@ -19,6 +19,7 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 		Hooks: kustomize.Hooks{
 			ClusterID: &kustomize.Hook{}, Replication: &kustomize.Replication{}, Who: &kustomize.Hook{},
 			Gate: &kustomize.Gate{}, Space: &kustomize.QuotaHooks{}, Placement: &kustomize.Placement{},
+			Handover: &kustomize.LeadershipTransfer{Move: kustomize.Hook{Argv: []string{"{target}"}}},
 		},
 		Members: kustomize.Members{List: &kustomize.MemberTable{}, Drain: &hooks.Drain{}},
 		Upgrade: kustomize.Upgrade{Finalization: &kustomize.Finalization{}},

@@ -89,7 +89,9 @@ func (b *Bundle) Write(ctx context.Context, out io.Writer) error {
 
 // redactFiles returns all files but the logs and the manifest, and sets a.mask.
 func (b *Bundle) redactFiles(a *archive, contents []*clusterContent) map[string]string {
-	r := &redactor{publicFlags: lists.Filter(b.Topology.ProfileFacts().FixedFlags, func(f string) bool { return !sensitiveName.MatchString(f) })}
+	r := &redactor{publicFlags: lists.Filter(b.Topology.ProfileFacts().FixedFlags, func(f string) bool {
+		return !sensitiveName.MatchString(f)
+	})}
 	topology, err := toMap(b.Topology)
 	a.err = errors.Join(a.err, err)
 	files := map[string]string{"topology.json": a.encode(r.redactObject(topology))}
@@ -157,14 +159,17 @@ func (a *archive) encode(value any) string {
 	return string(data) + "\n"
 }
 
-// jsonString matches a string in a JSON document.
-var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+// jsonString matches a string or a key in a JSON document.
+var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*":?`)
 
 func (a *archive) add(name, text string) {
 	if path.Ext(name) != ".json" {
 		text = a.mask(text)
 	} else { // string by string, so that the document stays valid
 		text = jsonString.ReplaceAllStringFunc(text, func(quoted string) string {
+			if strings.HasSuffix(quoted, ":") {
+				return quoted
+			}
 			var value string
 			a.err = cmp.Or(a.err, json.Unmarshal([]byte(quoted), &value))
 			return strings.TrimSpace(a.encode(a.mask(value)))

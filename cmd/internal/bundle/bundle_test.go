@@ -48,13 +48,14 @@ pods:
 events:
   items:
     - {involvedObject: {name: db-0}, reason: Unhealthy, message: "Readiness probe failed: planted-13"}
-    - {involvedObject: {name: data-db-1}, message: 'kept-event planted"8 planted-secret https://u:planted-14@host'}
+    - {involvedObject: {name: data-db-1}, message: 'kept-event planted"8 planted-secret run planted-4 https://u:planted-14@host'}
 persistentvolumeclaims: {items: []}
 log: 'kept-log planted"8 planted-6 planted-secret eyJplanted-1.planted-2.c'
 users: {apiVersion: v1, kind: Secret, data: {a: cGxhbnRlZC1zZWNyZXQ=}}
 settings: {apiVersion: v1, kind: ConfigMap, data: {kept-file: planted-15}}
 custom: {apiVersion: example.com/v1, kind: Store, metadata: {name: kept-object}, spec: {a: planted-16}}
-quorate-db: {apiVersion: v1, kind: ConfigMap, metadata: {name: quorate-db, namespace: db}, data: {a: kept-state}, binaryData: {a: planted-17}}
+quorate-db:
+  {apiVersion: v1, kind: ConfigMap, metadata: {name: quorate-db, namespace: db}, data: {a: kept-state}, binaryData: {a: planted-17}}
 `
 
 func writeBundle(t *testing.T, logs bool) map[string]string {
@@ -79,10 +80,12 @@ func writeBundle(t *testing.T, logs bool) map[string]string {
 		},
 	}
 	b := Bundle{
-		Manifest: Manifest{Deployment: "db", Time: time.Unix(0, 0).UTC(), Quorate: "1", Kubernetes: map[string]string{"a": "v1.35.3"}, Logs: logs},
+		Manifest: Manifest{Deployment: "db", Time: time.Unix(0, 0).UTC(), Quorate: "1", Kubernetes: map[string]string{"a": "v1.35.3"},
+			Logs: logs},
 		Clusters: []Cluster{cluster}, Files: map[string]string{"history.json": `["planted-unapplied"]`},
 		Topology: &regions.Topology{APIVersion: "quorate.dev/v1alpha1", Spec: regions.Spec{
-			Profile: "etcd", Patches: []regions.Patch{{Patch: "planted-18"}}, Rollout: regions.Rollout{BackupCommand: []string{"planted-19"}},
+			Profile: "etcd", Patches: []regions.Patch{{Patch: "planted-18"}},
+			Rollout: regions.Rollout{BackupCommand: []string{"planted-19"}},
 		}},
 	}
 	var out bytes.Buffer

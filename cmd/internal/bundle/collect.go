@@ -54,7 +54,9 @@ func (c *clusterContent) collect(ctx context.Context) {
 	for _, pod := range c.pods {
 		object := c.toObject("Pod", pod)
 		c.objects = append(c.objects, object)
-		refs = append(refs, lists.Map(manifest.SecretNames(object), func(name string) regions.ObjectRef { return c.coreRef("Secret", name) })...)
+		refs = append(refs, lists.Map(manifest.SecretNames(object), func(name string) regions.ObjectRef {
+			return c.coreRef("Secret", name)
+		})...)
 	}
 	for i, ref := range refs {
 		if slices.Index(refs, ref) < i {
@@ -107,7 +109,9 @@ func (c *clusterContent) listReplicaObjects(ctx context.Context) (volumes []regi
 		return err != nil && c.failed(fmt.Errorf("cluster %s: %w", c.Cluster.Cluster, err))
 	}
 	if claims, err := c.Client.CoreV1().PersistentVolumeClaims(c.Namespace).List(ctx, metav1.ListOptions{}); !failed(err) {
-		for _, claim := range lists.Filter(claims.Items, func(o corev1.PersistentVolumeClaim) bool { return c.isNamedAfterReplica(o.Name) }) {
+		for _, claim := range lists.Filter(claims.Items, func(o corev1.PersistentVolumeClaim) bool {
+			return c.isNamedAfterReplica(o.Name)
+		}) {
 			if c.objects = append(c.objects, c.toObject("PersistentVolumeClaim", claim)); claim.Spec.VolumeName != "" {
 				volumes = append(volumes, regions.ObjectRef{APIVersion: "v1", Kind: "PersistentVolume", Name: claim.Spec.VolumeName})
 			}

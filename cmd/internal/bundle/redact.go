@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/redact"
 )
@@ -29,8 +30,6 @@ var (
 	flagPattern   = regexp.MustCompile(`(?s)^(--[a-z][a-z0-9.-]*)(=.*)?$`)
 	plainPath     = regexp.MustCompile(`^(/[a-z0-9._-]+)+/?$`)
 	sensitiveName = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|cred|auth`)
-	// networkProbe matches the start of a probe's message, as far as no command in the container has written it.
-	networkProbe = regexp.MustCompile(`^\w+ probe \w+(: (HTTP probe failed with statuscode: \d+|dial tcp \S+ [a-z:/ ]+$))?`)
 	// credential matches private keys and JSON Web Tokens.
 	credential = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----[^"]*?-----END [A-Z ]*-----|eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]*`)
 )
@@ -40,7 +39,7 @@ var (
 type redactor struct {
 	// publicFlags keep their values.
 	publicFlags []string
-	// secrets are always masked. literals are the other environment values, which are masked unless the topology shows them.
+	// secrets are always masked. literals have no suspicious name, and are masked unless the topology shows them.
 	secrets, literals []string
 }
 
@@ -55,10 +54,9 @@ func (r *redactor) redactObject(object map[string]any) map[string]any {
 	if !knownKind.MatchString(version + "/" + kind) {
 		maps.DeleteFunc(out, func(key string, _ any) bool { return key != "apiVersion" && key != "kind" && key != "metadata" })
 	}
-	if reason, _ := out["reason"].(string); kind == "Event" && (reason == "Unhealthy" || reason == "ProbeWarning" || strings.HasSuffix(reason, "Hook")) {
-		if message, _ := out["message"].(string); networkProbe.FindString(message) != message {
-			out["message"] = strings.TrimSpace(networkProbe.FindString(message) + " " + redacted)
-		}
+	if message, is := out["message"].(string); is {
+		reason, _ := out["reason"].(string)
+		out["message"] = podlogs.WithoutCommandOutput(reason, message)
 	}
 	return out
 }
@@ -140,6 +138,9 @@ func (r *redactor) redactArguments(value any) any {
 		if sensitiveName.MatchString(name) {
 			r.rememberLiteral(name, secret)
 		}
+		if out[i] == redacted && strings.Contains(text, " ") && !strings.Contains(text, "\n") { // a runtime error may quote it
+			r.literals = append(r.literals, text)
+		}
 	}
 	return out
 }
@@ -157,12 +158,14 @@ func (r *redactor) rememberLiteral(name string, value any) {
 func (r *redactor) rememberSecret(object map[string]any) {
 	for _, field := range []string{"data", "stringData"} {
 		entries, _ := object[field].(map[string]any)
-		for _, value := range entries {
+		for key, value := range entries {
 			text, _ := value.(string)
 			if decoded, err := base64.StdEncoding.DecodeString(text); field == "data" && err == nil {
 				text = string(decoded)
 			}
-			r.secrets = append(r.secrets, text)
+			if r.literals = append(r.literals, text); sensitiveName.MatchString(key) {
+				r.secrets = append(r.secrets, text)
+			}
 		}
 	}
 }
@@ -170,7 +173,9 @@ func (r *redactor) rememberSecret(object map[string]any) {
 // newMasker returns a function that masks the remembered values, each of their lines, and their JSON and base64 encodings.
 func (r *redactor) newMasker(topology string) func(string) string {
 	var forms []string
-	for _, value := range slices.Concat(r.secrets, lists.Filter(r.literals, func(v string) bool { return !strings.Contains(topology, v) })) {
+	for _, value := range slices.Concat(r.secrets, lists.Filter(r.literals, func(v string) bool {
+		return !strings.Contains(topology, v)
+	})) {
 		for _, part := range append(lists.Map(strings.Split(value, "\n"), strings.TrimSpace), value) {
 			if quoted, err := json.Marshal(part); err == nil && len(part) >= minSecretLength {
 				forms = append(forms, part, string(quoted[1:len(quoted)-1]), strings.Trim(strconv.Quote(part), `"`),

@@ -12,7 +12,7 @@ import (
 )
 
 func backupRecordCommand(a *app) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "record RECEIPT-FILE",
 		Short: "Record a backup after its upload has succeeded",
 		Long: "Record the backup for which `quorate backup create --receipt` wrote RECEIPT-FILE. Run this command once the snapshot is " +
@@ -29,12 +29,18 @@ func backupRecordCommand(a *app) *cobra.Command {
 			if a.wantsJSON() {
 				return json.NewEncoder(a.out).Encode(map[string]any{
 					"format_version": planner.FormatVersion, "deployment": result.Deployment, "time": result.Record.At,
-					"recorded_in": result.RecordedIn, "qualifies": result.Qualifies, "warnings": append([]string{}, result.Warnings...),
+					"recorded_in": append([]string{}, result.RecordedIn...), "qualifies": result.Qualifies,
+					"warnings": append([]string{}, result.Warnings...),
 				})
 			}
-			_, err = fmt.Fprintf(a.out, "Backup of %s from %s recorded in %s.\n", result.Deployment, result.Record.At.Format(time.RFC3339),
-				strings.Join(result.RecordedIn, ", "))
+			outcome := "recorded in " + strings.Join(result.RecordedIn, ", ")
+			if a.dryRun {
+				outcome = "would be recorded"
+			}
+			_, err = fmt.Fprintf(a.out, "Backup of %s from %s %s.\n", result.Deployment, result.Record.At.Format(time.RFC3339), outcome)
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "check the receipt against the clusters without recording it")
+	return cmd
 }

@@ -53,7 +53,8 @@ func backupScheduleCommand(a *app) *cobra.Command {
 	flags.StringArrayVar(&c.clusters, "cluster", nil, "print a CronJob for this `cluster` (repeatable; default: one in each of the "+
 		"first two regions)")
 	flags.DurationVar(&c.deadline, "deadline", time.Hour, "`duration` after which an unfinished Job fails")
-	flags.StringVar(&c.imageTopology, "topology-in-image", "", "absolute `path` of the topology file inside --image; required with spec.base")
+	flags.StringVar(&c.imageTopology, "topology-in-image", "",
+		"absolute `path` of the topology file inside --image; required with spec.base")
 	return cmd
 }
 

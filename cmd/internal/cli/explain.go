@@ -1,14 +1,15 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/explain"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -16,7 +17,8 @@ func explainCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain CODE|FIELD",
 		Short: "Explain a code or a topology field",
-		Long: "Print the reference entry for a topology field, or for the code of a refusal, validation problem, state or check. A number " +
+		Long: "Print the reference entry for a topology field, or for the code of a refusal, validation problem, state or check. A " +
+			"number " +
 			"is an exit code.\n\nThe reference is built into quorate, so the command needs no topology file, cluster or network.",
 		Example: "  quorate explain breaks-promise\n  quorate explain spec.rollout.soak\n  quorate explain spec\n  quorate explain 17",
 		Args:    exactlyOneArg("one code or topology field"),
@@ -36,7 +38,8 @@ func printExplanation(a *app, query string) error {
 	switch found := all.Find(query); {
 	case len(found) == 0:
 		hint := "copy the code from the message, or run `quorate explain spec` to list the topology's fields"
-		if near := cmp.Or(regions.ClosestName(query, all.Names()), regions.ClosestName("spec."+query, all.Names())); near != "" {
+		names := lists.Map(all.Names(), func(name string) string { return strings.TrimPrefix(name, "spec.") })
+		if near := regions.ClosestName(strings.TrimPrefix(query, "spec."), names); near != "" {
 			hint = "did you mean `quorate explain " + near + "`?"
 		}
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%.80q is not a known code or topology field", query)), hint)

@@ -20,6 +20,7 @@ func commandsExemptFromDryRun() map[string]string {
 		"terraform check": reads, "terraform external": reads, "validate": reads, "monitor": reads,
 		"certs schedule": prints, "completion": prints, "man": prints, "rbac": prints, "schema": prints,
 		"backup create": "it changes no data, and removes its helper pod", "backup verify": "it removes its scratch namespace",
+		"backup schedule": prints, "explain": prints, "logs": reads, "support-bundle": files,
 		"version": prints, "profile show": prints, "certs client": files, "init": files, "render": files,
 	}
 }

@@ -47,7 +47,7 @@ func TestRootHelp(t *testing.T) {
 	assert.Check(t, cmp.Regexp(`To\supgrade\sthe\sdatabase,\schange\sspec.image`, page))
 
 	var listed, available []string
-	for _, match := range regexp.MustCompile(`(?m)^  ([a-z]+)  +[A-Z]`).FindAllStringSubmatch(page, -1) {
+	for _, match := range regexp.MustCompile(`(?m)^  ([a-z][a-z-]+)  +[A-Z]`).FindAllStringSubmatch(page, -1) {
 		listed = append(listed, match[1])
 	}
 	assert.DeepEqual(t, listed[:4], []string{"init", "plan", "apply", "status"})
@@ -88,7 +88,7 @@ func TestUnknownCommandsSuggestAlternatives(t *testing.T) {
 	for guess, want := range map[string]string{
 		"upgrade": "spec.image", "update": "quorate apply", "install": "quorate init", "deploy": "quorate apply",
 		"delete": "quorate destroy", "uninstall": "quorate destroy", "diff": "quorate plan", "get": "quorate status",
-		"get pods": "quorate status", "describe": "quorate status", "snapshot": "quorate backup", "logs": "kubectl logs",
+		"get pods": "quorate status", "describe": "quorate status", "snapshot": "quorate backup", "promote": "quorate switchover",
 		"logs bank-0 --follow": "kubectl logs", "resize": "spec.storage.size", "expand": "spec.storage.size",
 		"failover": "quorate region evacuate", "drain": "quorate region evacuate", "evacuate eu": "quorate region evacuate",
 		"decommission": "quorate scale", "restore": "quorate region restore", "rollout": "quorate apply",

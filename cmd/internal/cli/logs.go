@@ -38,8 +38,10 @@ func logsCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logs [REGION|CLUSTER[/POD]]",
 		Short: "Print the logs of the replicas in all clusters",
-		Long: "Print the logs of all replicas, or those of one region, cluster or pod. The lines are merged by time, and each starts with " +
-			"its cluster and pod. Control characters are escaped, and lines are truncated at 64 KiB. At most 100 pods can be selected.\n\n" +
+		Long: "Print the logs of all replicas, or those of one region, cluster or pod. The lines are merged by time, and each " +
+			"starts with " +
+			"its cluster and pod. Control characters are escaped, and lines are truncated at 64 KiB. At most 100 pods can be " +
+			"selected.\n\n" +
 			"An unreachable cluster is skipped with a warning, and the exit code is then 17. With --follow, the command instead " +
 			"reconnects, and also follows restarted containers and new pods until you press Ctrl-C.\n\n" +
 			"The command needs the permissions printed by `quorate rbac --mode logs`.",
@@ -63,7 +65,7 @@ func logsCommand(a *app) *cobra.Command {
 	flags := cmd.Flags()
 	flags.BoolVar(&c.options.Follow, "follow", false, "stream new lines until interrupted")
 	flags.DurationVar(&c.since, "since", 0, "print only lines that are newer than this `duration`, such as 10m")
-	flags.Int64Var(&c.tail, "tail", -1, "print only the last `number` of lines of each pod; -1 prints all")
+	flags.Int64Var(&c.tail, "tail", -1, "print only the last `N` lines of each pod; -1 prints all")
 	flags.BoolVarP(&c.options.Previous, "previous", "p", false, "print the logs of the previous instance of each restarted container")
 	flags.StringVarP(&c.options.Container, "container", "c", "", "`name` of the container (default: the database or DNS server)")
 	flags.BoolVar(&c.options.Timestamps, "timestamps", false, "include the time of each line")

@@ -140,7 +140,7 @@ func (a *app) applyOnFailurePolicy(ctx context.Context, w *session.Clusters, pla
 		if hasErrorType[*rollout.StoppedError](err) { // apply now refuses the topology that was rolled back
 			next = "fix the cause shown above, then run `quorate rollback` to finish the remaining steps of the rollback"
 		}
-		return failure.WithHint(errors.New("the run failed, and the automatic rollback also failed: "+err.Error()),
+		return failure.WithHint(errors.New("the run failed, and the automatic rollback also failed: "+formatError(err)),
 			next) // not wrapped, so the exit code is that of the failed run
 	}
 	return failure.WithHint(errRolledBack, hintAfterRollback)

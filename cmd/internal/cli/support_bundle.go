@@ -42,8 +42,8 @@ func supportBundleCommand(a *app) *cobra.Command {
 			return c.writeBundle(cmd.Context(), strings.Join(args, ""))
 		},
 	}
-	cmd.Flags().BoolVar(&c.logs, "logs", false, "include each container's last 5000 log lines, which can contain data (needs the RBAC "+
-		"mode logs)")
+	cmd.Flags().BoolVar(&c.logs, "logs", false, "include each container's last 5000 log lines, which can contain data and secrets "+
+		"(needs the RBAC mode logs)")
 	addStatusTimeoutFlag(cmd, a)
 	return cmd
 }
@@ -112,7 +112,8 @@ func (c *supportBundleCmd) printSummary(file string, m bundle.Manifest) error {
 			regions.SafeLine(m.Problems[0]))
 	}
 	if m.Logs {
-		fmt.Fprintln(c.err, "warning: logs can contain keys, queries and other data from the database. Review them before you share the archive")
+		fmt.Fprintln(c.err, "warning: logs can contain data from the database, and secrets. Review them before you "+
+			"share the archive")
 	}
 	if c.wantsJSON() {
 		return json.NewEncoder(c.out).Encode(struct {

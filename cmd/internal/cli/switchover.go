@@ -20,9 +20,11 @@ func switchoverCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "switchover REGION|CLUSTER/POD", SuggestFor: []string{"promote", "move-leader", "leader"},
 		Short: "Transfer leadership to a region or a replica",
-		Long: "Make a replica the leader of the database. If you name a region, quorate selects a healthy voter in it. No pod restarts.\n\n" +
-			"The target must be ready, follow the current leader, pass the database health check and be within the profile's replication " +
-			"lag limit. Other replicas may be down. Writes that are in progress during the transfer may fail.\n\n" +
+		Long: "Make a replica the leader of the database. If you name a region, quorate selects a healthy voter in it. No pod " +
+			"restarts.\n\n" +
+			"The target must be a ready voter within the profile's replication lag limit. Both the target and the current leader must " +
+			"pass the database health check, and a majority of regions must be reachable. Other replicas may be down. Writes that are " +
+			"in progress during the transfer may fail.\n\n" +
 			"To have rollouts return the leader to a region, set spec.preferredLeaderRegions. See docs/guides/leader.md.",
 		Example: "  quorate switchover us-east1\n  quorate switchover use1/db-1 --dry-run",
 		Args:    exactlyOneArg("one region or replica name"),

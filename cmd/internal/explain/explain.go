@@ -87,7 +87,8 @@ func (t table) parse(text string) (out Entries) {
 			header = cells
 		case header[0] == t.header:
 			for _, name := range namePattern.FindAllStringSubmatch(cells[0], -1) {
-				entry := Entry{Name: prefix + name[1] + name[2], Kind: t.kind, Details: t.details(header, cells), Source: directory + "/" + t.page}
+				entry := Entry{Name: prefix + name[1] + name[2], Kind: t.kind, Details: t.details(header, cells), Source: directory +
+					"/" + t.page}
 				if link := sectionPattern.FindStringSubmatch(cells[len(cells)-1]); link != nil {
 					entry.section, entry.Details = subscriptPattern.ReplaceAllString(link[1], ""), entry.Details[:len(entry.Details)-1]
 				}

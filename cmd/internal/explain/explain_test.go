@@ -50,7 +50,9 @@ func TestEveryCodeAndFieldHasAnEntry(t *testing.T) {
 		}
 	}
 	for _, e := range all {
-		assert.Check(t, len(e.Details) > 0 && !slices.ContainsFunc(e.Details, func(d Detail) bool { return strings.Contains(d.Text, "](") }), e)
+		assert.Check(t, len(e.Details) > 0 && !slices.ContainsFunc(e.Details, func(d Detail) bool {
+			return strings.Contains(d.Text, "](")
+		}), e)
 	}
 	assert.DeepEqual(t, all.Find("rollout.canary")[0].Fields, []string{"replicas", "soak"})
 	assert.Equal(t, len(all.Find("spec.rollout.nothing"))+len(all.Find("[]")), 0)

@@ -23,7 +23,7 @@ import (
 const (
 	// maxFailures limits the output, because the replicas of a failed installation usually share one cause.
 	maxFailures = 3
-	tailLines   = 15
+	tailLines   = 30 // a program may print its usage after the error
 	// diagnosisTimeout limits how long the explanation delays an error message or an automatic rollback.
 	diagnosisTimeout = 5 * time.Second
 )
@@ -41,8 +41,9 @@ type Failure struct {
 	// LogsCommand is empty if the container has never run.
 	LogsCommand string `json:"-"`
 
-	source   Source
-	previous bool // the log of the previous instance explains the failure
+	source    Source
+	fullEvent string // may contain the output of a probe or hook
+	previous  bool   // the log of the previous instance explains the failure
 }
 
 // FindFailures returns the most informative of the pods that are not ready, or in which a container has crashed since the given time. Pods
@@ -90,9 +91,10 @@ func failingContainer(pod corev1.Pod, since time.Time) (_ corev1.ContainerStatus
 			return statuses[at], true
 		}
 	}
-	return corev1.ContainerStatus{}, pod.DeletionTimestamp != nil || !slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+	isReady := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
+	return corev1.ContainerStatus{}, pod.DeletionTimestamp != nil || !isReady
 }
 
 func lastExit(c corev1.ContainerStatus) *corev1.ContainerStateTerminated {
@@ -102,7 +104,11 @@ func lastExit(c corev1.ContainerStatus) *corev1.ContainerStateTerminated {
 func newFailure(s Source, pod corev1.Pod, c corev1.ContainerStatus, events []corev1.Event) Failure {
 	f := Failure{
 		Pod: s.Cluster + "/" + pod.Name, Container: c.Name, State: describeState(pod, c), Restarts: c.RestartCount,
-		Event: relevantEvent(pod, c, events), source: s,
+		source: s,
+	}
+	if e := relevantEvent(pod, c, events); e != nil {
+		message := redact.URLPasswords(strings.TrimSpace(e.Message))
+		f.Event, f.fullEvent = e.Reason+": "+WithoutCommandOutput(e.Reason, message), e.Reason+": "+message
 	}
 	if exit := lastExit(c); exit != nil {
 		f.ExitReason, f.ExitCode = exit.Reason, &exit.ExitCode
@@ -138,22 +144,38 @@ func describeState(pod corev1.Pod, c corev1.ContainerStatus) string {
 var restatesState = regexp.MustCompile(`^Back-off |^Error: \w+$`)
 
 // relevantEvent returns the latest Warning about the stage at which the pod is stuck: its PVCs, its scheduling, its setup or a container.
-func relevantEvent(pod corev1.Pod, c corev1.ContainerStatus, events []corev1.Event) string {
-	isScheduled := pod.Spec.NodeName != ""
+func relevantEvent(pod corev1.Pod, c corev1.ContainerStatus, events []corev1.Event) *corev1.Event {
+	isScheduled, exit := pod.Spec.NodeName != "", lastExit(c)
+	// A failed probe is only a symptom if the process exited with an error of its own, rather than after a signal.
+	symptoms := map[string]bool{"FailedScheduling": isScheduled, "Unhealthy": exit != nil && exit.ExitCode > 0 && exit.ExitCode < 128}
 	ofPod := lists.Filter(events, func(e corev1.Event) bool {
 		path := e.InvolvedObject.FieldPath
-		return e.InvolvedObject.UID == pod.UID && (!isScheduled || e.Reason != "FailedScheduling") &&
+		return e.InvolvedObject.UID == pod.UID && !symptoms[e.Reason] &&
 			(strings.HasSuffix(path, "{"+c.Name+"}") || path == "" && (!HasLog(c, false) || pod.DeletionTimestamp != nil))
 	})
 	ofClaims := lists.Filter(events, func(e corev1.Event) bool {
 		return !isScheduled && e.InvolvedObject.Kind == "PersistentVolumeClaim" && strings.HasSuffix(e.InvolvedObject.Name, "-"+pod.Name)
 	})
-	ranked := slices.Concat(ofPod, lists.Filter(ofPod, func(e corev1.Event) bool { return !restatesState.MatchString(e.Message) }), ofClaims)
+	ranked := slices.Concat(ofPod, lists.Filter(ofPod, func(e corev1.Event) bool {
+		return !restatesState.MatchString(e.Message)
+	}), ofClaims)
 	if len(ranked) == 0 {
-		return ""
+		return nil
 	}
-	best := ranked[len(ranked)-1]
-	return redact.URLPasswords(best.Reason + ": " + strings.TrimSpace(best.Message))
+	return &ranked[len(ranked)-1]
+}
+
+// kubeletText matches the start of a probe's message, as far as the container has not written it.
+var kubeletText = regexp.MustCompile(`^\w+ probe \w+(: (HTTP probe failed with statuscode: \d+|` +
+	`(Get "[^"?]*": )?(dial tcp \S+ [a-z:/ ]+$|context deadline exceeded)))?`)
+
+// WithoutCommandOutput returns an Event's message without the output of a probe or lifecycle hook, which is as sensitive as a log.
+func WithoutCommandOutput(reason, message string) string {
+	safe := kubeletText.FindString(message)
+	if safe == message || reason != "Unhealthy" && reason != "ProbeWarning" && !strings.HasSuffix(reason, "Hook") {
+		return message
+	}
+	return strings.TrimSpace(safe + " (output omitted)")
 }
 
 // Lines describes the failure, indented and escaped.
@@ -183,9 +205,15 @@ func WriteTails(ctx context.Context, terminal io.Writer, failures []Failure) {
 		if terminal == nil || f.LogsCommand == "" || ctx.Err() != nil {
 			continue
 		}
+		if f.fullEvent != f.Event {
+			fmt.Fprintln(terminal, "\n"+regions.SafeLine("Event of "+f.Pod+": "+f.fullEvent))
+		}
 		fmt.Fprintf(terminal, "\nLast log lines of %s, container %s:\n", regions.SafeValue(f.Pod), regions.SafeValue(f.Container))
 		options := corev1.PodLogOptions{Container: f.Container, Previous: f.previous, TailLines: new(int64(tailLines))}
 		err := f.source.ReadLines(ctx, path.Base(f.Pod), options, func(line string) bool {
+			if strings.TrimSpace(line) == "" {
+				return true
+			}
 			fmt.Fprintln(terminal, "  | "+regions.SafeLine(strings.ReplaceAll(redact.URLPasswords(line), "\t", "  ")))
 			return true
 		})

@@ -24,7 +24,8 @@ type podLog struct {
 	streaming sync.Mutex // guards the remaining fields while the log is followed
 	options   corev1.PodLogOptions
 	status    corev1.ContainerStatus // at the last read
-	// latest is the newest timestamp that was read, and atLatest the number of lines that have it.
+	// latest is the newest timestamp that was read, and atLatest counts the lines from the first one that has it. Those can
+	// have older timestamps, because standard output and standard error are stamped separately.
 	latest   time.Time
 	atLatest int
 }
@@ -90,12 +91,12 @@ func (l *podLog) read(ctx context.Context, options corev1.PodLogOptions, yield f
 		switch order := line.Time.Compare(l.latest); {
 		case order > 0:
 			l.latest, l.atLatest, seen = line.Time, 1, 0
-		case seen > 0 && order == 0:
+		case seen > 0 && (order == 0 || seen < l.atLatest):
 			seen--
 			return true
 		case seen > 0:
 			return true
-		case order == 0:
+		default:
 			l.atLatest++
 		}
 		yield(line)

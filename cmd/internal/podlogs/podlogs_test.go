@@ -38,7 +38,8 @@ type fakeCluster struct {
 func newFakeCluster(t *testing.T, status string, log ...string) *fakeCluster {
 	t.Helper()
 	c := &fakeCluster{log: log}
-	assert.NilError(t, yaml.UnmarshalStrict([]byte("{metadata: {name: db-0, uid: u}, spec: {nodeName: node, containers: [{name: db}]}, status: "+
+	assert.NilError(t, yaml.UnmarshalStrict([]byte("{metadata: {name: db-0, uid: u}, spec: {nodeName: node, containers: [{name: "+
+		"db}]}, status: "+
 		status+"}"), &c.pod))
 	return c
 }
@@ -75,7 +76,8 @@ func (c *fakeCluster) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 
 func sourcesOf(clusters ...*fakeCluster) []Source {
 	return lists.Map(clusters, func(c *fakeCluster) Source {
-		return Source{Cluster: "a", Namespace: "db", Pools: []string{"db"}, Client: kubernetes.NewForConfigOrDie(&rest.Config{Transport: c, QPS: -1})}
+		return Source{Cluster: "a", Namespace: "db", Pools: []string{"db"},
+			Client: kubernetes.NewForConfigOrDie(&rest.Config{Transport: c, QPS: -1})}
 	})
 }
 
@@ -90,7 +92,8 @@ func TestLogsAreMergedWithoutUnreachableCluster(t *testing.T) {
 	t.Parallel()
 	var lines []string
 	long := strings.Repeat("2", 3*maxLineBytes)
-	err := newReader(&lines, newFakeCluster(t, running, long, "3"), &fakeCluster{down: true}, newFakeCluster(t, running, "1", "4")).Run(t.Context())
+	err := newReader(&lines, newFakeCluster(t, running, long, "3"), &fakeCluster{down: true},
+		newFakeCluster(t, running, "1", "4")).Run(t.Context())
 	assert.DeepEqual(t, lines, []string{"warning", "1", "2222", "3", "4"})
 	assert.Assert(t, errors.As(err, new(failure.UnreachableClustersError)))
 }
@@ -106,7 +109,7 @@ func TestFollowPrintsEachLineOnce(t *testing.T) {
 		go func() {
 			defer cancel()
 			for _, change := range []func(){
-				func() { c.log = append(c.log, "3", "3b") },
+				func() { c.log = append(c.log, "3", "3b", "2err") },
 				func() { c.down = true },
 				func() {
 					c.previous, c.log, c.pod.Status.ContainerStatuses[0].RestartCount = append(c.log, "3c", "4"), []string{"5"}, 1
@@ -122,29 +125,32 @@ func TestFollowPrintsEachLineOnce(t *testing.T) {
 			}
 		}()
 		assert.ErrorIs(t, reader.Run(ctx), context.Canceled)
-		assert.DeepEqual(t, lines, []string{"3", "3b", "warning", "3c", "4", "5", "1new", "2new"})
+		assert.DeepEqual(t, lines, []string{"3", "3b", "2err", "warning", "3c", "4", "5", "1new", "2new"})
 	})
 }
 
 func TestFailuresNameContainerExitAndEvent(t *testing.T) {
 	t.Parallel()
 	const (
-		crashed = "restartCount: 3, lastState: {terminated: {exitCode: 137, reason: OOMKilled, message: data, finishedAt: '2030-01-01T00:00:00Z'}}"
+		crashed = "restartCount: 3, lastState: {terminated: {exitCode: 137, reason: OOMKilled, message: data, finishedAt: " +
+			"'2030-01-01T00:00:00Z'}}"
 		looping = "{name: side, state: {waiting: {reason: CrashLoopBackOff}}, " + crashed + "}"
 	)
-	for status, want := range map[string]string{
-		running: "",
-		"{containerStatuses: [{name: db, state: {running: {}}}, " + looping + "]}":                                                 "side 3 OOMKilled BackOff 1now",
-		"{containerStatuses: [{name: db, state: {waiting: {reason: PodInitializing}}}], initContainerStatuses: [" + looping + "]}": "side 3 OOMKilled BackOff 1now",
-		strings.Replace(running, "ready: true", "ready: true, "+crashed, 1):                                                        "db 3 OOMKilled Failed 1before",
-		"{containerStatuses: [{name: db, state: {waiting: {reason: ImagePullBackOff}}}]}":                                          "db 0  Failed ",
-		"{phase: Pending}": " 0  FailedMount ",
+	for _, row := range [][2]string{
+		{running, ""},
+		{"{containerStatuses: [{name: db, state: {running: {}}}, " + looping + "]}", "side 3 OOMKilled BackOff 1now"},
+		{"{containerStatuses: [{name: db, state: {waiting: {reason: PodInitializing}}}], initContainerStatuses: [" + looping + "]}",
+			"side 3 OOMKilled BackOff 1now"},
+		{strings.Replace(running, "ready: true", "ready: true, "+crashed, 1), "db 3 OOMKilled Unhealthy 1before"},
+		{"{containerStatuses: [{name: db, state: {waiting: {reason: ImagePullBackOff}}}]}", "db 0  Unhealthy "},
+		{"{phase: Pending}", " 0  FailedMount "},
 	} {
+		status, want := row[0], row[1]
 		c := newFakeCluster(t, status, "1now\x1b[2J")
 		c.previous = []string{"1before"}
 		assert.NilError(t, yaml.Unmarshal([]byte(`
 - {involvedObject: {uid: u}, reason: FailedMount}
-- {involvedObject: {uid: u, fieldPath: "spec.containers{db}"}, reason: Failed, message: not found}
+- {involvedObject: {uid: u, fieldPath: "spec.containers{db}"}, reason: Unhealthy, message: "Liveness probe failed: data"}
 - {involvedObject: {uid: u, fieldPath: "spec.containers{db}"}, reason: BackOff, message: Back-off pulling}
 - {involvedObject: {uid: u, fieldPath: "spec.containers{side}"}, reason: BackOff, message: Back-off restarting}
 - {involvedObject: {uid: u}, reason: FailedScheduling}

@@ -86,7 +86,8 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 	if at := slices.IndexFunc(observed, func(o planner.Observation) bool { return o.Cluster == request.PreferCluster }); at >= 0 {
 		observed = slices.Concat(observed[at:], observed[:at])
 	} else if request.PreferCluster != "" {
-		warnings.add("ignoring --prefer-cluster, because " + regions.SafeValue(request.PreferCluster) + " is not a cluster of the deployment")
+		warnings.add("ignoring --prefer-cluster, because " + regions.SafeValue(request.PreferCluster) +
+			" is not a cluster of the deployment")
 	}
 	started := w.Now()
 	candidates, source, err := w.chooseBackupSource(ctx, observed, request.From, warnings)

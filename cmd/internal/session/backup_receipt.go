@@ -124,6 +124,9 @@ func (s *Session) RecordBackup(ctx context.Context, path string) (result BackupR
 	if !receipt.Quorum {
 		warnings.add("the snapshot is from a member without a quorum, so it does not satisfy rollout.requireBackup")
 	}
+	if result.Warnings = warnings.lines; s.DryRun {
+		return result, nil
+	}
 	w.recordBackup(ctx, candidates, &result, warnings)
 	if result.Warnings = warnings.lines; len(result.RecordedIn) == 0 {
 		return result, failure.WithHint(errors.New("the backup could not be recorded in any cluster"),

@@ -97,7 +97,8 @@ func DeferredStepsError(plan *planner.Plan) error {
 	case unknown >= 0:
 		u := plan.Unknown[unknown]
 		return failure.WithHint(failure.UnreachableClusters(errors.New("some steps were deferred, because "+u.String())), u.Hint())
-	case len(plan.Held) == 0 && (len(unreachable)+len(terminating) == 0 || isSwitchover || slices.ContainsFunc(plan.Steps, completesRequest)):
+	case len(plan.Held) == 0 && (len(unreachable)+len(terminating) == 0 || isSwitchover ||
+		slices.ContainsFunc(plan.Steps, completesRequest)):
 		return nil
 	case len(unreachable) == 0 && len(terminating) > 0:
 		return newDeferredError(fmt.Errorf("some steps were deferred because the namespace is being deleted in %s",

@@ -113,7 +113,8 @@ func (s Spec) BuildPod(pod map[string]any, cluster string, createArgs, recordArg
 			c.VolumeMounts = append(slices.Clone(c.VolumeMounts), corev1.VolumeMount{Name: name, MountPath: "/" + name, ReadOnly: readOnly})
 		}
 		if !(Spec{*out}).hasVolume(name) {
-			out.Volumes = append(out.Volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
+			out.Volumes = append(out.Volumes,
+				corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
 		}
 	}
 	create, upload, record := base.Containers[0], out.Containers[0], base.Containers[0]

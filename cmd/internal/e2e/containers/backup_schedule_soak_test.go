@@ -52,6 +52,14 @@ func (s objectStore) rclone(args ...string) subprocess.Result {
 	return subprocess.Run(s.t, cmd)
 }
 
+// rcloneRootFS includes the dynamic linker, which a position-independent build needs even without libraries.
+func (s objectStore) rcloneRootFS() string {
+	root := s.t.TempDir()
+	assert.Equal(s.t, failureOf(subprocess.Run(s.t, exec.CommandContext(s.t.Context(), "sh", "-ec",
+		`cp "$1/rclone" "$2"; cp --parents --dereference /lib*/ld-linux* "$2"; chmod -R a+rX "$2"`, "sh", s.dir, root))), "")
+	return root
+}
+
 func (s objectStore) objects() []string {
 	r := s.rclone("lsf", "store:backups")
 	assert.Equal(s.t, failureOf(r), "")
@@ -92,7 +100,7 @@ func TestScheduledBackups(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.mustApply()
 	store, kubeconfig := d.startObjectStore(), d.kubeconfigWithRole("backup")
-	d.sandbox.mustRunSandboxCLI(t, "load-image", "quorate.test/rclone:1.73", filepath.Join(store.dir, "rclone"))
+	d.sandbox.mustRunSandboxCLI(t, "load-image", "--rootfs", store.rcloneRootFS(), "quorate.test/rclone:1.73", "/rclone")
 	example, err := os.ReadFile("../../../../docs/examples/backup/rclone.yaml")
 	assert.NilError(t, err)
 	manifests := d.writeScratchFile(d.expectExit(0, "backup", "schedule", "--cron", "* * * * *", "--uploader",
@@ -148,7 +156,8 @@ func TestScheduledBackups(t *testing.T) {
 		backup := d.readStatus().LastBackup
 		return backup != nil && backup.QualifyingTime.After(since)
 	})
-	finished := strings.Fields(kubectl("us1", "get", "pods", "-o", "jsonpath={.items[*].status.initContainerStatuses[0].state.terminated.finishedAt}"))
+	finished := strings.Fields(kubectl("us1", "get", "pods", "-o",
+		"jsonpath={.items[*].status.initContainerStatuses[0].state.terminated.finishedAt}"))
 	kubectl("us1", "delete", "cronjob", name, "--cascade=foreground")
 	assert.Assert(t, d.readStatus().LastBackup.QualifyingTime.Format(time.RFC3339) < slices.Max(finished), "not the snapshot's time")
 

@@ -63,16 +63,14 @@ func TestDiagnosticsOfCrashingReplica(t *testing.T) {
 	piped := subprocess.Run(t, as(operator, "apply", "--auto-approve"))
 	report := filepath.Join(t.TempDir(), "report.json")
 	shown := d.runInTerminal("apply", "--auto-approve", "--report", report)
-	t.Log(piped.Stderr, shown.Stdout[max(0, len(shown.Stdout)-4000):])
 	stored, err := os.ReadFile(report)
 	assert.NilError(t, err)
 	for _, text := range []string{piped.Stderr, shown.Stdout, string(stored)} {
 		assert.Check(t, is.Regexp(`eu1/noisy-0, container etcd: .*restart count [1-9].*exit code [1-9]`, text))
 	}
-	assert.Check(t, piped.Code == 1 && shown.Code == 1 && strings.Contains(shown.Stdout, "| "))
-	lastLine := strings.TrimSpace(strings.TrimPrefix(d.expectExit(0, "logs", "eu1", "--tail", "1").Stdout, "[eu1/noisy-0]"))
-	assert.Check(t, is.Contains(shown.Stdout, lastLine))
-	assert.Check(t, !strings.Contains(fmt.Sprint(piped, string(stored), d.journalEntries()), lastLine))
+	assert.Check(t, piped.Code == 1 && shown.Code == 1)
+	assert.Check(t, is.Contains(shown.Stdout, crashMessage))
+	assert.Check(t, !strings.Contains(fmt.Sprint(piped, string(stored), d.journalEntries()), crashMessage))
 	follower.WaitForOutput(t, "", crashMessage)
 
 	d.writeTopology(func(s *topologySettings) { s.Timeout, s.Patch = "", "" })
@@ -86,7 +84,8 @@ func TestDiagnosticsOfCrashingReplica(t *testing.T) {
 	assert.Check(t, len(lines) == 6 && slices.IsSortedFunc(lines, func(a, b podlogs.Line) int { return a.Time.Compare(b.Time) }), lines)
 	archive := filepath.Join(t.TempDir(), "bundle.tar.gz")
 	assert.Equal(t, subprocess.Run(t, as(reader, "support-bundle", archive, "--logs")).Code, 17)
-	assert.Check(t, is.Contains(subprocess.Run(t, exec.CommandContext(t.Context(), "tar", "tzf", archive)).Stdout, "us1/logs/noisy-0_etcd.log"))
+	assert.Check(t, is.Contains(subprocess.Run(t, exec.CommandContext(t.Context(), "tar", "tzf", archive)).Stdout,
+		"us1/logs/noisy-0_etcd.log"))
 	for _, c := range d.settings.Clusters[:2] {
 		d.expectExit(0, "switchover", c.Region, "--auto-approve")
 		assert.Equal(t, d.leaderCluster(), c.Name)

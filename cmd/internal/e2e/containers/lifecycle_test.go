@@ -38,11 +38,11 @@ func TestLifecycle(t *testing.T) {
 	c := d.startWorkload()
 	c.beginPhase("nothing happens")
 	c.waitForWrites(100)
+	d.checkSwitchover(c)
 	if variants.All {
 		d.checkClientPutAndGet()
 		d.checkMigrationToTLS(c)
 	}
-	d.checkSwitchover(c)
 	d.checkUpgradeWithRegionOutage(c)
 	assert.Equal(t, d.leaderCluster(), "ap1")
 	d.checkSupportBundle()
