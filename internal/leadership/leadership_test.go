@@ -30,14 +30,20 @@ func TestRoles(t *testing.T) {
 		reports []Report
 		want    []Role
 	}{
-		"deposed leader": {[]Report{report("a", "a", 0), report("b", "b", 0), report("c", "b", 0)},
-			[]Role{Disconnected, Leader, Follower}},
-		"unqueried leader": {[]Report{report("a", "a", 0), report("b", "x", 0), report("c", "x", 0)},
-			[]Role{Disconnected, Follower, Follower}},
+		"deposed leader": {
+			[]Report{report("a", "a", 0), report("b", "b", 0), report("c", "b", 0)},
+			[]Role{Disconnected, Leader, Follower},
+		},
+		"unqueried leader": {
+			[]Report{report("a", "a", 0), report("b", "x", 0), report("c", "x", 0)},
+			[]Role{Disconnected, Follower, Follower},
+		},
 		"two claims":        {[]Report{report("a", "a", 0), report("b", "b", 0)}, []Role{Disconnected, Disconnected}},
 		"only the leader's": {[]Report{report("a", "", 0), report("b", "b", 0)}, []Role{Follower, Leader}},
-		"learner and errors": {[]Report{report("a", "a", 0), learner, electing, {Err: errors.New("timeout")}},
-			[]Role{Leader, NonVoter, Disconnected, Unknown}},
+		"learner and errors": {
+			[]Report{report("a", "a", 0), learner, electing, {Err: errors.New("timeout")}},
+			[]Role{Leader, NonVoter, Disconnected, Unknown},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -214,6 +214,10 @@ func (f *testSimulator) followAdviceAfterFailedQuery(k commandCase, s hazardScen
 	for attempt := 0; ; attempt++ {
 		c := k.prepareRun(f, "blind")
 		advice := f.runForAdvice(c)
+		if warnsAboutLeader(c) { // the run succeeded, and its warning advises a switchover
+			f.clearQueryFaults()
+			f.mustRun(f.prepareSwitchover(k.target, c.work.Topology.Spec.PreferredLeaderRegions[0], "advised"))
+		}
 		if advice == "" || strings.HasPrefix(advice, "deferred") && !strings.Contains(advice, "re-run the command with --assume-safe") {
 			break
 		}

@@ -57,7 +57,10 @@ func leadershipCases() []commandCase {
 		{name: "restart", target: w, setup: installed(w), newRun: func(f *testSimulator, id string) *preparedRun {
 			return f.prepareRestart(w, "north", id)
 		}},
-		{name: "restore", target: w, newRun: func(f *testSimulator, id string) *preparedRun { return f.prepareRestore(w, "r-north", id) },
+		{
+			name: "restore", target: w, newRun: func(f *testSimulator, id string) *preparedRun {
+				return f.prepareRestore(w, "r-north", id)
+			},
 			setup: func(f *testSimulator) {
 				f.mustApply(w, "install")
 				f.mustRun(f.prepareEvacuate(w, "r-north", "away"))

@@ -80,8 +80,10 @@ func writeBundle(t *testing.T, logs bool) map[string]string {
 		},
 	}
 	b := Bundle{
-		Manifest: Manifest{Deployment: "db", Time: time.Unix(0, 0).UTC(), Quorate: "1", Kubernetes: map[string]string{"a": "v1.35.3"},
-			Logs: logs},
+		Manifest: Manifest{
+			Deployment: "db", Time: time.Unix(0, 0).UTC(), Quorate: "1", Kubernetes: map[string]string{"a": "v1.35.3"},
+			Logs: logs,
+		},
 		Clusters: []Cluster{cluster}, Files: map[string]string{"history.json": `["planted-unapplied"]`},
 		Topology: &regions.Topology{APIVersion: "quorate.dev/v1alpha1", Spec: regions.Spec{
 			Profile: "etcd", Patches: []regions.Patch{{Patch: "planted-18"}},

@@ -76,8 +76,10 @@ func (c *fakeCluster) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 
 func sourcesOf(clusters ...*fakeCluster) []Source {
 	return lists.Map(clusters, func(c *fakeCluster) Source {
-		return Source{Cluster: "a", Namespace: "db", Pools: []string{"db"},
-			Client: kubernetes.NewForConfigOrDie(&rest.Config{Transport: c, QPS: -1})}
+		return Source{
+			Cluster: "a", Namespace: "db", Pools: []string{"db"},
+			Client: kubernetes.NewForConfigOrDie(&rest.Config{Transport: c, QPS: -1}),
+		}
 	})
 }
 
@@ -139,8 +141,10 @@ func TestFailuresNameContainerExitAndEvent(t *testing.T) {
 	for _, row := range [][2]string{
 		{running, ""},
 		{"{containerStatuses: [{name: db, state: {running: {}}}, " + looping + "]}", "side 3 OOMKilled BackOff 1now"},
-		{"{containerStatuses: [{name: db, state: {waiting: {reason: PodInitializing}}}], initContainerStatuses: [" + looping + "]}",
-			"side 3 OOMKilled BackOff 1now"},
+		{
+			"{containerStatuses: [{name: db, state: {waiting: {reason: PodInitializing}}}], initContainerStatuses: [" + looping + "]}",
+			"side 3 OOMKilled BackOff 1now",
+		},
 		{strings.Replace(running, "ready: true", "ready: true, "+crashed, 1), "db 3 OOMKilled Unhealthy 1before"},
 		{"{containerStatuses: [{name: db, state: {waiting: {reason: ImagePullBackOff}}}]}", "db 0  Unhealthy "},
 		{"{phase: Pending}", " 0  FailedMount "},

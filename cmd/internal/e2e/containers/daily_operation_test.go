@@ -60,8 +60,10 @@ func (d *etcdDeployment) checkSupportBundle() {
 	cmd.Args[slices.Index(cmd.Args, "--kubeconfig")+1] = kubeconfig
 	assert.Equal(t, failureOf(subprocess.Run(t, cmd)), "")
 	content := subprocess.Run(t, exec.CommandContext(t.Context(), "gzip", "-dc", archive)).Stdout
-	for _, want := range []string{"ETCD_UNUSED=REDACTED", "last-applied-configuration", `"kind": "Secret"`, `"kind": "Event"`,
-		"switchover"} {
+	for _, want := range []string{
+		"ETCD_UNUSED=REDACTED", "last-applied-configuration", `"kind": "Secret"`, `"kind": "Event"`,
+		"switchover",
+	} {
 		assert.Check(t, strings.Contains(content, want), want)
 	}
 	for _, secret := range secrets {

@@ -28,9 +28,9 @@ func (d *etcdDeployment) checkMembershipChanges(c *workloadClient) {
 
 	all := d.settings.Clusters // each cluster has one node, so two regions tolerate no failure
 	d.applyMembershipChange(c, "a region goes", []string{"ap1/" + d.firstPodName()}, func(s *topologySettings) {
-		s.Survives,
-			s.Clusters = "none", all[:2]
+		s.Survives, s.Clusters, s.LeaderRegion = "none", all[:2], "us-east"
 	})
+	assert.Equal(d.t, d.readStatus().Leadership.Region, "us-east")
 
 	d.transferLeadershipTo("us1", second) // this member is removed next
 	d.applyMembershipChange(c, "a region comes, two members go", []string{"eu1/" + second, "us1/" + second}, func(s *topologySettings) {
