@@ -89,7 +89,7 @@ func TestUnknownCommandsSuggestAlternatives(t *testing.T) {
 		"upgrade": "spec.image", "update": "quorate apply", "install": "quorate init", "deploy": "quorate apply",
 		"delete": "quorate destroy", "uninstall": "quorate destroy", "diff": "quorate plan", "get": "quorate status",
 		"get pods": "quorate status", "describe": "quorate status", "snapshot": "quorate backup", "promote": "quorate switchover",
-		"logs bank-0 --follow": "kubectl logs", "resize": "spec.storage.size", "expand": "spec.storage.size",
+		"get pods --watch": "quorate status", "resize": "spec.storage.size", "expand": "spec.storage.size",
 		"failover": "quorate region evacuate", "drain": "quorate region evacuate", "evacuate eu": "quorate region evacuate",
 		"decommission": "quorate scale", "restore": "quorate region restore", "rollout": "quorate apply",
 		"rollout status": "did you mean `quorate status`", "aply": "did you mean `quorate apply`",
@@ -104,6 +104,6 @@ func TestUnknownCommandsSuggestAlternatives(t *testing.T) {
 			assert.Check(t, err == nil && cmd.HasParent(), "%s points to %s", guess, match[0])
 		}
 	}
-	text, _ := runForStderr(t, "dns logs")
-	assert.Check(t, !strings.Contains(text, "kubectl logs"), "the advice applies only to top-level commands: %s", text)
+	text, _ := runForStderr(t, "dns upgrade")
+	assert.Check(t, !strings.Contains(text, "spec.image"), "the advice applies only to top-level commands: %s", text)
 }
