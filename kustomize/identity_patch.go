@@ -88,6 +88,11 @@ func identityPatch(t *regions.Topology, p Profile, c regions.Cluster, sts map[st
 			b.insertEntries(at, container, "volumeMounts", len(objectList(container, "volumeMounts")), mounts)
 		}
 	}
+	if t.MountsCertificates() && p.Certificates.ReadableBy != "" && nestedField(pod, "securityContext", "fsGroup") == nil &&
+		t.Spec.PodSecurity != regions.PodSecurityOpenShift { // OpenShift assigns the group
+		b.errs = append(b.errs, fmt.Errorf("StatefulSet %s could not read its certificates, because the profile sets "+
+			"certificates.readableBy; set securityContext.fsGroup in its pod template in spec.base", objectName(sts)))
+	}
 	b.checkConflicts("the pod template has the volume", objectList(pod, "volumes"), additions.volumes, "name")
 	if pod != nil { // otherwise the StatefulSet is invalid, which is reported elsewhere
 		b.insertEntries(podPath, pod, "volumes", len(objectList(pod, "volumes")), additions.volumes)

@@ -9,6 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -95,10 +96,13 @@ func configMapVariable(name, configMap, key string) map[string]any {
 
 // certificatesVolume is the volume of the shared template "certificates", for a user base.
 func certificatesVolume(t *regions.Topology, p Profile, c regions.Cluster) map[string]any {
-	const worldReadable = 0o444 // the image's user is unknown
+	mode := 0o444 // the image's user is unknown
+	if p.Certificates.ReadableBy == profiles.ReadableByGroup {
+		mode = 0o440
+	}
 	secret := regions.CertificatesName(t.Metadata.Name)
 	if !t.UsesCertManager() {
-		source := map[string]any{"secretName": secret, "defaultMode": worldReadable}
+		source := map[string]any{"secretName": secret, "defaultMode": mode}
 		return map[string]any{"name": regions.CertificatesVolume, "secret": source}
 	}
 	sources := []map[string]any{{"secret": map[string]any{"name": secret}}}
@@ -107,7 +111,7 @@ func certificatesVolume(t *regions.Topology, p Profile, c regions.Cluster) map[s
 			{"key": "tls.crt", "path": issued.File + ".crt"}, {"key": "tls.key", "path": issued.File + ".key"},
 		}}})
 	}
-	return map[string]any{"name": regions.CertificatesVolume, "projected": map[string]any{"sources": sources, "defaultMode": worldReadable}}
+	return map[string]any{"name": regions.CertificatesVolume, "projected": map[string]any{"sources": sources, "defaultMode": mode}}
 }
 
 // databaseContainerOf returns the name of the container that gets databaseMounts, or "" if there are none.

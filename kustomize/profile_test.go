@@ -150,7 +150,8 @@ func TestProfileHasEveryDecodedField(t *testing.T) {
 		profile, err := readProfile(dir, name, hooks.ConnectionOptions{})
 		assert.NilError(t, err)
 		for field, want := range reflect.ValueOf(definition).Fields() {
-			if field.Name != "APIVersion" && field.Name != "Kind" && field.Name != "Identity" {
+			// Identity and DataPaths are only in profiles.Facts.
+			if field.Name != "APIVersion" && field.Name != "Kind" && field.Name != "Identity" && field.Name != "DataPaths" {
 				assert.DeepEqual(t, reflect.ValueOf(profile).FieldByName(field.Name).Interface(), want.Interface())
 			}
 		}

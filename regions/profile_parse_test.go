@@ -101,6 +101,8 @@ func TestProfileProblemsHaveFileAndLine(t *testing.T) {
 		{invalid, "", "compatibleDigests: [a] # here\n", ""},
 		{invalid, "", "topology:\n  replicas: -1 # here\n", ""},
 		{invalid, "", "topology:\n  replicas: 100 # here\n", ""},
+		{invalid, "", "dataPaths: {db: [data]} # here\n", ""},
+		{invalid, "", "dataPaths: {db: []} # here\n", ""},
 		{invalid, "", "defaultVoters: {node: 3} # here\n", ""},
 		{invalid, "", "topology:\n  dataQuota: {flag: --quota} # here\n", ""},
 		{invalid, "", "commandLine:\n  start: '(' # here\n", ""},

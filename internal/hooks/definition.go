@@ -36,6 +36,8 @@ type Definition[C, T, R any] struct {
 	Client         *Client                  `yaml:"client"`
 	Shadowing      *EnvFlagConflict         `yaml:"envFlagConflict"`
 	Snapshots      *Snapshots               `yaml:"snapshots"`
+	// DataPaths lists, by container name, the absolute paths that must be on a PVC. A full-restart drill requires them.
+	DataPaths map[string][]string `yaml:"dataPaths"`
 	// Identity describes the replica IDs and the peer list that the database needs from spec.identity.
 	Identity     Identity `yaml:"identity"`
 	Certificates C        `yaml:"certificates"`

@@ -131,7 +131,7 @@ func (w *Workload) storageLocations(d dataDirectory, dir string) []storageLocati
 func (w *Workload) CheckDataOnPVC() []Finding {
 	hint := "mount a PVC at that path or at a parent directory. In a JSON patch, append to \"volumeMounts/-\", because adding " +
 		"\"volumeMounts\" replaces the whole list"
-	var out []Finding
+	out := w.checkDataPathsOnPVC()
 	for _, d := range w.dataDirectories() {
 		for _, dir := range slices.DeleteFunc(slices.Clone(d.paths), func(dir string) bool { return !isResolvedPath(dir) }) {
 			all := w.storageLocations(d, dir)

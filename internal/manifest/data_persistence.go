@@ -13,8 +13,11 @@ import (
 // CheckDataOnPVC, it also fails if a directory cannot be determined.
 func (w *Workload) VerifyDataOnClaimTemplates() error {
 	directories := w.dataDirectories()
-	if len(directories) == 0 {
-		return fmt.Errorf("profile %q declares no data directory", w.topology.Spec.Profile)
+	if len(directories)+len(w.profile.DataPaths) == 0 {
+		return fmt.Errorf("profile %q declares no data directory (dataPaths)", w.topology.Spec.Profile)
+	}
+	if err := w.verifyDataPaths(); err != nil || len(directories) == 0 {
+		return err
 	}
 	if missing := w.MissingConfigMaps(); len(missing) > 0 {
 		return fmt.Errorf("cannot read ConfigMap %s, which configures the database", strings.Join(missing, ", "))

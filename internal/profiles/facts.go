@@ -62,6 +62,8 @@ type Facts struct {
 	BringsManifests bool `yaml:"-"`
 	// VerifiesMembership is true if a command of the profile shows that the replicas form one database.
 	VerifiesMembership bool `yaml:"-" json:"-"`
+	// DataPaths lists, by container name, the paths that must be on a PVC.
+	DataPaths map[string][]string `yaml:"dataPaths" json:"-"`
 	// SwitchoverLimit is why the profile cannot make a given replica the leader. It is empty if it can.
 	SwitchoverLimit string `yaml:"-" json:"-"`
 	// SystemVoters is hooks.placement.internal: the default number of voters of the system ranges, or 0.
@@ -117,9 +119,15 @@ type Certificates struct {
 	TrustedAtStart bool `yaml:"trustedAtStart"`
 	// Optional is true if replicas can have certificates without requiring them, so that a rolling update can enable or disable TLS.
 	Optional bool `yaml:"optional"`
+	// ReadableBy is "group" if the database rejects a private key that every user can read. In your own manifests, the files then have
+	// mode 0440 instead of 0444, and the pod needs an fsGroup. Changing it triggers a rolling restart.
+	ReadableBy string `yaml:"readableBy" json:",omitempty"`
 	// Port is the name of the port on which a replica presents its certificate.
 	Port string `yaml:"port"`
 }
+
+// ReadableByGroup is the only value of Certificates.ReadableBy.
+const ReadableByGroup = "group"
 
 // Certificate describes one certificate and its key.
 type Certificate struct {
@@ -277,7 +285,7 @@ func factsOf(d hooks.Definition[Certificates, Topology, CommandLine], hasManifes
 	for failure, voters := range d.DefaultVoters {
 		f.DefaultVoters[string(failure)] = voters
 	}
-	f.Identity = d.Identity
+	f.Identity, f.DataPaths = d.Identity, d.DataPaths
 	f.Members.ListedIn, f.StartupState = d.Members.ListedIn, d.Members.StartupState
 	f.VerifiesMembership, f.SwitchoverLimit = d.VerifiesMembership(), d.Hooks.Handover.DescribeLimit()
 	if d.Upgrade.Finalization != nil {

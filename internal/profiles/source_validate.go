@@ -26,6 +26,7 @@ func validateUserProfile(data []byte) (definitions []Definition, errs []error) {
 		v.validateVoters()
 		v.validateCertificates()
 		v.validateCommandLine()
+		v.validateDataPaths()
 		v.validateFlagRules()
 		v.validatePrerequisites()
 		definitions = append(definitions, d)
@@ -110,6 +111,7 @@ func (v *userProfileValidator) validateCertificates() {
 		"certificate")
 	v.require(slices.ContainsFunc(c.Issued, func(f Certificate) bool { return f.Server }), "certificates.issued",
 		"needs a certificate with `server: true`")
+	v.require(c.ReadableBy == "" || c.ReadableBy == ReadableByGroup, "certificates.readableBy", "must be %q, or omitted", ReadableByGroup)
 	files := []string{strings.TrimSuffix(strings.TrimSuffix(c.Trusted, ".crt"), ".key")}
 	for i, f := range c.Issued {
 		at := fmt.Sprintf("certificates.issued[%d]", i)
@@ -123,6 +125,18 @@ func (v *userProfileValidator) validateCertificates() {
 				"%q is not a DNS name; the only placeholder is {zone}", name)
 		}
 		files = append(files, f.File)
+	}
+}
+
+func (v *userProfileValidator) validateDataPaths() {
+	for _, container := range slices.Sorted(maps.Keys(v.DataPaths)) {
+		at := appendKey("dataPaths", container)
+		v.require(dnsLabelPattern.MatchString(container), at, "%q is not a valid container name; %s", container, dnsLabelRule)
+		v.require(len(v.DataPaths[container]) > 0, at, "lists no path")
+		for _, dir := range v.DataPaths[container] {
+			v.require(directoryPattern.MatchString(dir), at,
+				"%q must be an absolute path of letters, digits, dots, hyphens and underscores", dir)
+		}
 	}
 }
 
