@@ -33,7 +33,7 @@ func TestRecordedBackupSatisfiesRequireBackupUnlessCommandIsSet(t *testing.T) {
 	profile, err := kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
 	backup := regions.BackupRecord{At: now.Add(-time.Hour), DatabaseID: "one", ToFile: true, Quorum: true}
-	find := func(recordedIn int) planner.Backup {
+	find := func(recordedIn int, excludedRegions ...string) planner.Backup {
 		var observed []planner.Observation
 		uids := map[string]string{"eu1": "eu1", "us1": "us1", "ap1": "ap1"}
 		for i, name := range regions.ClusterNames(topology) {
@@ -46,12 +46,15 @@ func TestRecordedBackupSatisfiesRequireBackupUnlessCommandIsSet(t *testing.T) {
 			observed = append(observed, planner.Observation{Cluster: state.Cluster, State: state})
 		}
 		w := &Clusters{Deployment: &Deployment{Topology: topology, Profile: profile}, Now: func() time.Time { return now }}
+		w.PartialInput.Without = excludedRegions
 		w.PartialInput.ReadOnly = true // the state ConfigMaps need no pods/exec
 		w.PartialInput.Backup = w.findLatestBackup(t.Context(), w.PlanInput(observed))
 		return w.PartialInput.Backup
 	}
 	assert.DeepEqual(t, find(2), planner.Backup{Asked: true, Ended: backup.At})
 	assert.DeepEqual(t, find(1), planner.Backup{Asked: true})
+	others := regions.ClusterNames(topology)[1:]
+	assert.DeepEqual(t, find(1, topology.RegionOf(others[0]), topology.RegionOf(others[1])), planner.Backup{Asked: true, Ended: backup.At})
 	topology.Spec.Rollout.BackupCommand = []string{"./last-backup"}
 	assert.DeepEqual(t, find(3), planner.Backup{Unasked: []string{"./last-backup"}})
 }

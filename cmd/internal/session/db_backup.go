@@ -48,7 +48,7 @@ func (w *Clusters) recordedBackupTime(observed []planner.Observation) (time.Time
 	if err != nil {
 		return time.Time{}, err
 	}
-	return regions.NewStateQuorum(w.Topology, w.PartialInput.Without).LatestQualifyingBackup(states, id, w.Now()), nil
+	return w.votingClusters().LatestQualifyingBackup(states, id, w.Now()), nil
 }
 
 // isForbidden reports whether err is an authorization failure, or a command that quorate itself denied. A rejected exec connection upgrade
