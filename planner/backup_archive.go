@@ -37,19 +37,33 @@ func takeFirstBackup(ps *planState, b *planBuilder) {
 
 // noteArchiveGap only warns, because no commit is lost, and a restart may be what repairs archiving.
 func noteArchiveGap(ps *planState, b *planBuilder) {
-	if len(ps.Archive) == 0 {
+	if ps.Evidence[evidence.Archive].Status == evidence.NotQueried {
 		return
 	}
+	const consequence = "another replica becomes the primary, no time from the start of that failure to the next backup can be restored"
 	primary := ps.Archive.Primary("")
+	mayMove := slices.ContainsFunc(b.plan.Steps, func(s Step) bool { return ps.mayMovePrimary(s, primary) })
 	switch {
-	case primary != nil && primary.Failing && slices.ContainsFunc(b.plan.Steps, func(s Step) bool {
-		return s.Traits().News == regions.ChangeLeader || slices.Contains(s.Disrupts, primary.Replica) ||
-			s.ID == preferredLeaderStep && ps.Topology.Spec.PreferredLeaderRegions[0] != ps.Topology.RegionOf(primary.Replica.Cluster)
-	}):
-		b.addNote("archiving fails in " + primary.Replica.String() + ". If another replica becomes the primary, no time from the start " +
-			"of that failure to the next backup can be restored. Repair archiving first, or run `quorate backup create` afterwards")
+	case mayMove && primary == nil && b.plan.Recovery == nil:
+		b.addNote("cannot determine whether archiving works. If it fails and " + consequence + ". Check `quorate status` afterwards")
+	case mayMove && primary != nil && primary.Failing:
+		b.addNote("archiving fails in " + primary.Replica.String() + ". If " + consequence +
+			". Repair archiving first, or run `quorate backup create` afterwards")
 	case ps.GoesBack && ps.Archive.NeedBackup():
 		b.addNote("the repository may have no usable backup, and a rollback takes none. Run `quorate backup create` afterwards")
+	}
+}
+
+// mayMovePrimary assumes that any replica is the primary if primary is nil.
+func (ps *planState) mayMovePrimary(s Step, primary *archive.Report) bool {
+	switch {
+	case s.Traits().News == regions.ChangeLeader:
+		return true
+	case primary == nil:
+		return len(s.Disrupts) > 0 || s.ID == preferredLeaderStep
+	default:
+		return slices.Contains(s.Disrupts, primary.Replica) ||
+			s.ID == preferredLeaderStep && ps.Topology.Spec.PreferredLeaderRegions[0] != ps.Topology.RegionOf(primary.Replica.Cluster)
 	}
 }
 

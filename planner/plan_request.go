@@ -104,7 +104,8 @@ func (r destroyRequest) evidence(*planState) []evidence.Kind {
 func (r Drill) evidence(ps *planState) []evidence.Kind {
 	isFull := r.Fault == FaultFullRestart
 	needsBackup := isFull && !r.SkipBackupCheck || ps.Topology.Spec.Rollout.MaxBackupAge() > 0
-	return slices.Concat(ps.toleranceEvidence(), onlyIf(isFull, evidence.ConfigMaps), onlyIf(needsBackup, evidence.Backup))
+	return slices.Concat(ps.toleranceEvidence(), onlyIf(isFull, evidence.ConfigMaps), onlyIf(needsBackup, evidence.Backup),
+		ps.archiveEvidence())
 }
 
 func (r replaceRequest) evidence(ps *planState) []evidence.Kind {

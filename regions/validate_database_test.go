@@ -36,11 +36,14 @@ func errorCodesOf(text string) string {
 func TestPostgresRefusesUnsafeParameters(t *testing.T) {
 	t.Parallel()
 	for want, entries := range map[string][]string{
-		"": {"max_connections: 200", "synchronous_commit: remote_apply", "fsync: on", "pg_stat_statements.max: 100", `search_path: "a, b"`},
+		"": {
+			"max_connections: 200", "synchronous_commit: remote_apply", "fsync: on", "pg_stat_statements.max: 100", `search_path: "a, b"`,
+			"archive_timeout: 30", "archive_timeout: 5min",
+		},
 		"invalid-parameter": {
 			"default_transaction_isolation: serializable", "ssl_ciphers: eNULL", "ssl_min_protocol_version: TLSv1",
 			"synchronous_commit: local", "Synchronous_Commit: off", "synchronous_commit: remote_write", "synchronous_commit: x=on",
-			"fsync: false",
+			"fsync: false", "archive_timeout: 0", "archive_timeout: 100ms",
 			"synchronous_standby_names: ''", "wal_level: minimal", "hba_file: /tmp/hba", "ssl: off", "archive_command: x",
 			"include: /tmp/x",
 			"app.secret_key: x", `work_mem: "1MB\nfsync=off"`, "work_mem: 1MB, Work_Mem: 2MB", "'a b': 1", "a: " + strings.Repeat("x",

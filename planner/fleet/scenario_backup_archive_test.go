@@ -74,11 +74,18 @@ func TestArchiveBackupAndRestore(t *testing.T) {
 				return s.Payload.Hook == planner.HookBackup
 			}))
 		},
-		"a restart warns while archiving fails": func(f *testSimulator) {
+		"a restart and a drill warn unless archiving is known to work": func(f *testSimulator) {
 			f.mustApply(w, "install")
-			before := len(f.prepareRestart(w, "", "working").plan.Notes)
-			f.editArchiveReports(`"failing":true`)
-			assert.Equal(f.t, len(f.prepareRestart(w, "", "failing").plan.Notes), before+1)
+			f.forceLeader(replicaIn("east", 0))
+			countNotes := func() []int {
+				return []int{len(f.prepareRestart(w, "", "restart").plan.Notes), len(f.prepareFailoverDrill(w, "drill").plan.Notes)}
+			}
+			before := countNotes()
+			for _, report := range []string{`"failing":true`, `"primary":"unreadable"`} {
+				f.editArchiveReports(report)
+				got := countNotes()
+				assert.Check(f.t, slices.Equal(got, []int{before[0] + 1, before[1] + 1}), "%s: %v notes, and %v before", report, got, before)
+			}
 		},
 		"a job outlasts the timeout only while it advances": func(f *testSimulator) {
 			f.mustApply(w, "install")
