@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -40,7 +41,7 @@ func refuseUnreachableMajority(ps *planState, b *planBuilder) {
 		hint := b.plan.availabilityHint()
 		if len(b.plan.UnreachableClusters()) > 0 {
 			hint += ". " + ps.lostMajorityHint() + ". To change only the reachable clusters, make sure that no other quorate run is " +
-				"active in the unreachable ones, and exclude those from the lock quorum: " + ps.excludeRegionCommand(unreachable)
+				"active in the unreachable ones, and exclude those from the lock quorum: " + ps.excludeRegionCommand(b.plan, unreachable)
 		}
 		b.addRefusal(Refusal{
 			Code: "no-majority", Cluster: unreachable[0], Hint: hint,
@@ -58,8 +59,14 @@ func (b *planBuilder) refuseUnavailable(unavailable []string, step, message stri
 	})
 }
 
-func (ps *planState) excludeRegionCommand(unreachable []string) string {
+func (ps *planState) excludeRegionCommand(plan *Plan, unreachable []string) string {
 	command := []string{"quorate apply"}
+	if len(ps.Returns) > 0 && isRequest[applyRequest](plan) {
+		command = append([]string{"quorate region restore"}, ps.Returns...)
+	}
+	for _, cluster := range slices.Sorted(maps.Keys(ps.Rebuilt)) {
+		command = append(command, "--rebuilt", cluster)
+	}
 	for _, region := range ps.Topology.Spec.Regions {
 		if slices.ContainsFunc(region.Clusters, func(c regions.Cluster) bool { return slices.Contains(unreachable, c.Name) }) {
 			command = append(command, "--exclude-region", region.Name)

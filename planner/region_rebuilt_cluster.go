@@ -147,7 +147,7 @@ func refuseLostLockState(ps *planState, b *planBuilder) {
 			"the Lease in %s was lost along with the deployment's other objects. The only up-to-date Lease may be in %s, which cannot "+
 			"be reached", joinWithAnd(emptied), names),
 		Hint: "wait until " + names + " can be reached. If you are sure that no other quorate run is active there, exclude that " +
-			"region from the lock quorum: " + ps.excludeRegionCommand(unreachable),
+			"region from the lock quorum: " + ps.excludeRegionCommand(b.plan, unreachable),
 	})
 }
 

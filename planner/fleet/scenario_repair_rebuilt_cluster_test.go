@@ -201,6 +201,26 @@ func TestClusterRebuiltWhileEvacuated(t *testing.T) {
 	})
 }
 
+// An apply would leave the region evacuated, so the hint repeats the restore.
+func TestRestoreRebuiltRegionWithoutLockQuorum(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		f.mustRun(f.prepareEvacuate(w, "r-east", "evacuate"))
+		f.rebuildCluster("east", "second")
+		f.setUnreachable("north", true)
+		in := f.observeInput(w, "restore")
+		in.Returns, in.Rebuilt = []string{"r-east"}, map[string]string{"east": ""}
+		f.assertHint(f.preparePlan(in, planner.Build(in), "refused"), "no-majority",
+			"quorate region restore r-east --rebuilt east --exclude-region r-north")
+		in.Without = []string{"r-north"}
+		f.mustRun(f.preparePlan(in, planner.Build(in), "restore"))
+		f.setUnreachable("north", false)
+		f.mustApply(w, "returned")
+		f.assertConverged(w)
+	})
+}
+
 // The replica count is reduced before an interrupted recovery resumes. The missing replicas are no longer members.
 func TestRebuiltClusterRecoveryWithFewerReplicas(t *testing.T) {
 	t.Parallel()

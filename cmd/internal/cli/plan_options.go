@@ -42,9 +42,7 @@ func addPlanFlags(cmd *cobra.Command, a *app) {
 	flags.StringArrayVar(&a.planOptions.ForceManagers, "force-manager", nil, "overwrite conflicting fields owned by the field manager "+
 		"`NAME` "+
 		"(repeatable)")
-	flags.StringArrayVar(&a.planOptions.Without, "exclude-region", nil, "exclude the unreachable `REGION` from the lock quorum; use "+
-		"this if "+
-		"too few regions are reachable to acquire the deployment lock (repeatable)")
+	addExcludeRegionFlag(cmd, a)
 	flags.BoolVar(&a.planOptions.Again, "reapply", false, "re-apply a change that was rolled back")
 	flags.BoolVar(&a.planOptions.NewCA, "new-ca", false, "create a new CA if the previous CA is lost and only the database's PVCs remain. "+
 		"Every client then needs a new certificate")
@@ -93,6 +91,11 @@ func addAllowRemovalFlag(cmd *cobra.Command, a *app) {
 func addGitOpsSuspendedFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.planOptions.GitOpsSuspended, "gitops-suspended", false, "confirm that Argo CD or Flux is suspended, so that "+
 		"StatefulSets can be deleted or recreated")
+}
+
+func addExcludeRegionFlag(cmd *cobra.Command, a *app) {
+	cmd.Flags().StringArrayVar(&a.planOptions.Without, "exclude-region", nil, "exclude the unreachable `REGION` from the lock quorum; "+
+		"use this if too few regions are reachable to acquire the deployment lock (repeatable)")
 }
 
 // addRebuiltFlag is for commands whose plan may restore replicas or proceed without them. No environment variable or settings file can set

@@ -71,6 +71,7 @@ func regionRestoreCommand(a *app) *cobra.Command {
 	addChangeFlags(cmd, &approval)
 	addExpectNodesFlag(cmd, a)
 	addRebuiltFlag(cmd, a)
+	addExcludeRegionFlag(cmd, a)
 	return cmd
 }
 
