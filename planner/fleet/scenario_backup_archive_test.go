@@ -76,7 +76,7 @@ func TestArchiveBackupAndRestore(t *testing.T) {
 		},
 		"a restart and a drill warn unless archiving is known to work": func(f *testSimulator) {
 			f.mustApply(w, "install")
-			f.forceLeader(replicaIn("east", 0))
+			f.mutateLocked(func() { f.declaredDatabase().leader = replicaIn("east", 0) })
 			countNotes := func() []int {
 				return []int{len(f.prepareRestart(w, "", "restart").plan.Notes), len(f.prepareFailoverDrill(w, "drill").plan.Notes)}
 			}
