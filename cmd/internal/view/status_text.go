@@ -116,6 +116,9 @@ func (p statusPage) describeFaultTolerance() string {
 	if missing := p.describeMissingEvidence(); missing != "" {
 		text += "; unknown for the loss of a region, because " + missing
 	}
+	if len(p.HealthProblems) > 0 && p.FaultTolerance.HasQuorum() {
+		text += "; may be lower, because the health check fails"
+	}
 	return text
 }
 
