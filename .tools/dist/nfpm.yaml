@@ -6,8 +6,8 @@ version: ${NUMBER}
 maintainer: The quorate authors
 description: |
   Run one stateful database across multiple Kubernetes clusters
-  quorate installs, upgrades and scales CockroachDB, etcd or another StatefulSet
-  database across regions, and refuses any step that would lose quorum.
+  quorate installs, upgrades and scales PostgreSQL, etcd, CockroachDB or another
+  StatefulSet across regions, and refuses any step that would lose quorum.
 license: Apache-2.0
 section: admin
 priority: optional
