@@ -173,7 +173,8 @@ type PatchTarget struct {
 }
 
 // Survive sets the survival goals, the failures that the database must tolerate. The goal in Failure applies in steady state, and a
-// layout that does not meet it is invalid. The goal in WhileUpdating applies at every step of a run.
+// layout that does not meet it is invalid. The goal in WhileUpdating applies during a run, except in a region outage, an evacuation
+// or a drill.
 type Survive struct {
 	// the largest failure domain whose loss the database must tolerate in steady state. Default: the largest that the layout tolerates.
 	Failure Failure `yaml:"failure,omitempty" json:"failure,omitempty"`

@@ -142,7 +142,7 @@ func Hint(code string) string {
 		"no-backup":            "check spec.archive.repository and --generation",
 		"ambiguous-generation": "re-run the command with --generation NAME",
 		"unrecoverable-time":   "re-run the command with a --time in one of these ranges",
-		"target-not-reached":   "re-run the command with an earlier --time, or without --time to restore every archived commit",
+		"target-not-reached":   "re-run the command with an earlier --time. Without it, every archived commit is restored, even a mistake",
 		"has-data":             "restore into a deployment with another name and DNS zone",
 		"diverged":             "re-run the command with --prefer survivor or --prefer archive. The other side's later commits are lost",
 	}[code]
