@@ -84,7 +84,7 @@ func TestArchiveBackupAndRestore(t *testing.T) {
 			for _, report := range []string{`"failing":true`, `"primary":"unreadable"`} {
 				f.editArchiveReports(report)
 				got := countNotes()
-				assert.Check(f.t, slices.Equal(got, []int{before[0] + 1, before[1] + 1}), "%s: %v notes, and %v before", report, got, before)
+				assert.Check(f.t, slices.Equal(got, []int{before[0] + 1, before[1] + 1}), "%s: %v, was %v", report, got, before)
 			}
 		},
 		"a job outlasts the timeout only while it advances": func(f *testSimulator) {
