@@ -206,9 +206,10 @@ SOAK_TIMEOUT ?= 30m
 RUN_SHARDS    = .ci/stages $(addprefix soak/,$(or $(SHARDS),$(shell .ci/soak --list $(1))))
 
 .PHONY: soak soak-stories soak-containers soak-versions
-soak: ## run the shards in .ci/shards, at most 30 minutes each: SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
+soak: ## run the shards in .ci/shards, at most 30 minutes each (race: 60): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
 	@$(call RUN_SHARDS)
 
+soak/race-%: SOAK_TIMEOUT = 60m
 soak/%:
 	@SEEDS='$(SEEDS)' CHECKS='$(CHECKS)' SOAK_TIMEOUT='$(SOAK_TIMEOUT)' .ci/soak '$*'
 

@@ -4,6 +4,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 root=$PWD results=$PWD/bin/test-results sandbox=$PWD/bin/sandbox
 dns_servers='named knotd pdns_server nsd unbound'
+# Go 1.26's race detector crashes if two threads run the timers of one synctest bubble at once. It detects races with one thread too.
+race_flags=(-race -cpu 1)
 mkdir -p bin
 
 # The race detector needs cgo. gotestsum does not, so it is built once, without it.
