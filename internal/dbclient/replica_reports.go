@@ -40,7 +40,7 @@ func (c Client) ReplicaReports(ctx context.Context, p kustomize.Profile, states 
 
 // ReportsIfIdentitiesDiffer returns ReplicaReports if the replicas may belong to more than one database, or to another one than the state
 // ConfigMaps record. Otherwise it returns nil, after one command per member of a single quorum group, or else one per cluster.
-// The error names a cluster that has ready replicas, but reported no database ID.
+// The error names a cluster that has ready replicas, but reported no database ID, or a ready replica that may be one side of a split brain.
 func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) (
 	[]regions.ReplicaReport, error,
 ) {
@@ -58,20 +58,63 @@ func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p kustomize.Profi
 	mu.Lock() // a scheduled command may still be running
 	for _, state := range states {
 		isIdentified := func(r regions.ReplicaReport) bool { return r.Replica.Cluster == state.Cluster && r.DatabaseID != "" }
-		isServing := func(pod regions.PodState) bool { return pod.IsUp() && !quorum.IsOnFailedNode(state, pod) }
-		if len(identities) > 0 && slices.ContainsFunc(state.Pods, isServing) && !slices.ContainsFunc(identities, isIdentified) {
+		if len(identities) > 0 && len(servingPods(state)) > 0 && !slices.ContainsFunc(identities, isIdentified) {
 			errs = append(errs, fmt.Errorf("%s: %w", state.Cluster, cmp.Or(execErrs[state.Cluster], errors.New("no replica reported one"))))
 		}
 	}
 	mu.Unlock()
-	ids := slices.Concat(
-		lists.Map(identities, func(r regions.ReplicaReport) string { return r.DatabaseID }),
-		lists.Map(states, func(s regions.ClusterState) string { return s.Record.Database.ClusterID }),
-	)
-	if len(lists.Difference(lists.SortedUnique(ids), []string{""})) <= 1 && !quorum.HasSeparateMemberLists(identities) {
+	reported := lists.Map(identities, func(r regions.ReplicaReport) string { return r.DatabaseID })
+	recorded := lists.Map(states, func(s regions.ClusterState) string { return s.Record.Database.ClusterID })
+	switch {
+	case hasSeveralIDs(reported) || quorum.HasSeparateMemberLists(identities):
+		reports := c.ReplicaReports(ctx, p, states)
+		keepIdentities(reports, identities)
+		return reports, c.mostRelevant(append(errs, undecidedReplicaErrors(reports, identities, states)...))
+	case hasSeveralIDs(slices.Concat(reported, recorded)):
+		return c.ReplicaReports(ctx, p, states), c.mostRelevant(errs)
+	default:
 		return nil, c.mostRelevant(errs)
 	}
-	return c.ReplicaReports(ctx, p, states), c.mostRelevant(errs)
+}
+
+func hasSeveralIDs(ids []string) bool {
+	return len(lists.Difference(lists.SortedUnique(ids), []string{""})) > 1
+}
+
+func servingPods(state regions.ClusterState) []regions.PodState {
+	return lists.Filter(state.Pods, func(pod regions.PodState) bool { return pod.IsUp() && !quorum.IsOnFailedNode(state, pod) })
+}
+
+// findReport returns the zero report if the replica has none.
+func findReport(reports []regions.ReplicaReport, id regions.ReplicaID) regions.ReplicaReport {
+	if at := slices.IndexFunc(reports, func(r regions.ReplicaReport) bool { return r.Replica == id }); at >= 0 {
+		return reports[at]
+	}
+	return regions.ReplicaReport{}
+}
+
+// keepIdentities completes the reports that confirm a quorum, because one without an ID or a member list would fit into any group.
+func keepIdentities(reports, identities []regions.ReplicaReport) {
+	for i, r := range reports {
+		if earlier := findReport(identities, r.Replica); r.HasQuorum() {
+			reports[i].DatabaseID = cmp.Or(r.DatabaseID, earlier.DatabaseID)
+			if r.Members == nil {
+				reports[i].Members = earlier.Members
+			}
+		}
+	}
+}
+
+// undecidedReplicaErrors names the ready replicas that identified themselves, but neither confirm nor deny a quorum.
+func undecidedReplicaErrors(reports, identities []regions.ReplicaReport, states []regions.ClusterState) []error {
+	var errs []error
+	for _, pod := range slices.Concat(lists.Map(states, servingPods)...) {
+		if r := findReport(reports, pod.ID); findReport(identities, pod.ID).DatabaseID != "" && !r.HasQuorum() && !r.NoLeader {
+			errs = append(errs, fmt.Errorf("IDs or member lists differ, and the quorum of %s is unknown: %s", pod.ID,
+				cmp.Or(r.Problem, "the profile has no quorum check")))
+		}
+	}
+	return errs
 }
 
 // queryIdentities returns reports that have only DatabaseID and Members.

@@ -121,6 +121,48 @@ func TestSplitBrainOfRealEtcd(t *testing.T) {
 	}
 }
 
+// Once the first query has shown two member lists, a later query that fails must not make them look like one database.
+func TestFailedQueryDoesNotHideSplitBrain(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		failing            []string
+		unready            bool
+		wantSplit, wantErr bool
+	}{
+		"every query":              {failing: []string{"status", "get", "list"}, wantErr: true},
+		"the quorum queries":       {failing: []string{"status", "get"}, wantErr: true},
+		"the member list":          {failing: []string{"list"}, wantSplit: true},
+		"all but the read":         {failing: []string{"status", "list"}, wantSplit: true},
+		"an unready pod's queries": {failing: []string{"status", "get", "list"}, unready: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := newRecordedEtcd(t, "v3.7.3", "forced-new-cluster", "old-majority", "old-majority")
+			e.states[0].Pods[0].Ready = !test.unready
+			exec := e.client.Exec
+			e.client.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+				fails := slices.ContainsFunc(test.failing, func(command string) bool { return slices.Contains(argv, command) })
+				if fails && id.Cluster == "a" && e.commands >= len(e.states) {
+					return answers.Output{}, context.DeadlineExceeded
+				}
+				return exec(ctx, id, argv)
+			}
+			reports, err := e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+			assert.Equal(t, err != nil, test.wantErr, "%v", err)
+			got := quorum.Assess(quorum.Input{Topology: e.client.Topology, States: e.states, Reports: reports})
+			assert.Equal(t, got.Verdict == quorum.SplitBrain, test.wantSplit)
+		})
+	}
+}
+
+func TestSplitBrainIsNotRuledOutWithoutQuorumCheck(t *testing.T) {
+	t.Parallel()
+	e := newRecordedEtcd(t, "v3.7.3", "forced-new-cluster", "old-majority", "old-majority")
+	e.profile.Hooks.NoQuorum = nil
+	_, err := e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+	assert.ErrorContains(t, err, "a/db-0")
+}
+
 func TestMatchingIdentitiesCostOneCommandPerMember(t *testing.T) {
 	t.Parallel()
 	e := newRecordedEtcd(t, "v3.7.3", "healthy", "healthy", "forbidden")
