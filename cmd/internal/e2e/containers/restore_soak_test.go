@@ -63,11 +63,15 @@ func TestReplaceLostRegionInOneEdit(t *testing.T) {
 	assert.DeepEqual(t, d.readData("ap2"), written)
 
 	d.startClusters("ap1")
-	eventually(t, "the kubelet in ap1 reports that the removed member is not ready", func() string {
-		return failureOf(d.sandbox.kubectl(t, "ap1", "--namespace", d.settings.Name, "wait", "--for=condition=Ready=false", "pod/moved-0",
-			"--timeout=5s"))
+	// The pod can become Ready again after it was not, because its probe needs no quorum. Re-run the command, as the refusal advises.
+	eventually(t, "the removed member in ap1 is known to have no quorum", func() string {
+		r := subprocess.Run(t, d.quorateCommand("apply", "--clean-up", "ap1", "--auto-approve"))
+		if r.Code != 0 {
+			assert.Assert(t, r.Code == exitRefused && strings.Contains(r.Stderr, "tombstone-has-quorum"), r.Stdout+r.Stderr)
+			t.Logf("the clean-up was refused:\n%s", d.mustKubectl("ap1", "get", "pod", "moved-0"))
+		}
+		return failureOf(r)
 	})
-	d.mustRunAndLog("apply", "--clean-up", "ap1", "--auto-approve")
 	d.expectCleanedUp("ap1", 1)
 	d.waitForState("well")
 }
