@@ -110,7 +110,7 @@ func (d *etcdDeployment) kubeconfigWithRole(modes ...string) string {
 // The CronJobs run the guide's uploader, with the RBAC mode backup and under the restricted Pod Security Standard.
 func TestScheduledBackups(t *testing.T) {
 	const namespace, name = "quorate-backup", "quorate-backup-vault"
-	d := newEtcdDeployment(t, "vault", 35)
+	d := newEtcdDeployment(t, "vault")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.mustApply()
 	store, kubeconfig := d.startObjectStore(func(string) []string { return nil }), d.kubeconfigWithRole("backup")

@@ -6,7 +6,7 @@ import "testing"
 
 // The CA of a running etcd is rotated under write load. The client switches to the new CA between the two stages.
 func TestCARotationUnderLoad(t *testing.T) {
-	d := newEtcdDeployment(t, "sealed", 8)
+	d := newEtcdDeployment(t, "sealed")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.checkInstall()
 	d.checkCARotation(d.startWorkload())

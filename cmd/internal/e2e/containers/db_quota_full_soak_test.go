@@ -15,7 +15,7 @@ import (
 // again and has all acknowledged data.
 func TestRaisingQuotaRecoversFullEtcd(t *testing.T) {
 	t.Parallel()
-	d := newEtcdDeployment(t, "full", 4)
+	d := newEtcdDeployment(t, "full")
 	d.writeTopology(func(s *topologySettings) { s.DataQuota = "1Mi" })
 	d.mustApply()
 	keys := d.fillQuotaWithLiveData()

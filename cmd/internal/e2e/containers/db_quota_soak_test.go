@@ -11,7 +11,7 @@ import (
 
 // The commands that `quorate status` prints work verbatim, and make a full etcd with TLS writable again without a larger quota.
 func TestStatusCommandsFreeQuotaSpace(t *testing.T) {
-	d := newEtcdDeployment(t, "roomy", 3)
+	d := newEtcdDeployment(t, "roomy")
 	d.writeTopology(func(s *topologySettings) { s.DataQuota, s.Secure = "1Mi", true })
 	d.mustApply()
 	d.fillQuotaWithLiveData()

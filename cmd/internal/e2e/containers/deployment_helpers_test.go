@@ -159,17 +159,17 @@ spec:
 {{- end}}
 `
 
-// newEtcdDeployment writes a topology. serviceByte must be unique among the deployments and below 16, because the other addresses of a /24
-// are allocated dynamically (KEP-3070).
-func newEtcdDeployment(t *testing.T, name string, serviceByte byte) *etcdDeployment {
+// newEtcdDeployment writes a topology.
+func newEtcdDeployment(t *testing.T, name string) *etcdDeployment {
 	t.Helper()
-	d := newEtcdDeploymentIn(t, sharedSandbox(t), name, serviceByte)
+	d := newEtcdDeploymentIn(t, sharedSandbox(t), name)
 	t.Cleanup(d.deleteNamespaces)
 	return d
 }
 
-func newEtcdDeploymentIn(t *testing.T, f *containerSandbox, name string, serviceByte byte) *etcdDeployment {
+func newEtcdDeploymentIn(t *testing.T, f *containerSandbox, name string) *etcdDeployment {
 	t.Helper()
+	serviceByte := reserveServiceByte(t)
 	d := &etcdDeployment{workspace: newWorkspaceIn(t, f), settings: topologySettings{
 		Name: name, Version: "v3.6.16", PodDNS: "dnsConfig", CPU: "300m", Class: "standard", Soak: "1s", Canary: "2s",
 		Survives: "region", ServiceByte: serviceByte,

@@ -44,7 +44,7 @@ func (d *workspace) runInTerminal(args ...string) subprocess.Result {
 }
 
 func TestDiagnosticsOfCrashingReplica(t *testing.T) {
-	d := newEtcdDeployment(t, "noisy", 36)
+	d := newEtcdDeployment(t, "noisy")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.mustApply()
 	as := func(kubeconfig string, args ...string) *exec.Cmd {
@@ -97,7 +97,7 @@ func TestDiagnosticsOfCrashingReplica(t *testing.T) {
 }
 
 func TestDiagnosticsOfKeptProfileTest(t *testing.T) {
-	d := newEtcdDeployment(t, "kept", 37)
+	d := newEtcdDeployment(t, "kept")
 	d.addCrashingFlag()
 	var report profiletest.Report
 	r := d.expectExit(1, "profile", "test", "--auto-approve", "--keep", "--timeout", "40s", "--output", "json")

@@ -65,7 +65,7 @@ spec:
 // Whenever a pod gets a new IP, its name resolves to that IP in pods of all clusters.
 func TestDNSRecordsFollowPodIPs(t *testing.T) {
 	t.Parallel()
-	d := newEtcdDeployment(t, "beacon", 13)
+	d := newEtcdDeployment(t, "beacon")
 	d.writeDummyAppTopology()
 	d.mustApply()
 	d.expectEmptyPlan()

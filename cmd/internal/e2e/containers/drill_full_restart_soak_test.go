@@ -13,7 +13,7 @@ import (
 // A secure etcd recovers from the deletion of all its pods, and the client loses no write. The drill needs a backup, and consent
 // to the outage.
 func TestFullRestartDrillLosesNoWrites(t *testing.T) {
-	d := newEtcdDeployment(t, "restarted", 31)
+	d := newEtcdDeployment(t, "restarted")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.checkInstall()
 	c := d.startWorkload()

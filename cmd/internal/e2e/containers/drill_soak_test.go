@@ -7,7 +7,7 @@ import "testing"
 // Drills run against an etcd with TLS: a region loss, a replica loss, a network partition, a DNS and an API outage that a real
 // NetworkPolicy agent enforces, and an evacuation. The other regions stay available, and the client loses no write.
 func TestDrillsLoseNoWrites(t *testing.T) {
-	d := newEtcdDeployment(t, "drilled", 6)
+	d := newEtcdDeployment(t, "drilled")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.checkInstall()
 	c := d.startWorkload()

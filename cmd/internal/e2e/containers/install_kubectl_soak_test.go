@@ -19,7 +19,7 @@ import (
 // and its own state. The clusters' DNS services reach the DNS server through a stub domain.
 func TestInstallWithKubectlOnly(t *testing.T) {
 	t.Parallel()
-	d := newEtcdDeployment(t, "byhand", 12)
+	d := newEtcdDeployment(t, "byhand")
 	d.writeTopology(func(s *topologySettings) { s.PodDNS = "stubDomain" })
 	rendered := filepath.Join(d.dir, "rendered")
 	d.expectExit(0, "render", "-o", rendered)

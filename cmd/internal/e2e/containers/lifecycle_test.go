@@ -20,7 +20,7 @@ const etcdElectionTimeout = 2500 * time.Millisecond
 // One etcd goes through its whole lifecycle while a client outside the clusters writes continuously. In soak runs, it starts as root,
 // without TLS and with a static member list. The test stops and partitions regions, so it does not run in parallel.
 func TestLifecycle(t *testing.T) {
-	d := newEtcdDeployment(t, "ledger", 11)
+	d := newEtcdDeployment(t, "ledger")
 	d.writeTopology(func(s *topologySettings) {
 		s.Class, s.Crowded, s.Static = localStorageClass, true, variants.All
 		s.LeaderRegion, s.Patch = "ap-south", plantedVariable

@@ -17,7 +17,7 @@ import (
 
 // After `auth enable`, only the leader can promote a learner. Here the leader is not the first replica of its cluster.
 func TestLearnerPromotionWithAuthEnabled(t *testing.T) {
-	d := newEtcdDeployment(t, "authed", 2)
+	d := newEtcdDeployment(t, "authed")
 	defer d.releaseDNSAddress()
 	d.writeTopology(func(s *topologySettings) {
 		s.Secure, s.Crowded, s.Version, s.Survives, s.Clusters[1].Replicas = true, true, "v3.7.3", "none", 2
@@ -39,7 +39,7 @@ func TestCorruptMemberIsReportedAndReplaced(t *testing.T) {
 	skipUnlessConfigured(t)
 	for i, version := range []string{"v3.6.16", "v3.7.3"} {
 		t.Run(version, func(t *testing.T) {
-			d := newEtcdDeployment(t, fmt.Sprint("corrupt", i), 2)
+			d := newEtcdDeployment(t, fmt.Sprint("corrupt", i))
 			defer d.releaseDNSAddress()
 			d.writeTopology(func(s *topologySettings) { s.Version = version })
 			d.checkInstall()

@@ -6,7 +6,7 @@ import "testing"
 
 // This repeats the last part of TestLifecycle with the older etcd version, and with dynamic membership and TLS from the start.
 func TestMembershipChangesUnderLoad(t *testing.T) {
-	d := newEtcdDeployment(t, "shifting", 7)
+	d := newEtcdDeployment(t, "shifting")
 	d.writeTopology(func(s *topologySettings) { s.Secure, s.Crowded = true, true })
 	d.checkInstall()
 	d.expectMembersMatchTopology()
@@ -20,7 +20,7 @@ func TestMembershipChangesUnderLoad(t *testing.T) {
 
 // This shows the failure that dynamic membership prevents, and that checkNoSecondBootstrap would trigger it.
 func TestStaticMemberListBootstrapsSecondCluster(t *testing.T) {
-	d := newEtcdDeployment(t, "twice", 9)
+	d := newEtcdDeployment(t, "twice")
 	d.writeTopology(func(s *topologySettings) { s.Static = true })
 	d.checkInstall()
 	if r := d.etcdctl("eu1", "put", "/acknowledged", "yes"); r.Code != 0 {

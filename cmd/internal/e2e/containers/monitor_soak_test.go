@@ -19,7 +19,7 @@ import (
 
 // Reads block in a partitioned member, and the monitor runs only one command at a time there.
 func TestMonitorDuringPartitions(t *testing.T) {
-	d := newEtcdDeployment(t, "monitored", 29)
+	d := newEtcdDeployment(t, "monitored")
 	d.mustApply()
 	waitForSamples := d.startMonitor()
 	const met, quota = `result="met".* 1`, `kind="quota",cluster=`

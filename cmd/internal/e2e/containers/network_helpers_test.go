@@ -53,7 +53,7 @@ func newNetworkDeployment(t *testing.T, name string, upFlags ...string) *network
 	sandbox := newContainerSandbox(name)
 	t.Cleanup(sandbox.stop)
 	assert.NilError(t, sandbox.startClusters(upFlags...))
-	d := &networkDeployment{etcdDeployment: newEtcdDeploymentIn(t, sandbox, name, 11)}
+	d := &networkDeployment{etcdDeployment: newEtcdDeploymentIn(t, sandbox, name)}
 	d.clientHost = "admin"
 	d.readSandboxStatus()
 	d.writeTopology(func(s *topologySettings) { s.Secure, s.Crowded, s.Canary = true, true, "1s" })

@@ -19,7 +19,7 @@ import (
 // IPv4 and IPv6. Its DNS records have the address families of its Service.
 func TestNetworkPolicyAdmitsOnlyAllowedClients(t *testing.T) {
 	t.Parallel()
-	d := newEtcdDeployment(t, "guarded", 15)
+	d := newEtcdDeployment(t, "guarded")
 	d.writeTopology(func(s *topologySettings) {
 		s.Guarded, s.Families = true, "RequireDualStack"
 		for i := range s.Clusters {

@@ -11,7 +11,7 @@ import (
 // service. They are deleted afterwards.
 func TestPreflightProbesCrossClusterNetwork(t *testing.T) {
 	t.Parallel()
-	d := newEtcdDeployment(t, "probed", 14)
+	d := newEtcdDeployment(t, "probed")
 	var document struct {
 		Findings []struct{ Cluster, Check, Level, Message string }
 		Paths    []struct {

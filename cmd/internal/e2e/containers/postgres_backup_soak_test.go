@@ -128,7 +128,7 @@ func (d *postgresDeployment) suspendRepository(r repository) (resume func()) {
 
 // Archiving is enabled on a running database. The repository then hangs during a failover, which leaves a gap.
 func TestPostgresBackups(t *testing.T) {
-	d := newPostgresDeployment(t, "archived", 56)
+	d := newPostgresDeployment(t, "archived")
 	d.install()
 	store, c := d.startRepository(), d.startClient("application")
 	d.useRepository(store, "uploader")
@@ -211,7 +211,7 @@ func (d *postgresDeployment) checkScheduledBackups() {
 
 // A table is dropped after a failover. It is restored beside the original, and its rows are copied back.
 func TestPostgresRestore(t *testing.T) {
-	d := newPostgresDeployment(t, "original", 57)
+	d := newPostgresDeployment(t, "original")
 	store := d.startRepository()
 	d.useRepository(store, "uploader")
 	d.install()
@@ -233,7 +233,7 @@ func TestPostgresRestore(t *testing.T) {
 	assert.Assert(t, verified.Generation == source && len(verified.Disabled) == 2, "%+v", verified)
 	d.useRepository(store, "uploader")
 
-	c := newPostgresDeployment(t, "copy", 58)
+	c := newPostgresDeployment(t, "copy")
 	c.useRepository(store, "reader")
 	restore := []string{"backup", "restore", "--auto-approve", "--time"}
 	c.expectExit(exitInvalidInput, append(restore, "2020-01-01 00:00:00")...)
@@ -274,7 +274,7 @@ func (d *postgresDeployment) waitForSecret(user string) {
 // All clusters are replaced with new ones, twice. Only the topology, the repository's Secret and the saved CA remain.
 func TestPostgresTotalLoss(t *testing.T) {
 	t.Cleanup(stopSharedSandbox) // the other tests need the images that the rebuilt clusters lack
-	d := newPostgresDeployment(t, "risen", 59)
+	d := newPostgresDeployment(t, "risen")
 	store := d.startRepository()
 	d.useRepository(store, "uploader")
 	d.install()

@@ -15,7 +15,7 @@ import (
 
 // The installation is killed before, during and after the bootstrap. The images then change under load.
 func TestPostgresUpgrades(t *testing.T) {
-	d := newPostgresDeployment(t, "upgraded", 40)
+	d := newPostgresDeployment(t, "upgraded")
 	d.loadImage("17.6", postgresRoot(t, "17.6"))
 	d.writeTopology(func(s *topologySettings) { s.Tag = "17.6" })
 	for _, step := range []string{"Start 1 replica", "Initialise the database", "Wait for all replicas to become ready"} {
@@ -63,7 +63,7 @@ func (d *postgresDeployment) checkUnsupportedImagesRestartNothing() {
 }
 
 func TestPostgresConfiguration(t *testing.T) {
-	d := newPostgresDeployment(t, "configured", 41)
+	d := newPostgresDeployment(t, "configured")
 	d.install()
 	c, pods := d.startClient("application"), d.podUIDs()
 	set := func(parameters string) { d.writeTopology(func(s *topologySettings) { s.Parameters = parameters }) }
@@ -111,7 +111,7 @@ func TestPostgresConfiguration(t *testing.T) {
 
 // A region is moved, a lost one is replaced, and a replica moves to another cluster of its region.
 func TestPostgresRegionChanges(t *testing.T) {
-	d := newPostgresDeployment(t, "moving", 42)
+	d := newPostgresDeployment(t, "moving")
 	d.install()
 	d.mustRunInPod("eu1", `psql -U postgres -c "insert into commits select generate_series(2, 1000)"`)
 	expectData := func() {
@@ -158,7 +158,7 @@ func TestPostgresRegionChanges(t *testing.T) {
 }
 
 func TestPostgresCertificateRotation(t *testing.T) {
-	d := newPostgresDeployment(t, "rotated", 43)
+	d := newPostgresDeployment(t, "rotated")
 	d.install()
 	c, pods := d.startClient("application"), d.podUIDs()
 	c.beginPhase("certificates")
@@ -177,5 +177,5 @@ func TestPostgresCertificateRotation(t *testing.T) {
 }
 
 func TestPostgresProfileTest(t *testing.T) {
-	newPostgresDeployment(t, "tested", 44).runProfileTest(0)
+	newPostgresDeployment(t, "tested").runProfileTest(0)
 }

@@ -21,7 +21,7 @@ const killServer = "kill -9 $(head -1 /data/pgdata/postmaster.pid)"
 
 // Every drill hits the primary.
 func TestPostgresDrills(t *testing.T) {
-	d := newPostgresDeployment(t, "exercised", 45)
+	d := newPostgresDeployment(t, "exercised")
 	d.writeTopology(func(s *topologySettings) {
 		for i, c := range s.Clusters {
 			s.Clusters[i].ExtraFields = "zones: [" + c.Region + "-a]"
@@ -58,7 +58,7 @@ func (d *postgresDeployment) isolate(cluster string, hosts ...string) {
 
 // One client reaches only the isolated primary, and the other only the rest. The monitor reports the loss.
 func TestPostgresPartitionedPrimary(t *testing.T) {
-	d := newPostgresDeployment(t, "split", 46)
+	d := newPostgresDeployment(t, "split")
 	d.install()
 	near, far := d.startClient("near"), d.startClient("far")
 	waitForSamples := d.startMonitor()
@@ -84,7 +84,7 @@ func TestPostgresPartitionedPrimary(t *testing.T) {
 
 // In Patroni's quorum mode, this sequence clears synchronous_standby_names. etcd keeps its quorum throughout.
 func TestPostgresRestartedPrimaryWaitsForStandby(t *testing.T) {
-	d := newPostgresDeployment(t, "alone", 47)
+	d := newPostgresDeployment(t, "alone")
 	d.install()
 	standbys := []string{"us1", "ap1"}
 	for _, cluster := range standbys {
@@ -110,12 +110,12 @@ func TestPostgresRestartedPrimaryWaitsForStandby(t *testing.T) {
 	d.mustRunInPod("eu1", insert)
 }
 
-func TestPostgresRandomFaultsFirstHalf(t *testing.T)  { runRandomRounds(t, 1, 48) }
-func TestPostgresRandomFaultsSecondHalf(t *testing.T) { runRandomRounds(t, 11, 49) }
+func TestPostgresRandomFaultsFirstHalf(t *testing.T)  { runRandomRounds(t, 1) }
+func TestPostgresRandomFaultsSecondHalf(t *testing.T) { runRandomRounds(t, 11) }
 
 // runRandomRounds runs ten rounds. A round's seed selects a run, a fault during that run, and their timing.
-func runRandomRounds(t *testing.T, firstSeed uint64, serviceByte byte) {
-	d := newPostgresDeployment(t, fmt.Sprint("random", firstSeed), serviceByte)
+func runRandomRounds(t *testing.T, firstSeed uint64) {
+	d := newPostgresDeployment(t, fmt.Sprint("random", firstSeed))
 	d.install()
 	c := d.startClient("application")
 	for seed := firstSeed; seed < firstSeed+10; seed++ {

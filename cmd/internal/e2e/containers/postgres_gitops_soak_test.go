@@ -27,7 +27,7 @@ func (d *postgresDeployment) underFlux() *productionDeployment {
 
 // Flux syncs a change of the parameters and of the pod template, and a second operator interferes. The primary's region is then evacuated.
 func TestPostgresUnderFlux(t *testing.T) {
-	d := newPostgresDeployment(t, "synced", 55)
+	d := newPostgresDeployment(t, "synced")
 	g := d.underFlux()
 	d.expectExit(0, "rehearse")
 	d.install()

@@ -45,7 +45,7 @@ func followFirstDeployment(t *testing.T, database string, nodes int) *etcdDeploy
 	t.Cleanup(f.stop)
 	f.nodes = nodes
 	assert.NilError(t, f.startClusters())
-	d := &postgresDeployment{etcdDeployment: newEtcdDeploymentIn(t, f, "bank", 9)}
+	d := &postgresDeployment{etcdDeployment: newEtcdDeploymentIn(t, f, "bank")}
 	assert.NilError(t, os.Remove(d.topologyPath()))
 	user, version := d.etcdDeployment, ""
 	for _, command := range subprocess.ShellCommands(mustReadFile(t, "../../../../docs/guides/first-deployment.md"), database) {

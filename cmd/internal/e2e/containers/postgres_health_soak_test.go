@@ -12,7 +12,7 @@ import (
 
 // Each problem makes the database unhealthy and blocks a restart, and the repair that `quorate status` names works.
 func TestPostgresHealthProblems(t *testing.T) {
-	d := newPostgresDeployment(t, "ailing", 50)
+	d := newPostgresDeployment(t, "ailing")
 	d.install()
 	expectRepair := func(command string) {
 		t.Helper()
@@ -68,7 +68,7 @@ func TestPostgresHealthProblems(t *testing.T) {
 }
 
 func TestPostgresRefusesApplications(t *testing.T) {
-	d := newPostgresDeployment(t, "guarded", 51)
+	d := newPostgresDeployment(t, "guarded")
 	d.writeTopology(func(s *topologySettings) {
 		s.Authentication = `"hostssl all app all cert", "hostssl all all all scram-sha-256"`
 	})

@@ -65,9 +65,9 @@ type postgresDeployment struct {
 	connectionString string
 }
 
-func newPostgresDeployment(t *testing.T, name string, serviceByte byte) *postgresDeployment {
+func newPostgresDeployment(t *testing.T, name string) *postgresDeployment {
 	t.Helper()
-	return asPostgres(newEtcdDeployment(t, name, serviceByte))
+	return asPostgres(newEtcdDeployment(t, name))
 }
 
 func asPostgres(from *etcdDeployment) *postgresDeployment {

@@ -16,7 +16,7 @@ import (
 
 // The survivor is a standby that has fallen behind, so the archive has commits that it lacks.
 func TestPostgresRecoverWithoutPrimary(t *testing.T) {
-	d, store := newPostgresForRecovery(t, "stale", 60, "us-east")
+	d, store := newPostgresForRecovery(t, "stale", "us-east")
 	d.isolate("eu1")
 	d.sql("insert into commits select generate_series(2, 100)")
 	d.archiveNow()
@@ -31,7 +31,7 @@ func TestPostgresRecoverWithoutPrimary(t *testing.T) {
 
 // The survivor is the primary, the repository hangs, and Flux reconciles the deployment. The new regions are then lost too.
 func TestPostgresRecoverWithPrimary(t *testing.T) {
-	d, store := newPostgresForRecovery(t, "lonely", 61, "eu-central")
+	d, store := newPostgresForRecovery(t, "lonely", "eu-central")
 	g := d.underFlux()
 	g.commitAndResume()
 	d.sql("insert into commits select generate_series(2, 50)")
@@ -62,7 +62,7 @@ func TestPostgresRecoverWithPrimary(t *testing.T) {
 
 // The isolated primary misses a failover, and is then the only survivor.
 func TestPostgresRecoverDiverged(t *testing.T) {
-	d, _ := newPostgresForRecovery(t, "forked", 62, "eu-central")
+	d, _ := newPostgresForRecovery(t, "forked", "eu-central")
 	original := d.mustRunInPod("eu1", "python3 /scripts/admin.py database-id")
 	d.isolate("eu1")
 	d.inPod("eu1", `timeout 2 psql -U postgres -c "insert into commits values (-1)"`)
@@ -89,7 +89,7 @@ func TestPostgresRecoverDiverged(t *testing.T) {
 
 // etcd keeps its quorum, but the synchronous standby has lost its data, so Patroni promotes nothing.
 func TestPostgresRecoverStaleStandby(t *testing.T) {
-	d := newPostgresDeployment(t, "behind", 63)
+	d := newPostgresDeployment(t, "behind")
 	d.writeTopology(func(s *topologySettings) { s.LeaderRegion = "us-east" })
 	d.install()
 	const stop = "chmod 0 /data/pgdata/global/pg_control; " + killServer
@@ -119,8 +119,8 @@ func recoverTwoRegions(flags ...string) []string {
 	return slices.Concat([]string{"recover", "--lost", "us-east,ap-south", "--confirm-unfenced", "us1,ap1", "--auto-approve"}, flags)
 }
 
-func newPostgresForRecovery(t *testing.T, name string, serviceByte byte, primary string) (*postgresDeployment, repository) {
-	d := newPostgresDeployment(t, name, serviceByte)
+func newPostgresForRecovery(t *testing.T, name string, primary string) (*postgresDeployment, repository) {
+	d := newPostgresDeployment(t, name)
 	d.writeTopology(func(s *topologySettings) { s.LeaderRegion = primary })
 	store := d.startRepository()
 	d.useRepository(store, "uploader")

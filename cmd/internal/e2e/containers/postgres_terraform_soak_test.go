@@ -16,7 +16,7 @@ import (
 )
 
 func TestPostgresWithTerraform(t *testing.T) {
-	d := newPostgresDeployment(t, "declared", 53)
+	d := newPostgresDeployment(t, "declared")
 	d.connectionString = d.installWithTerraform()
 	d.createClientUser()
 	expectNoLostCommit(d.startClient("application"))

@@ -8,7 +8,7 @@ import (
 
 // Real PostgreSQL runs under restricted Pod Security and least-privilege roles, while an independent client commits continuously.
 func TestPostgresLifecycle(t *testing.T) {
-	admin := newPostgresDeployment(t, "shop", 7)
+	admin := newPostgresDeployment(t, "shop")
 	admin.restrictNamespaces("apply", "volumes", "sql")
 	d := &postgresDeployment{etcdDeployment: admin.withRoles("apply", "volumes"), rootfs: admin.rootfs}
 	d.applyAndReadConnectionString()

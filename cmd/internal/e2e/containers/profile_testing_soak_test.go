@@ -17,7 +17,7 @@ import (
 
 // The test runs beside an installed deployment, whose pods, data and plan do not change.
 func TestProfileTestPassesOnEtcd(t *testing.T) {
-	d := newEtcdDeployment(t, "beside", 32)
+	d := newEtcdDeployment(t, "beside")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.mustApply()
 	running, data := d.podAndContainerIDs(), d.readData("eu1")
@@ -33,7 +33,7 @@ func TestProfileTestPassesOnEtcd(t *testing.T) {
 }
 
 func TestProfileTestCleansUpAfterSignals(t *testing.T) {
-	d := newEtcdDeployment(t, "signalled", 33)
+	d := newEtcdDeployment(t, "signalled")
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
 		run := subprocess.Start(t, d.quorateCommand("profile", "test", "--auto-approve"))
 		namespace := run.WaitForSubmatch(t, regexp.MustCompile(`--clean-up (quorate-test-[0-9a-f]+)`))

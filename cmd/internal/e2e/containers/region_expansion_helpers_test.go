@@ -51,7 +51,7 @@ type expansionScenario struct {
 func installInOneCluster(t *testing.T, namespace string, f installVariant, replicas []int) *expansionScenario {
 	t.Helper()
 	s := &expansionScenario{
-		etcdDeployment: newEtcdDeployment(t, namespace, 0), installVariant: f,
+		etcdDeployment: newEtcdDeployment(t, namespace), installVariant: f,
 		workloadClusters: map[*workloadClient]string{},
 	}
 	assert.NilError(t, os.Remove(s.etcdDeployment.topologyPath()))

@@ -16,7 +16,7 @@ import (
 // Five members run as 2+2+1 under write load. The run is killed during an upgrade, and the one-member region goes down. On another
 // machine with only the topology and kubeconfigs, the same command upgrades the other members, and finishes when the region returns.
 func TestUpgradeDuringRegionOutage(t *testing.T) {
-	d := newEtcdDeployment(t, "parted", 5)
+	d := newEtcdDeployment(t, "parted")
 	d.writeTopology(func(s *topologySettings) {
 		s.Crowded = true
 		s.Clusters[0].Replicas, s.Clusters[1].Replicas = 2, 2

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -211,7 +212,15 @@ func (d *etcdDeployment) startSpareCluster(s *topologySettings, index int) clust
 	d.t.Helper()
 	spare := spareClusters[index]
 	d.startClusters(spare.Name)
-	d.t.Cleanup(func() { d.sandbox.mustRunSandboxCLI(d.t, "stop", spare.Name) })
+	d.t.Cleanup(func() {
+		// A later test reuses the Service IP. The test's context is already cancelled.
+		_, err := subprocess.Output(exec.Command(binaryPaths.kubectl, "--kubeconfig", d.sandbox.kubeconfig, "--context", spare.Name,
+			"--namespace", s.Name, "--request-timeout=30s", "delete", "services", "--all", "--wait=false"))
+		if err != nil {
+			d.t.Logf("cannot delete the Services in %s: %v", spare.Name, err)
+		}
+		d.sandbox.mustRunSandboxCLI(d.t, "stop", spare.Name)
+	})
 	spare.DNSServer, spare.PodCIDR = d.sandbox.serviceIPs(spare.Name, s.ServiceByte)[0].String(), d.sandbox.podCIDRs[spare.Name][0]
 	return spare
 }

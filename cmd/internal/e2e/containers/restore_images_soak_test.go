@@ -17,7 +17,7 @@ import (
 // An overridden undo starts etcd 3.6 on the data of 3.7, so that every member crashes, and an apply corrects the image. All data and the
 // CA are then deleted, and a restore with the saved CA keeps the clients' ca.crt valid.
 func TestCrashLoopRepairAndSavedCA(t *testing.T) {
-	d := newEtcdDeployment(t, "phoenix", 15)
+	d := newEtcdDeployment(t, "phoenix")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.mustApply()
 	d.putKeys("before", 3)

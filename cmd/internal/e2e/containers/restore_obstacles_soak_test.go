@@ -31,7 +31,7 @@ func TestRecoveryObstacles(t *testing.T) {
 		cidrs[0] = strings.Replace(cidrs[0], "/24", "/23", 1) // include the second node
 	}
 	f.mustRunSandboxCLI(t, "load-database", "older-etcd")
-	d := newEtcdDeploymentIn(t, f, "legacy", 9)
+	d := newEtcdDeploymentIn(t, f, "legacy")
 	d.writeTopology(func(s *topologySettings) { s.Version, s.CPU, s.Class = "v3.5.37", "500m", "immediate" })
 	prepareClusters := func() {
 		for _, cluster := range clusterNames {

@@ -26,7 +26,7 @@ import (
 // Five members run as 2+2+1 with in-cluster DNS servers. The two-member region eu1 survives, and one of its members has restarted, so it
 // no longer answers clients. The recovery is killed, and resumed on another machine.
 func TestRecoverFiveMembers(t *testing.T) {
-	d := newEtcdDeployment(t, "quintet", 14)
+	d := newEtcdDeployment(t, "quintet")
 	d.writeTopology(func(s *topologySettings) {
 		s.Secure, s.Crowded, s.PodSecurity, s.Guarded = true, true, "restricted", true
 		s.Clusters[0].Replicas, s.Clusters[1].Replicas = 2, 2
@@ -48,7 +48,7 @@ func TestRecoverFiveMembers(t *testing.T) {
 
 // One edit of the topology replaces a lost region, whose replacement has no in-cluster DNS server yet. The region then returns.
 func TestReplaceLostRegionInOneEdit(t *testing.T) {
-	d := newEtcdDeployment(t, "moved", 32)
+	d := newEtcdDeployment(t, "moved")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.mustApply()
 	d.putKeys("before", 20)
@@ -79,7 +79,7 @@ func TestReplaceLostRegionInOneEdit(t *testing.T) {
 // A snapshot is verified, and restored over an etcd with a static member list. The undo brings back the later writes and the database ID.
 // The snapshot is then restored into empty clusters.
 func TestRestoreAndUndo(t *testing.T) {
-	d := newEtcdDeployment(t, "rewind", 13)
+	d := newEtcdDeployment(t, "rewind")
 	d.writeTopology(func(s *topologySettings) { s.Static = true })
 	d.mustApply()
 	d.putKeys("before", 10)
@@ -119,7 +119,7 @@ tar -czf "$0.tgz" notes db`, file).Run())
 // After the loss of two regions, the survivor is repaired with --force-new-cluster, which keeps the database ID. The lost regions return
 // while they cannot reach it, and both sides accept writes.
 func TestForceNewClusterSplitBrain(t *testing.T) {
-	d := newEtcdDeployment(t, "twins", 12)
+	d := newEtcdDeployment(t, "twins")
 	d.mustApply()
 	d.putKeys("shared", 3)
 	d.stopClusters("us1", "ap1")
@@ -173,7 +173,7 @@ func TestLargeSnapshotInConstantMemory(t *testing.T) {
 	skipUnlessConfigured(t)
 	const size, memoryLimit = 2 << 30, 150_000_000
 	file, keys := writeSnapshotWithEtcdctl(t, size)
-	d := newEtcdDeployment(t, "bulky", 11)
+	d := newEtcdDeployment(t, "bulky")
 	d.writeTopology(func(s *topologySettings) {
 		s.Clusters, s.Survives, s.DataQuota, s.Storage, s.Memory = s.Clusters[:1], "none", "3Gi", "8Gi", "3Gi"
 	})

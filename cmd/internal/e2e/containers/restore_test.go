@@ -11,7 +11,7 @@ import (
 // A secure etcd under write load is backed up, emptied and restored. It then loses two of its three regions, is rebuilt from the
 // survivor, and grows into two new regions. The lost regions return as a second database, and are fenced and cleaned up.
 func TestDisasterRecovery(t *testing.T) {
-	d := newEtcdDeployment(t, "vault", 9)
+	d := newEtcdDeployment(t, "vault")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.mustApply()
 	c := d.startWorkload()

@@ -149,6 +149,28 @@ func (f *containerSandbox) runningClients() map[string]kubernetes.Interface {
 	return clients
 }
 
+// freeServiceBytes has the last bytes of the Service IPs that a test may choose: the rest of a /24 is allocated dynamically (KEP-3070).
+// The API server has 1, the example profiles 8, and the cluster DNS 10. It is a queue, because a Service outlives its test for a moment.
+var freeServiceBytes = func() chan byte {
+	free := make(chan byte, 16)
+	for _, b := range []byte{2, 3, 4, 5, 6, 7, 9, 11, 12, 13, 14, 15} {
+		free <- b
+	}
+	return free
+}()
+
+// reserveServiceByte takes one of freeServiceBytes until the test ends.
+func reserveServiceByte(t *testing.T) (reserved byte) {
+	t.Helper()
+	select {
+	case reserved = <-freeServiceBytes:
+		t.Cleanup(func() { freeServiceBytes <- reserved })
+	default:
+		t.Fatal("all static Service IPs are in use; lower -parallel")
+	}
+	return reserved
+}
+
 // serviceIPs returns the address with the given last byte in each of the cluster's Service CIDRs.
 func (f *containerSandbox) serviceIPs(cluster string, lastByte byte) []netip.Addr {
 	var addresses []netip.Addr

@@ -22,7 +22,7 @@ const gapTableHeader = "| Client | Operation | Longest gap: median (range) | Fai
 // TestWriteGapBenchmark restarts etcd with quorate and with kubectl, once with the leader in each region. It logs the table of
 // docs/benchmarks.md, and asserts only that every pod was replaced and no write was lost.
 func TestWriteGapBenchmark(t *testing.T) {
-	d := newEtcdDeployment(t, "gap", 34)
+	d := newEtcdDeployment(t, "gap")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
 	d.mustApply()
 	single := d.startWorkload("--pause", "10ms")
@@ -75,7 +75,7 @@ func TestWriteGapBenchmark(t *testing.T) {
 
 // TestWriteGapOfPostgres runs each operation three times. A restart of the primary's pod without a switchover is the baseline.
 func TestWriteGapOfPostgres(t *testing.T) {
-	d := newPostgresDeployment(t, "pggap", 52)
+	d := newPostgresDeployment(t, "pggap")
 	d.install()
 	c := d.startClient("application")
 	measure := func(phase string, action func()) {
