@@ -155,6 +155,28 @@ func TestFailedQueryDoesNotHideSplitBrain(t *testing.T) {
 	}
 }
 
+// The member lists are equal, so only the ID in the first answer tells the two databases apart.
+func TestFailedQueryDoesNotHideSecondDatabaseID(t *testing.T) {
+	t.Parallel()
+	e := newRecordedEtcd(t, "v3.7.3", "healthy", "healthy", "healthy")
+	exec := e.client.Exec
+	e.client.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+		out, err := exec(ctx, id, argv)
+		if id.Cluster != "a" {
+			return out, err
+		}
+		if slices.Contains(argv, "status") {
+			return answers.Output{}, context.DeadlineExceeded
+		}
+		out.Stdout = strings.ReplaceAll(out.Stdout, `"cluster_id":8`, `"cluster_id":7`)
+		return out, err
+	}
+	reports, err := e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
+	assert.NilError(t, err)
+	got := quorum.Assess(quorum.Input{Topology: e.client.Topology, States: e.states, Reports: reports})
+	assert.Equal(t, got.Verdict, quorum.SplitBrain)
+}
+
 func TestSplitBrainIsNotRuledOutWithoutQuorumCheck(t *testing.T) {
 	t.Parallel()
 	e := newRecordedEtcd(t, "v3.7.3", "forced-new-cluster", "old-majority", "old-majority")
