@@ -333,7 +333,12 @@ func testRebuildCluster(t *testing.T, b *sandboxTestbed) {
 	identity := []string{"get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}"}
 	before := b.runKubectl("euw1", identity...)
 	b.runSandbox("db", "set", "--dead-after", "1s") // Half of the nodes are lost, so there is no quorum until they are declared dead.
+	b.runSandbox("stop", "use1")
 	b.runSandbox("rebuild", "euw1")
+	if _, _, code := b.runCommand(filepath.Join(b.toolsDir, "kubectl"), b.kubectlArgs("use1", []string{"get", "nodes"})...); code == 0 {
+		t.Error("rebuilding one cluster started another")
+	}
+	b.runSandbox("start", "use1")
 	if b.runKubectl("euw1", identity...) == before {
 		t.Error("the rebuilt cluster is the same cluster")
 	}

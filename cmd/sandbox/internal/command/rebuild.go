@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/daemon"
 	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
@@ -52,5 +51,5 @@ func (a *app) runRebuild(runtime runtime, ctx context.Context, spec *state.Spec,
 			return fmt.Errorf("delete the data of cluster %s: %w", cluster.Name, err)
 		}
 	}
-	return a.startSandbox(ctx, spec, binaries.Set{Dir: spec.BinariesDir})
+	return a.startSandbox(ctx, runtime, spec, func(ctx context.Context) error { return runtime.Start(ctx, spec, cluster) })
 }

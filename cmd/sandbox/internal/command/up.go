@@ -168,7 +168,12 @@ func (a *app) runUp(ctx context.Context, flags *upFlags) error {
 		if err != nil {
 			return err
 		}
-		if err := a.startSandbox(ctx, spec, set); err != nil {
+		runtime, err := a.runtimeWithBinaries(spec, set)
+		if err != nil {
+			return err
+		}
+		startAll := func(ctx context.Context) error { return runtime.Up(ctx, spec, a.stderr) }
+		if err := a.startSandbox(ctx, runtime, spec, startAll); err != nil {
 			return err
 		}
 		fmt.Fprintf(a.stderr, "sandbox: %s is up, %d clusters, %.1fs; export KUBECONFIG=%s\n",
@@ -242,13 +247,10 @@ func (a *app) ensureBinaries(ctx context.Context, wanted *state.Spec) (binaries.
 	return set, err
 }
 
-func (a *app) startSandbox(ctx context.Context, spec *state.Spec, set binaries.Set) error {
-	runtime, err := a.runtimeWithBinaries(spec, set)
-	if err != nil {
-		return err
-	}
+// startSandbox calls startClusters, writes the kubeconfig, and starts the simulator if the runtime needs it.
+func (a *app) startSandbox(ctx context.Context, runtime runtime, spec *state.Spec, startClusters func(context.Context) error) error {
 	if spec.Runtime == state.RuntimeContainers { // real containers need no simulator
-		if err := runtime.Up(ctx, spec, a.stderr); err != nil {
+		if err := startClusters(ctx); err != nil {
 			return err
 		}
 		return runtime.WriteKubeconfig(spec)
@@ -259,7 +261,7 @@ func (a *app) startSandbox(ctx context.Context, spec *state.Spec, set binaries.S
 	// Start both concurrently: the clusters wait for the simulator to make their nodes Ready.
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return daemon.EnsureRunning(ctx, a.paths, a.dir, spec) })
-	group.Go(func() error { return runtime.Up(ctx, spec, a.stderr) })
+	group.Go(func() error { return startClusters(ctx) })
 	return group.Wait()
 }
 
