@@ -33,7 +33,7 @@ const (
 	Volumes Mode = "volumes"
 	// Resize supplements Apply with expanding PVCs and recreating StatefulSets without deleting their pods.
 	Resize Mode = "resize"
-	// Restore includes Apply and Volumes, and adds helper pods and staging PVCs.
+	// Restore includes Apply, Volumes and Backup, and adds staging PVCs.
 	Restore Mode = "restore"
 	// Backup runs a helper pod in the deployment's namespace. BackupVerify runs one in a new namespace, so it is cluster-wide.
 	Backup       Mode = "backup"

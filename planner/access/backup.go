@@ -13,7 +13,11 @@ func (b *requirementsBuilder) addBackup() {
 	b.addNamespaced("to record the backup in the state ConfigMap", coreGroup, "configmaps",
 		regions.StateConfigMapName(b.cluster.Deployment), "update")
 	hasPolicy := slices.ContainsFunc(b.cluster.Objects, func(o map[string]any) bool { return objectRefOf(o).Kind == "NetworkPolicy" })
-	b.addVerbs("to let the helper pod connect to a replica in a namespace with NetworkPolicies", !hasPolicy, networkingGroup,
+	b.addHelperNetworkPolicies(!hasPolicy)
+}
+
+func (b *requirementsBuilder) addHelperNetworkPolicies(optional bool) {
+	b.addVerbs("to let the helper pod connect to a replica in a namespace with NetworkPolicies", optional, networkingGroup,
 		"networkpolicies", b.cluster.Namespace, "", "list", "create", "delete")
 }
 

@@ -26,6 +26,7 @@ func (b *requirementsBuilder) addRestore() {
 	b.addApply()
 	b.addVolumeRetention()
 	b.addNamespaced("to transfer snapshots to the helper pods", coreGroup, "pods/exec", "", "get", "create")
+	b.addHelperNetworkPolicies(true) // optional, because only the snapshot of `recover --keep` needs them
 	if !b.cluster.Inside {
 		return
 	}

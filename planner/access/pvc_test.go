@@ -38,6 +38,22 @@ func TestRestoreIncludesApplyAndVolumes(t *testing.T) {
 	assert.Equal(t, len(MissingRequirements(Requirements(Restore, newTestCluster()), createPods)), 1)
 }
 
+// `recover --keep` takes a snapshot. Restore roles from earlier versions have no rule for its NetworkPolicies, and must remain sufficient.
+func TestRestoreIncludesBackup(t *testing.T) {
+	t.Parallel()
+	cluster := newTestCluster()
+	cluster.Objects = append(cluster.Objects, map[string]any{
+		"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": map[string]any{"name": "bank", "namespace": "bank"},
+	})
+	restore := Requirements(Restore, cluster)
+	for _, n := range Requirements(Backup, cluster) {
+		assert.Check(t, slices.Contains(PermissionsOf(restore), n.Right), n)
+		if n.Resource == "networkpolicies" && n.Name == "" {
+			assert.Check(t, len(MissingRequirements(restore, []regions.Permission{n.Right})) == 0, n)
+		}
+	}
+}
+
 // Plan-only users plan for someone else, so their own missing permissions cause no refusal.
 func TestLacksVolumePermissions(t *testing.T) {
 	t.Parallel()

@@ -105,7 +105,8 @@ func (c *recoverCmd) saveOtherSide(ctx context.Context) error {
 	path := filepath.Join(c.snapshotDir, name)
 	if err := c.session.SaveSnapshot(ctx, w, from, path); err != nil {
 		return failure.WithHint(fmt.Errorf("cannot save a snapshot of %s before fencing it (nothing was stopped): %w", from, err),
-			"fix the cause and re-run the command. To rely on the retained volumes alone, pass --skip-snapshot")
+			"fix the cause and re-run the command. If NetworkPolicies isolate the replicas, check that you have all permissions of "+
+				"`quorate rbac --mode restore`. To rely on the retained volumes alone, pass --skip-snapshot")
 	}
 	fmt.Fprintf(c.err, "saved a snapshot of %s to %s. Writes after this moment are only on its retained volumes\n", from, path)
 	return nil

@@ -93,7 +93,7 @@ func (d *postgresDeployment) loadImage(tag, rootfs string) {
 }
 
 // restrictNamespaces enforces the restricted Pod Security level, and binds modes of `quorate rbac` to the groups of the same name.
-func (d *postgresDeployment) restrictNamespaces(modes ...string) {
+func (d *etcdDeployment) restrictNamespaces(modes ...string) {
 	d.t.Helper()
 	for _, c := range d.settings.Clusters {
 		file := filepath.Join(d.t.TempDir(), "objects.yaml")

@@ -117,9 +117,11 @@ tar -czf "$0.tgz" notes db`, file).Run())
 }
 
 // After the loss of two regions, the survivor is repaired with --force-new-cluster, which keeps the database ID. The lost regions return
-// while they cannot reach it, and both sides accept writes.
+// while they cannot reach it, and both sides accept writes. The restore role suffices for snapshots through a NetworkPolicy.
 func TestForceNewClusterSplitBrain(t *testing.T) {
 	d := newEtcdDeployment(t, "twins")
+	d.writeTopology(func(s *topologySettings) { s.PodSecurity, s.Guarded = "restricted", true })
+	d.restrictNamespaces("restore")
 	d.mustApply()
 	d.putKeys("shared", 3)
 	d.stopClusters("us1", "ap1")
@@ -140,11 +142,12 @@ func TestForceNewClusterSplitBrain(t *testing.T) {
 	assert.DeepEqual(t, d.refusalCodes("recover", "--lost", "us-east,ap-south", "--auto-approve"), []string{"has-quorum"})
 
 	saved := t.TempDir()
-	d.mustRunAndLog("recover", "--keep", "eu1", "--snapshot-dir", saved, "--auto-approve")
+	d.withRoles("restore").mustRunAndLog("recover", "--keep", "eu1", "--snapshot-dir", saved, "--auto-approve")
 	files, err := filepath.Glob(filepath.Join(saved, "*.db"))
 	assert.NilError(t, err)
 	assert.Assert(t, len(files) == 1 && fileContains(t, files[0], "majority"))
 	assert.DeepEqual(t, d.readData("eu1"), kept)
+	d.withRoles("restore").createBackup()
 
 	d.sandbox.mustRunSandboxCLI(t, "heal")
 	d.mustRunAndLog("apply", "--clean-up", "us1", "--clean-up", "ap1", "--auto-approve")
