@@ -157,9 +157,9 @@ func TestNonUpdateCommandsRunNoExternalProgram(t *testing.T) {
 	for line, want := range map[string]int{
 		"validate": ExitOK, "render -o DIR/rendered": ExitOK, "plan": ExitOK, "plan -o DIR/db.plan": ExitOK, "plan --read-only": ExitOK,
 		"rehearse":  ExitOK,
-		"preflight": ExitOK, "scale par1=4 --plan-only": ExitOK, "drill run DIR/db.drill.yaml --dry-run": ExitUnsafe, "status": ExitOK,
+		"preflight": ExitOK, "scale par1=4 --plan-only": ExitOK, "drill run DIR/db.drill.yaml --dry-run": ExitUnsafe,
 		"region evacuate paris --dry-run": ExitUnsafe, "region evacuate paris": ExitUnsafe, "release par1": ExitAborted,
-		"destroy": ExitAborted,
+		"destroy": ExitAborted, "status --timeout=1m": ExitOK,
 	} {
 		code, out, stderr, ran := s.runQuorate(line)
 		if code != want || ran {

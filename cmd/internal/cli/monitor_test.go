@@ -35,7 +35,7 @@ func TestStatusCheckExitCode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			code, output := runAgainstEtcd(t, test.members, "status", "--check")
+			code, output := runAgainstEtcd(t, test.members, "status", "--check", "--timeout=1m")
 			var got struct{ Check safety.SurvivalCheck }
 			assert.NilError(t, json.Unmarshal([]byte(output), &got))
 			assert.Equal(t, string(got.Check.Result)+" "+got.Check.Reason, test.result+" "+test.reason, output)
@@ -90,7 +90,7 @@ func TestStatusCheckAndMonitorExitCodes(t *testing.T) {
 	for line, want := range map[string]int{
 		"status -f " + region:                           ExitUnreachable,
 		"status --check -f " + region:                   ExitGoalNotMet,
-		"status --check -f " + none:                     ExitUnreachable, // the goal is met without cluster c
+		"status --check --timeout=1m -f " + none:        ExitUnreachable, // the goal is met without cluster c
 		"status --check --watch -f " + region:           ExitInvalid,
 		"monitor --listen 9742 -f " + region:            ExitInvalid,
 		"monitor --refresh-interval 30ms -f " + region:  ExitInvalid,

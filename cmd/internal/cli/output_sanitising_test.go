@@ -76,13 +76,13 @@ func TestUntrustedTextIsSanitised(t *testing.T) {
 	}
 	kubeconfig := writeKubeconfig(t, servers)
 	for line, want := range map[string][]string{
-		"status":                          {"said the server", "the pod waits"},
-		"status --output json":            {"the pod waits"},
-		"plan":                            {"the manager"},
-		"plan --output json":              {"the manager"},
-		"status --log-level debug":        {"the pod waits"},
-		"apply --auto-approve":            {"said the server"},
-		"apply --auto-approve --no-color": {"said the server"},
+		"status --timeout=1m":                   {"said the server", "the pod waits"},
+		"status --timeout=1m --output json":     {"the pod waits"},
+		"plan":                                  {"the manager"},
+		"plan --output json":                    {"the manager"},
+		"status --timeout=1m --log-level debug": {"the pod waits"},
+		"apply --auto-approve":                  {"said the server"},
+		"apply --auto-approve --no-color":       {"said the server"},
 	} {
 		t.Run(line, func(t *testing.T) {
 			var out, stderr bytes.Buffer

@@ -190,7 +190,7 @@ func TestStatusQueriesEachMember(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			code, output := runAgainstEtcd(t, test.members, "status")
+			code, output := runAgainstEtcd(t, test.members, "status", "--timeout=1m")
 			var got struct {
 				State  string
 				Quorum struct{ State string }
