@@ -34,13 +34,13 @@ func TestPostgresRecoverWithPrimary(t *testing.T) {
 	d, store := newPostgresForRecovery(t, "lonely", "eu-central")
 	g := d.underFlux()
 	g.commitAndResume()
+	resume := d.suspendRepository(store) // before Patroni demotes the primary, so that its shutdown waits for the archiver
 	d.sql("insert into commits select generate_series(2, 50)")
 	d.stopClusters("us1", "ap1")
 	g.connected = []string{"eu1"}
 	d.waitForNoPrimary()
-	assert.DeepEqual(t, d.refusalCodes(recoverTwoRegions()...), []string{"gitops-not-suspended"})
+	assert.DeepEqual(t, d.refusalCodes(recoverTwoRegions("--skip-archive")...), []string{"gitops-not-suspended"})
 	g.suspend(clusterNames...)
-	resume := d.suspendRepository(store)
 	assert.DeepEqual(t, d.refusalCodes(recoverTwoRegions("--gitops-suspended")...), []string{"repository-unreachable"})
 	args := recoverTwoRegions("--gitops-suspended", "--skip-archive", "--allow-single-copy")
 	operator := d.withRoles("restore")
@@ -121,7 +121,8 @@ func recoverTwoRegions(flags ...string) []string {
 
 func newPostgresForRecovery(t *testing.T, name string, primary string) (*postgresDeployment, repository) {
 	d := newPostgresDeployment(t, name)
-	d.writeTopology(func(s *topologySettings) { s.LeaderRegion = primary })
+	// Use quorate's default timeout, because a primary that cannot archive may need its pod's whole grace period of five minutes.
+	d.writeTopology(func(s *topologySettings) { s.LeaderRegion, s.Timeout = primary, "15m" })
 	store := d.startRepository()
 	d.useRepository(store, "uploader")
 	d.install()
