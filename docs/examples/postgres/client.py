@@ -1,19 +1,31 @@
 """client.py CONNECTION_STRING LOG: commits rows until it is terminated, and then reads them back. `sandbox witness judge LOG` evaluates the
 log. The client shares no code with quorate, and finds the primary only through libpq's list of hosts."""
+from __future__ import annotations
+
 import datetime
 import json
 import signal
 import sys
 import time
+from typing import TypedDict
 
 import psycopg2
 
+
+class Result(TypedDict, total=False):
+    endpoint: str
+    found: list[int]
+    error: str
+
+
 connection_string, log = sys.argv[1], open(sys.argv[2], "a", buffering=1)
-stopping, connection, n = [], None, time.time_ns() // 1000
+stopping: list[float] = []
+connection: psycopg2.extensions.connection | None = None
+n = time.time_ns() // 1000
 signal.signal(signal.SIGTERM, lambda *_: stopping.append(time.monotonic()))
 
 
-def execute(statement, *values):
+def execute(statement: str, *values: int) -> Result:
     """Keepalives end a connection whose server has vanished, even while a commit waits for it."""
     global connection
     try:
@@ -32,7 +44,7 @@ def execute(statement, *values):
         return {"error": " ".join(str(error).split())}
 
 
-def record(op, result):
+def record(op: str, result: Result) -> None:
     log.write(json.dumps({"at": datetime.datetime.now(datetime.UTC).isoformat(), "op": op, "n": n, **result}, separators=(",", ":")) + "\n")
     time.sleep(0.05)
 

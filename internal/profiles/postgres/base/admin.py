@@ -31,11 +31,11 @@ COMMANDS = {
 }
 
 
-def time_out(*_):
+def time_out(*_: object) -> None:
     raise Failure("timed out")
 
 
-def main(command, *arguments):
+def main(command: str, *arguments: str) -> None:
     module, seconds = COMMANDS[command]
     signal.signal(signal.SIGALRM, time_out)
     signal.alarm(seconds)

@@ -1,4 +1,6 @@
 """The operations of the profile's archive command: status and backups here, and the others in restore.py."""
+from __future__ import annotations
+
 import glob
 import json
 import os
@@ -11,23 +13,71 @@ import jobs
 from clients import DATA, Failure, connect, has_data, query, read_identity, read_json, rfc3339, write_json
 from repository import Repository
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from typing import Literal, NoReturn, Required, TypedDict
+
+    from clients import Point, Side, SingleCopy, Source, StoredSettings
+
+    # The protocol with quorate. The package internal/archive has the Go types Request, Range and Report.
+
+    class Request(TypedDict, total=False):
+        format_version: Required[str]
+        operation: Required[Literal["status", "inspect", "backup", "restore", "recover", "verify", "check-empty"]]
+        configuration: Required[configuration.Desired]
+        id: str
+        source: Source
+        if_missing: bool
+        wait_seconds: int
+        skip_archive: bool
+        prefer: Side
+        allow_single_copy: bool
+
+    Range = TypedDict("Range", {"from": str, "to": str, "open": bool})
+
+    class Listing(TypedDict, total=False):
+        ranges: list[Range]
+        last_backup: str | None
+        repository_error: str
+
+    class Backlog(TypedDict, total=False):
+        failing: bool
+        waiting_bytes: int
+        free_bytes: int
+
+    class Report(Listing, Backlog, total=False):
+        generation: str
+        origin: Point | None
+        primary: bool
+        needs_backup: bool
+        single_copy: SingleCopy
+        problem: str
+
+    class CachedListing(TypedDict, total=False):
+        """The file LISTING."""
+        key: object
+        at: float
+        took: float
+        listing: Listing
+
 LISTING = "/tmp/repository.json"
 
 # A backup is differential while the latest full one is younger than this.
 FULL_BACKUP_INTERVAL = 7 * 86400
 
 
-def stored_settings():
+def stored_settings() -> StoredSettings:
     """Patroni's copy of /config does not depend on etcd."""
     return configuration.loaded_document().get("quorate", {})
 
 
-def destination():
+def destination() -> list[dict[str, str] | str | None]:
     """A job or a listing for a previous repository does not count for the current one."""
     return [stored_settings().get("archive", {}).get("repository"), read_identity().get("generation")]
 
 
-def own_repository():
+def own_repository() -> Repository:
     """The generation is stored outside the data directory, so that no copy of the database can write to the original's archive."""
     generation = read_identity().get("generation")
     if not generation:
@@ -35,22 +85,23 @@ def own_repository():
     return Repository(stored_settings().get("archive"), generation)
 
 
-def pgbackrest(*arguments):
+def pgbackrest(*arguments: str) -> NoReturn:
     """The archive_command. It also serves for pgBackRest's other commands."""
     os.execvpe("pgbackrest", ["pgbackrest", *arguments], own_repository().environment)
 
 
-def last_backup():
+def last_backup() -> None:
     """Prints nothing if a gap follows the backup, because the current state can then not be restored."""
-    listing = read_listing(own_repository(), 20) if stored_settings().get("archive") else {"ranges": []}
+    listing: Listing = read_listing(own_repository(), 20) if stored_settings().get("archive") else {"ranges": []}
     if "repository_error" in listing:
         raise Failure(listing["repository_error"])
     if any(found["open"] for found in listing["ranges"]):
         print(listing["last_backup"])
 
 
-def archive(text):
-    request = json.loads(text)
+def archive(text: str) -> None:
+    request: Request = json.loads(text)
+    result: Mapping[str, object]
     operation = request["operation"]
     if operation == "status":
         result = status(request)
@@ -63,13 +114,13 @@ def archive(text):
     print(json.dumps(result))
 
 
-def status(request):
+def status(request: Request) -> Report:
     identity, desired = read_identity(), request["configuration"].get("archive")
-    report = {"generation": identity.get("generation", ""), "origin": identity.get("origin"), "primary": False}
+    report: Report = {"generation": identity.get("generation", ""), "origin": identity.get("origin"), "primary": False}
     report["needs_backup"] = bool(desired) and has_data() and desired != stored_settings().get("archive")
     report["single_copy"] = stored_settings().get("single_copy", "")
     try:
-        repository = desired and has_data() and own_repository()
+        repository = own_repository() if desired and has_data() else None
     except Failure as failure:
         return {**report, "needs_backup": True, "problem": str(failure)}
     try:
@@ -80,12 +131,12 @@ def status(request):
     report["primary"] = not is_standby
     if repository and not is_standby:
         listing = read_listing(repository, request.get("wait_seconds", 0))
-        report.update(listing, **waiting_wal(has_failed))
+        report = {**report, **listing, **waiting_wal(has_failed)}
         report["needs_backup"] |= report["failing"] or not listing.get("ranges") or not listing["ranges"][-1]["open"]
     return report
 
 
-def waiting_wal(has_failed):
+def waiting_wal(has_failed: bool | None) -> Backlog:
     """A repository that hangs causes no failure for a while, so the age of the waiting WAL counts too."""
     ages = []
     for file in glob.glob(f"{DATA}/pg_wal/archive_status/*.ready"):
@@ -97,18 +148,19 @@ def waiting_wal(has_failed):
             "free_bytes": shutil.disk_usage(DATA).free}
 
 
-def read_listing(repository, seconds):
+def read_listing(repository: Repository, seconds: float) -> Listing:
     """A large archive takes long to list, so that happens in the background, for at most a tenth of the time."""
     key, asked = destination(), time.time()
 
-    def cached(max_age):
-        found = read_json(LISTING)
-        return found.get("key") == key and found["at"] + max_age + 10 * found["took"] >= asked and found["listing"]
+    def cached(max_age: float) -> Listing | None:
+        found: CachedListing = read_json(LISTING)
+        is_fresh = found.get("key") == key and found["at"] + max_age + 10 * found["took"] >= asked
+        return found["listing"] if is_fresh else None
 
-    def refresh():
+    def refresh() -> None:
         try:
             ranges = repository.read().ranges()
-            listing = {
+            listing: Listing = {
                 "ranges": [{"from": rfc3339(r["from"]), "to": rfc3339(r["to"]), "open": r["open"]} for r in ranges],
                 "last_backup": rfc3339(ranges[-1]["backups"][-1]["timestamp"]["stop"]) if ranges else None,
             }
@@ -125,14 +177,14 @@ def read_listing(repository, seconds):
     return cached(60) or {"repository_error": "the repository has not responded yet"}
 
 
-def can_restore_present(repository):
+def can_restore_present(repository: Repository) -> bool:
     if not repository.backups()[0]:
         return False
     repository.run("check")  # archives the current segment, because a gap shows only once a segment follows it
     return any(found["open"] for found in repository.read().ranges())
 
 
-def back_up(request, progress):
+def back_up(request: Request, progress: jobs.OnProgress) -> Point:
     """Starts the generation if necessary. pgBackRest then deletes the generation's expired backups and WAL."""
     repository = own_repository()
     progress("reading the repository")
@@ -141,7 +193,7 @@ def back_up(request, progress):
         fulls = [backup["timestamp"]["stop"] for backup in repository.backups()[0] if backup["type"] == "full"]
         kind = "diff" if fulls and time.time() - fulls[-1] < FULL_BACKUP_INTERVAL else "full"
 
-        def on_line(line):
+        def on_line(line: str) -> None:
             percent = re.search(r"([\d.]+)%\)", line)
             progress(f"{percent[1]}% of the {kind} backup is copied" if percent else line.split(": ", 1)[-1].strip()[:100])
 

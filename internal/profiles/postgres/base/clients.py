@@ -1,4 +1,6 @@
 """This replica's identity, and clients for its etcd, Patroni and PostgreSQL."""
+from __future__ import annotations
+
 import base64
 import datetime
 import glob
@@ -8,6 +10,105 @@ import json
 import os
 import ssl
 import subprocess
+
+# Importing typing would slow down every command, including the archive_command. So the types of all scripts exist only for mypy.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from typing import Any, Literal, NotRequired, TypeAlias, TypedDict, overload
+
+    import psycopg2.extensions
+
+    Connection: TypeAlias = psycopg2.extensions.connection
+    Body: TypeAlias = Mapping[str, object]
+    SingleCopy: TypeAlias = Literal["", "blocked", "accepted"]
+    Side: TypeAlias = Literal["", "survivor", "archive"]
+
+    class ArchiveSettings(TypedDict):
+        """spec.archive."""
+        repository: dict[str, str]
+        secret: str
+        retentionDays: int
+
+    class Source(TypedDict, total=False):
+        """What a restore was asked for (archive.Source in Go), or the preference of a recovery."""
+        generation: str
+        time: str
+        prefer: Side
+
+    class Point(TypedDict, total=False):
+        """A backup, or the state that a replay has reached (archive.Point in Go, which ignores dropped and next_xid)."""
+        generation: str
+        backup: str
+        type: str
+        size_bytes: int
+        time: str | None
+        lsn: str
+        stopped_at_gap: bool
+        disabled: list[str]
+        request: Source | None
+        dropped: list[str]
+        next_xid: str
+
+    class Identity(TypedDict, total=False):
+        """The file IDENTITY, and the key /identity."""
+        generation: str
+        origin: Point | None
+
+    class StoredSettings(TypedDict, total=False):
+        """The section of /config that Patroni ignores."""
+        archive: ArchiveSettings
+        single_copy: SingleCopy
+
+    class ServerSettings(TypedDict, total=False):
+        use_pg_rewind: bool
+        use_slots: bool
+        parameters: dict[str, str]
+        pg_hba: list[str]
+
+    class Document(TypedDict, total=False):
+        """Patroni's key /config. An operator can add other keys with patronictl."""
+        synchronous_mode: bool
+        synchronous_mode_strict: bool
+        synchronous_node_count: int
+        failsafe_mode: bool
+        ttl: int
+        loop_wait: int
+        retry_timeout: int
+        member_slots_ttl: str
+        primary_start_timeout: int
+        pause: bool
+        postgresql: ServerSettings
+        quorate: StoredSettings
+
+    class SyncState(TypedDict, total=False):
+        """Patroni's key /sync."""
+        leader: str | None
+        sync_standby: str | None
+
+    class PatroniStatus(TypedDict):
+        """The response to GET /patroni."""
+        state: str
+        role: str
+        patroni: dict[str, str]
+        database_system_identifier: NotRequired[str]
+        pending_restart: NotRequired[bool]
+        pending_restart_reason: NotRequired[dict[str, object]]
+
+    class EtcdEntry(TypedDict, total=False):
+        key: str
+        value: str
+        mod_revision: str
+
+    class EtcdMember(TypedDict):
+        ID: str
+        name: NotRequired[str]
+
+    class EtcdResponse(TypedDict, total=False):
+        """etcd omits empty values."""
+        kvs: list[EtcdEntry]
+        succeeded: bool
+        members: list[EtcdMember]
 
 POD, CLUSTER, ZONE = (os.environ.get(f"QUORATE_{name}", "") for name in ("POD", "CLUSTER", "DNS_ZONE"))
 NAME = f"{POD}.{CLUSTER}"  # of the member, in etcd and in Patroni
@@ -26,23 +127,23 @@ class Failure(Exception):
     """An error whose text is all that the user needs."""
 
 
-def binary_directory():
+def binary_directory() -> str:
     found = glob.glob("/usr/lib/postgresql/*/bin/postgres")
     if len(found) != 1:
         raise Failure(f"the image has {len(found)} PostgreSQL servers in /usr/lib/postgresql, expected 1; check spec.image")
     return os.path.dirname(found[0])
 
 
-def run(program, *arguments, stdin=""):
+def run(program: str, *arguments: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
     """Runs one of PostgreSQL's programs."""
     return subprocess.run([f"{binary_directory()}/{program}", *arguments], input=stdin, capture_output=True, text=True)
 
 
-def has_data():
+def has_data() -> bool:
     return os.path.exists(f"{DATA}/PG_VERSION")
 
 
-def read_json(path):
+def read_json(path: str) -> Any:
     try:
         with open(path) as file:
             return json.load(file)
@@ -50,7 +151,7 @@ def read_json(path):
         return {}
 
 
-def write_json(path, value):
+def write_json(path: str, value: object) -> None:
     with open(f"{path}.{os.getpid()}", "w") as file:
         json.dump(value, file)
         file.flush()
@@ -58,26 +159,28 @@ def write_json(path, value):
     os.rename(file.name, path)
 
 
-def rfc3339(seconds):
+def rfc3339(seconds: float) -> str:
     return datetime.datetime.fromtimestamp(seconds, datetime.UTC).isoformat().replace("+00:00", "Z")
 
 
-def read_identity():
+def read_identity() -> Identity:
     """Returns the database's generation, and its origin if it was restored or recovered. It is empty before the initialisation."""
-    return read_json(IDENTITY)
+    identity: Identity = read_json(IDENTITY)
+    return identity
 
 
-def role(name, generation=None):
+def role(name: str, generation: str | None = None) -> str:
     """Each generation has its own login roles, so that the members of an earlier one are rejected despite their certificates."""
     return f"{name}_{(generation or read_identity().get('generation', ''))[-8:]}"
 
 
-def api_password():
+def api_password() -> str:
     """For the same reason, each generation has its own password for Patroni's API."""
     return hmac.new(os.environ["QUORATE_API_SECRET"].encode(), read_identity().get("generation", "").encode(), "sha256").hexdigest()
 
 
-def request(what, host, port, path, body=None, headers=None, timeout=5):
+def request(what: str, host: str, port: int, path: str, body: Body | None = None, headers: Mapping[str, str] | None = None,
+            timeout: float = 5) -> tuple[int, str]:
     context = ssl.create_default_context(cafile=CA)
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # a CA from the user may lack extensions that Go does not require
     context.load_cert_chain(CERT, KEY)
@@ -90,25 +193,35 @@ def request(what, host, port, path, body=None, headers=None, timeout=5):
         raise Failure(f"{what} is unreachable: {error}") from None
 
 
-def patroni(path, body=None, host="127.0.0.1", timeout=5):
+if TYPE_CHECKING:
+    @overload
+    def patroni(path: str, body: None = None, host: str = ..., timeout: float = ...) -> PatroniStatus: ...
+    @overload
+    def patroni(path: str, body: Body, host: str = ..., timeout: float = ...) -> str: ...
+
+
+def patroni(path: str, body: Body | None = None, host: str = "127.0.0.1", timeout: float = 5) -> PatroniStatus | str:
     """Calls Patroni's REST API. A GET returns the decoded response, even if PostgreSQL is down."""
     login = base64.b64encode(f"member:{api_password()}".encode()).decode()
-    status, text = request("Patroni", host, 8008, path, body, body is not None and {"Authorization": f"Basic {login}"}, timeout)
+    headers = None if body is None else {"Authorization": f"Basic {login}"}
+    status, text = request("Patroni", host, 8008, path, body, headers, timeout)
     if body is None:
-        return json.loads(text)
+        member: PatroniStatus = json.loads(text)
+        return member
     if status >= 300:
         raise Failure(f"Patroni rejected {path} with status {status}: {text}")
     return text
 
 
-def etcd(path, body):
+def etcd(path: str, body: Body) -> EtcdResponse:
     status, text = request("etcd", "127.0.0.1", 2379, f"/v3/{path}", body, timeout=4)
     if status != 200:
         raise Failure(f"etcd rejected {path}: {text}")
-    return json.loads(text)
+    response: EtcdResponse = json.loads(text)
+    return response
 
 
-def encode(text):
+def encode(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
@@ -117,32 +230,41 @@ class Store:
 
     PREFIX = f"/service/{SCOPE}/"
 
-    def __init__(self, stale=False):
+    def __init__(self, stale: bool = False) -> None:
         found = etcd("kv/range", {"key": encode(self.PREFIX), "range_end": encode(self.PREFIX[:-1] + "0"), "serializable": stale})
         self.entries = {base64.b64decode(kv["key"]).decode()[len(self.PREFIX):]: kv for kv in found.get("kvs", [])}
 
-    def text(self, key):
+    def text(self, key: str) -> str:
         return base64.b64decode(self.entries.get(key, {}).get("value", "")).decode()
 
-    def json(self, key):
+    if TYPE_CHECKING:
+        @overload
+        def json(self, key: Literal["config"]) -> Document: ...
+        @overload
+        def json(self, key: Literal["identity"]) -> Identity: ...
+        @overload
+        def json(self, key: Literal["sync"]) -> SyncState: ...
+
+    def json(self, key: str) -> Any:
         return json.loads(self.text(key) or "{}")
 
-    def synchronous_standbys(self):
+    def synchronous_standbys(self) -> list[str]:
         """Returns the standbys that Patroni may promote."""
         return [name for name in (self.json("sync").get("sync_standby") or "").split(",") if name]
 
-    def put(self, values):
+    def put(self, values: Mapping[str, str]) -> None:
         """Writes keys atomically, unless one has changed since the read."""
         keys = {key: encode(self.PREFIX + key) for key in values}
         result = etcd("kv/txn", {
-            "compare": [{"key": keys[key], "target": "MOD", "mod_revision": self.entries.get(key, {}).get("mod_revision", 0)} for key in keys],
+            "compare": [{"key": keys[key], "target": "MOD", "mod_revision": self.entries.get(key, {}).get("mod_revision", 0)}
+                        for key in keys],
             "success": [{"request_put": {"key": keys[key], "value": encode(values[key])}} for key in keys],
         })
         if not result.get("succeeded"):
             raise Failure(f"another client changed {', '.join(values)} in etcd at the same time; re-run the command")
 
 
-def connect(user="postgres", host=HOST, socket="/tmp", database="postgres"):
+def connect(user: str = "postgres", host: str = HOST, socket: str = "/tmp", database: str = "postgres") -> Connection:
     """Connects to PostgreSQL, through the socket if it is this replica's."""
     import psycopg2
 
@@ -161,7 +283,7 @@ def connect(user="postgres", host=HOST, socket="/tmp", database="postgres"):
     return connection
 
 
-def query(connection, statement):
+def query(connection: Connection, statement: str) -> list[tuple[Any, ...]]:
     import psycopg2
 
     try:

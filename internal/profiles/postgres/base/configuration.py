@@ -1,4 +1,6 @@
 """Reconciles Patroni's key /config with the topology. It uses etcd directly, so that it also works while PostgreSQL is down."""
+from __future__ import annotations
+
 import fcntl
 import json
 import os
@@ -8,11 +10,45 @@ import shutil
 from clients import CA, CERT, DATA, KEY, Failure, Store, connect, patroni, query, read_json, role, run
 from repository import Repository
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from subprocess import CompletedProcess
+    from typing import Any, NotRequired, TypedDict
+
+    from clients import ArchiveSettings, Connection, Document, PatroniStatus, StoredSettings
+
+    # The protocol with quorate. The package internal/dbconfig has Go types of the same names.
+
+    class Desired(TypedDict):
+        format_version: str
+        parameters: dict[str, str]
+        clientAuthentication: list[str]
+        replicas: int
+        storageBytes: int
+        memoryLimitBytes: int
+        archive: NotRequired[ArchiveSettings]
+
+    class Change(TypedDict):
+        name: str
+        before: str
+        after: str
+        restart: bool
+
+    class Restart(TypedDict):
+        order: int
+        parameters: list[str]
+
+    class Report(TypedDict, total=False):
+        problems: list[str]
+        loaded: bool
+        restarts: list[Restart]
+        changes: list[Change]
+
 MEMBER_ROLES = ["replicator", "rewinder", "quorate"]
 DEFAULT_RULES = ["hostssl all +certificate_users all cert", "hostssl all all all scram-sha-256"]
 
 # In synchronous_mode quorum, Patroni 4.0.7 clears synchronous_standby_names if a primary restarts without standbys, even in strict mode.
-PATRONI = {
+PATRONI: Document = {
     "synchronous_mode": True, "synchronous_mode_strict": True, "synchronous_node_count": 1, "failsafe_mode": True,
     "ttl": 30, "loop_wait": 2, "retry_timeout": 12, "member_slots_ttl": "24h",
     # A primary that does not come back from a crash within this time is replaced.
@@ -36,7 +72,7 @@ SCRATCH = "/tmp/scratch"
 MEMORY_LIMIT = int(os.environ.get("QUORATE_MEMORY_LIMIT", 0))  # the init container has none
 
 
-def internal_rules(generation=None):
+def internal_rules(generation: str | None = None) -> list[str]:
     """The first matching rule decides, so no later rule can admit an application as an internal role, or to replication."""
     replicator, rewinder, probe = (role(name, generation) for name in MEMBER_ROLES)
     return [
@@ -44,13 +80,13 @@ def internal_rules(generation=None):
         f"local replication {replicator} trust",
         f"hostssl replication {replicator},{rewinder} all cert map=members",
         f"hostssl all {replicator},{rewinder},{probe} all cert map=members",
-        "host all postgres,/^(%s)_[0-9a-f]{8}$ all reject" % "|".join(MEMBER_ROLES),
+        "host all postgres,/^(" + "|".join(MEMBER_ROLES) + ")_[0-9a-f]{8}$ all reject",
         "host replication all all reject",
         "hostnossl all all all reject",
     ]
 
 
-def desired_document(desired, stored, generation=None):
+def desired_document(desired: Desired, stored: Document, generation: str | None = None) -> Document:
     """Returns the value of /config. Of the stored one, it keeps an operator's pause and the state after a recovery."""
     archive, single_copy = desired.get("archive"), stored.get("quorate", {}).get("single_copy")
     parameters = {
@@ -64,19 +100,24 @@ def desired_document(desired, stored, generation=None):
         **{name.lower(): value for name, value in desired["parameters"].items()},
     }
     rules = internal_rules(generation) + (desired["clientAuthentication"] or DEFAULT_RULES)
-    pause = {"pause": stored["pause"]} if "pause" in stored else {}
+    pause: Document = {"pause": stored["pause"]} if "pause" in stored else {}
+    own: StoredSettings = {}
+    if archive:
+        own["archive"] = archive
+    if single_copy:
+        own["single_copy"] = single_copy
     return {
         **PATRONI, **pause, "synchronous_mode_strict": single_copy != "accepted",
         "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters, "pg_hba": rules},
-        "quorate": {name: value for name, value in {"archive": archive, "single_copy": single_copy}.items() if value},
+        "quorate": own,
     }
 
 
-def flatten(document):
+def flatten(document: Document) -> dict[str, str]:
     """Returns a document's settings as text, under the names that a plan shows."""
     server = document.get("postgresql") or {}
     others = {f"patroni.{name}": value for name, value in document.items() if name not in ("postgresql", "quorate")}
-    archive = dict(document.get("quorate", {}).get("archive", {}))
+    archive: dict[str, Any] = dict(document.get("quorate", {}).get("archive", {}))
     others.update({f"archive.{name}": value for name, value in {**archive.pop("repository", {}), **archive}.items()})
     others.update({f"patroni.postgresql.{name}": value for name, value in server.items() if name not in ("parameters", "pg_hba")})
     rules, expected = server.get("pg_hba") or [], internal_rules()
@@ -86,7 +127,7 @@ def flatten(document):
     return {name: (value if isinstance(value, str) else json.dumps(value)) or "''" for name, value in settings.items()}
 
 
-def initdb(directory, *options):
+def initdb(directory: str, *options: str) -> None:
     shutil.rmtree(directory, ignore_errors=True)
     result = run("initdb", "--username=postgres", "--auth=reject", "--encoding=UTF8", "--locale-provider=builtin", "--locale=C.UTF-8",
                  *options, directory)
@@ -94,18 +135,18 @@ def initdb(directory, *options):
         raise Failure(f"initdb failed: {' '.join(result.stderr.split())}")
 
 
-def server_errors(result):
+def server_errors(result: CompletedProcess[str]) -> str:
     lines = re.findall(r"(?:LOG|WARNING|ERROR|FATAL|HINT|DETAIL): +(.*)|^postgres: (.*)", result.stderr, re.MULTILINE)
     text = ". ".join(line for line in map("".join, lines) if "contains errors" not in line and "is shut down" not in line)
     return re.sub(r' in file "\S+" line \d+', "", text) or f"postgres exited with code {result.returncode}"
 
 
-def memory_limit(desired):
+def memory_limit(desired: Desired) -> int:
     """Parameters change before the pods do, so they must fit both the current and the desired limit."""
     return min(MEMORY_LIMIT, desired["memoryLimitBytes"] or MEMORY_LIMIT)
 
 
-def repository_problem(desired, current):
+def repository_problem(desired: ArchiveSettings, current: ArchiveSettings | None) -> str | None:
     """Tries a repository before it replaces another. That is possible only if the pod already mounts its Secret."""
     options = desired["repository"]
     if options["type"] in ("posix", "cifs") and options["path"].split("/")[1] in ("tmp", "data", "dev", "run"):
@@ -118,9 +159,10 @@ def repository_problem(desired, current):
     return None
 
 
-def find_problems(document, desired, stored):
+def find_problems(document: Document, desired: Desired, stored: Document) -> list[str]:
     """Checks the repository. It then checks parameters and authentication rules with this image's server, on an empty database."""
-    if problem := desired.get("archive") and repository_problem(desired["archive"], stored.get("quorate", {}).get("archive")):
+    archive = desired.get("archive")
+    if archive and (problem := repository_problem(archive, stored.get("quorate", {}).get("archive"))):
         return [problem]
     with open(f"{SCRATCH}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -131,12 +173,13 @@ def find_problems(document, desired, stored):
         return parameter_problems(parameters, memory_limit(desired) >> 20) or rule_problems(document["postgresql"]["pg_hba"], parameters)
 
 
-def parameter_problems(parameters, limit):
+def parameter_problems(parameters: dict[str, str], limit: int) -> list[str]:
     with open(f"{SCRATCH}/desired.conf", "w") as file:
         for name, value in parameters.items():
-            file.write("%s = '%s'\n" % (name, value.replace("\\", "\\\\").replace("'", "''")))
+            escaped = value.replace("\\", "\\\\").replace("'", "''")
+            file.write(f"{name} = '{escaped}'\n")
 
-    def show(name):
+    def show(name: str) -> CompletedProcess[str]:
         return run("postgres", "-D", SCRATCH, f"--config-file={SCRATCH}/desired.conf", "-C", name)
 
     # To compute this, the server loads the preloaded libraries and checks the parameters against each other.
@@ -154,7 +197,7 @@ def parameter_problems(parameters, limit):
     return problems
 
 
-def rule_problems(rules, parameters):
+def rule_problems(rules: list[str], parameters: dict[str, str]) -> list[str]:
     with open(f"{SCRATCH}/pg_hba.conf", "w") as file:
         file.write("\n".join(rules) + "\n")
     libraries = [f"--{name}={parameters.get(name, '')}" for name in ("session_preload_libraries", "local_preload_libraries")]
@@ -166,16 +209,18 @@ def rule_problems(rules, parameters):
             for line, error in re.findall(r'invalid = "(\d+) (.*)"\t', result.stdout)]
 
 
-def loaded_document():
+def loaded_document() -> Document:
     """Patroni saves /config once it has reloaded PostgreSQL with it."""
-    return read_json(f"{DATA}/patroni.dynamic.json")
+    document: Document = read_json(f"{DATA}/patroni.dynamic.json")
+    return document
 
 
-def differences(before, after):
+def differences(before: dict[str, str], after: dict[str, str]) -> set[str]:
     return {name for name in {*before, *after} if before.get(name) != after.get(name)}
 
 
-def plan_restarts(connection, status, parameters, changed):
+def plan_restarts(connection: Connection, status: PatroniStatus, parameters: dict[str, str],
+                  changed: set[str]) -> tuple[list[Restart], set[str]]:
     """Returns this replica's restarts, and the changed parameters that need one.
 
     Standbys restart first (order 1), because they need a raised limit before the primary has it, and show whether the server starts at
@@ -193,14 +238,15 @@ def plan_restarts(connection, status, parameters, changed):
     return [{"order": order, "parameters": sorted(names)} for order, names in by_order.items() if names], needs_restart
 
 
-def compare(desired):
-    desired, stored = json.loads(desired), Store().json("config")
+def compare(text: str) -> None:
+    desired: Desired = json.loads(text)
+    stored = Store().json("config")
     document = desired_document(desired, stored)
     before, after = flatten(stored), flatten(document)
     changed = differences(before, after)
     needs_check = changed or memory_limit(desired) < MEMORY_LIMIT
-    report = {"problems": find_problems(document, desired, stored) if needs_check else [], "loaded": True, "restarts": []}
-    needs_restart = set()
+    report: Report = {"problems": find_problems(document, desired, stored) if needs_check else [], "loaded": True, "restarts": []}
+    needs_restart: set[str] = set()
     # A server that is down gets the configuration when it starts.
     if run("pg_isready", "--quiet", "--username=postgres").returncode not in (1, 2):
         loaded = loaded_document()
@@ -212,8 +258,9 @@ def compare(desired):
     print(json.dumps(report))
 
 
-def configure(desired):
-    desired, store = json.loads(desired), Store()
+def configure(text: str) -> None:
+    desired: Desired = json.loads(text)
+    store = Store()
     if not store.text("initialize"):
         raise Failure("the database is not initialised")
     document = desired_document(desired, store.json("config"))
@@ -222,6 +269,6 @@ def configure(desired):
     store.put({"config": json.dumps(document)})
 
 
-def restart():
+def restart() -> None:
     """Restarts PostgreSQL in its role. A primary that restarted as a standby would keep a limit that was lowered."""
     print(patroni("/restart", {}, timeout=580))

@@ -1,4 +1,6 @@
 """Queries for health checks, progress and drills."""
+from __future__ import annotations
+
 import glob
 import json
 import os
@@ -6,6 +8,10 @@ import re
 import threading
 
 from clients import CLUSTER, DATA, NAME, POD, REPLACE, ZONE, Failure, Store, connect, patroni, query, read_identity, role
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from clients import PatroniStatus, SingleCopy
 
 MAX_REPLAY_LAG = 64 << 20
 
@@ -17,12 +23,12 @@ select pg_is_in_recovery(), (select status from pg_stat_wal_receiver),
 """
 
 
-def single_copy(store):
+def single_copy(store: Store) -> SingleCopy | None:
     """After a recovery, a primary without a standby counts as healthy, so that one can be added. The archive's status reports it."""
     return store.json("config").get("quorate", {}).get("single_copy")
 
 
-def weakened_setting(store, live, is_primary):
+def weakened_setting(store: Store, live: dict[str, str], is_primary: bool) -> str | None:
     """Returns the first setting with which an acknowledged commit could be lost, or None. The server's own values count."""
     config = store.json("config")
     is_accepted = single_copy(store) == "accepted"
@@ -39,7 +45,7 @@ def weakened_setting(store, live, is_primary):
     return None
 
 
-def find_problem(status):
+def find_problem(status: PatroniStatus) -> tuple[str, str] | None:
     """Returns a column of the health table and its reason, or None."""
     try:
         store = Store()
@@ -64,34 +70,35 @@ def find_problem(status):
     return None
 
 
-def member():
+def member() -> None:
     status = patroni("/patroni")
-    row = {key: status.get(key) for key in ("role", "database_system_identifier")}
+    row: dict[str, object] = {key: status.get(key) for key in ("role", "database_system_identifier")}
     if problem := find_problem(status):
         row.update({problem[0]: True, "reason": problem[1]})
     print(json.dumps(row))
 
 
-def identify(host):
+def identify(host: str) -> None:
     """Prints the identity of the replica that a name leads to, once its PostgreSQL port works too."""
     status = patroni("/patroni", host=host)
     connect(role("quorate"), host)
     print(f"{status['database_system_identifier']}/{status['patroni']['name']}")
 
 
-def progress():
+def progress() -> None:
     """Prints a number that rises while pg_basebackup or pg_rewind copies files, and while the server replays WAL."""
     size, segment = 0, ""
     for directory, _, files in os.walk(DATA):
-        for file in files:
+        for name in files:
             try:
-                size += os.stat(f"{directory}/{file}").st_size
+                size += os.stat(f"{directory}/{name}").st_size
             except FileNotFoundError:
                 pass
     for title in glob.glob("/proc/[0-9]*/cmdline"):
         try:
             with open(title, errors="replace") as file:
-                segment = "".join(re.findall(r"startup recovering ([0-9A-F]{24})", file.read())) or segment
+                if recovering := re.search(r"startup recovering ([0-9A-F]{24})", file.read()):
+                    segment = recovering[1]
         except OSError:
             pass
     if segment:
@@ -100,16 +107,16 @@ def progress():
         print(f"the data directory has {size >> 20} MiB\nprogress {size}")
 
 
-def database_id():
+def database_id() -> None:
     print(read_identity().get("generation", ""))
 
 
-def quorum_read():
+def quorum_read() -> None:
     """No read needs a standby, so this commits an empty WAL message."""
     commit("select 1" if single_copy(Store(stale=True)) else "select pg_logical_emit_message(true, 'quorate', '')")
 
 
-def no_quorum():
+def no_quorum() -> None:
     """A replica has no quorum if it knows of no primary, and no WAL reaches or leaves it."""
     try:
         if Store().text("leader"):
@@ -124,7 +131,7 @@ def no_quorum():
     print("no primary")
 
 
-def commit(statement):
+def commit(statement: str) -> None:
     """Runs a statement on the primary, and succeeds only if a standby has confirmed its commit."""
     leader = Store(stale=True).text("leader")
     if not leader:

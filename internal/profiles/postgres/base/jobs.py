@@ -1,7 +1,8 @@
 """Runs one long operation in the background, so that it outlives the connection to the API server."""
+from __future__ import annotations
+
 import contextlib
 import fcntl
-import json
 import os
 import signal
 import time
@@ -9,28 +10,55 @@ import traceback
 
 from clients import Failure, read_json, write_json
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from typing import Literal, TextIO, TypeAlias, TypedDict, Unpack
+
+    from clients import Point
+
+    Code: TypeAlias = Literal["no-backup", "ambiguous-generation", "unrecoverable-time", "target-not-reached", "has-data", "diverged"]
+    OnProgress: TypeAlias = Callable[[str], None]
+    Work: TypeAlias = Callable[[OnProgress], Point]
+
+    class Job(TypedDict, total=False):
+        """The response to a poll (archive.Job in Go)."""
+        state: Literal["running", "done", "failed"]
+        progress: int
+        message: str
+        code: Code | Literal[""]
+        result: Point
+
+    class State(Job, total=False):
+        """The file STATE. replaced has the callers of the previous job."""
+        key: object
+        callers: list[str]
+        replaced: list[str]
+        pid: int
+
 STATE = "/tmp/job.json"
 
 
 class Refusal(Failure):
     """A failure with one of quorate's refusal codes."""
 
-    def __init__(self, code, message):
+    def __init__(self, code: Code, message: str) -> None:
         super().__init__(message)
         self.code = code
 
 
-def try_lock(path):
+def try_lock(path: str) -> TextIO | None:
     """Returns a file that holds the lock, also in a forked process, or None if another process has it."""
     file = open(path, "w")
     try:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        return file.close()
+        file.close()
+        return None
     return file
 
 
-def run_detached(work):
+def run_detached(work: Callable[[], None]) -> int:
     """Runs work in a process group of its own, whose ID it returns."""
     if pid := os.fork():
         return pid
@@ -45,10 +73,10 @@ def run_detached(work):
 
 
 @contextlib.contextmanager
-def locked_state():
+def locked_state() -> Iterator[tuple[State, TextIO]]:
     with open(f"{STATE}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        state = read_json(STATE)
+        state: State = read_json(STATE)
         yield state, lock
         write_json(STATE, state)
 
@@ -56,22 +84,23 @@ def locked_state():
 class Progress:
     """Counts every call as progress, and publishes the latest message."""
 
-    def __init__(self):
-        self.count, self.published = 0, 0
+    def __init__(self) -> None:
+        self.count = 0
+        self.published = 0.0
 
-    def __call__(self, message):
+    def __call__(self, message: str) -> None:
         self.count += 1
         if time.monotonic() > self.published + 0.5:
             self.published = time.monotonic()
             update(progress=self.count, message=message)
 
 
-def update(**fields):
+def update(**fields: Unpack[State]) -> None:
     with locked_state() as (state, _):
         state.update(fields)
 
 
-def perform(work):
+def perform(work: Work) -> None:
     try:
         update(result=work(Progress()), state="done")
     except Failure as failure:
@@ -80,9 +109,13 @@ def perform(work):
         update(state="failed", message=" ".join(traceback.format_exc().split())[-600:])
 
 
-def poll(caller, key, work):
+def poll(caller: str, key: object, work: Work) -> dict[str, object]:
     """Returns the state of the job with this key, and starts it for a new caller. A caller joins an equal job, and ends another."""
     with locked_state() as (state, lock):
+        def run_job() -> None:
+            lock.close()  # the inherited descriptor would keep the state locked
+            perform(work)
+
         slot = try_lock(f"{STATE}.running")
         if not slot and state["key"] != key:
             if caller in state["replaced"]:
@@ -91,10 +124,10 @@ def poll(caller, key, work):
             return {"state": "running", "message": "ending the previous operation"}
         if slot and (caller not in state.get("callers", []) or state["key"] != key):
             replaced = state.get("callers", []) if state.get("key") != key else []
-            state.clear()
-            state.update(key=key, callers=[], replaced=replaced, state="running", message="starting", progress=0,
-                         pid=run_detached(lambda: lock.close() or perform(work)))
+            state.clear()  # type: ignore[attr-defined]  # every key is optional
+            state.update({"key": key, "callers": [], "replaced": replaced, "state": "running", "message": "starting", "progress": 0,
+                          "pid": run_detached(run_job)})
         elif slot and state["state"] == "running":
-            state.update(state="failed", message="the operation was killed. Check that the container has enough memory")
+            state.update({"state": "failed", "message": "the operation was killed. Check that the container has enough memory"})
         state["callers"] = sorted({caller, *state["callers"]})
         return {name: state[name] for name in ("state", "progress", "message", "code", "result") if name in state}

@@ -1,4 +1,6 @@
 """Starts a replica, creates the database, and changes the primary and the members."""
+from __future__ import annotations
+
 import fcntl
 import json
 import os
@@ -8,8 +10,43 @@ import signal
 import time
 
 import configuration
-from clients import (CA, CERT, DATA, HOST, IDENTITY, KEY, NAME, POD, REPLACE, SCOPE, TLS, VOLUME, ZONE, Failure, Store, api_password,
-                     binary_directory, etcd, has_data, patroni, read_identity, read_json, request, role, run, write_json)
+from clients import (
+    CA,
+    CERT,
+    DATA,
+    HOST,
+    IDENTITY,
+    KEY,
+    NAME,
+    POD,
+    REPLACE,
+    SCOPE,
+    TLS,
+    VOLUME,
+    ZONE,
+    Failure,
+    Store,
+    api_password,
+    binary_directory,
+    etcd,
+    has_data,
+    patroni,
+    read_identity,
+    read_json,
+    request,
+    role,
+    run,
+    write_json,
+)
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from typing import NoReturn, TypeVar
+
+    from clients import Identity, Point, SingleCopy, Source
+
+    Result = TypeVar("Result")
 
 STAGED, RECOVERED = f"{VOLUME}/pgdata.new", f"{VOLUME}/recovered"
 PATRONI_FILE = "/tmp/patroni.yaml"
@@ -38,13 +75,13 @@ ROLE_SETTINGS = ["default_transaction_isolation = 'read committed'", "statement_
                  "idle_session_timeout = 0"]
 
 
-def role_statements(generation):
+def role_statements(generation: str) -> str:
     names = {name: role(name, generation) for name in configuration.MEMBER_ROLES}
     return ROLES.format(**names) + "".join(f"alter role {name} set {setting}\n" for name in ("postgres", *names.values())
                                            for setting in ROLE_SETTINGS)
 
 
-def wait_for(what, condition, seconds):
+def wait_for(what: str, condition: Callable[[], Result | None], seconds: float) -> Result:
     """Returns the first true result of condition, which may fail in the meantime."""
     deadline, cause = time.monotonic() + seconds, ""
     while time.monotonic() < deadline:
@@ -57,27 +94,31 @@ def wait_for(what, condition, seconds):
     raise Failure(f"timed out after {seconds}s waiting for {what}{cause}")
 
 
-def is_bootstrapping():
+def is_bootstrapping() -> bool:
     return os.environ["QUORATE_MEMBER_STATE"] == "bootstrapping"
 
 
-def check_volumes():
+def check_volumes() -> None:
     if os.path.isdir("/etcd/data/member/wal"):
         return
     if has_data():
-        raise Failure(f"The etcd volume is empty, but PostgreSQL has data. A new etcd cluster could promote a stale standby. Run: {REPLACE}")
+        raise Failure("The etcd volume is empty, but PostgreSQL has data. A new etcd cluster could promote a stale standby. "
+                      f"Run: {REPLACE}")
     if not is_bootstrapping() and os.environ["QUORATE_JOINER"] != HOST:
         raise Failure(f"The volumes are empty, and quorate has not admitted this replica. Run: {REPLACE}")
 
 
-def start():
+def start() -> NoReturn:
     if not shutil.which("patroni"):
         raise Failure("The image has no Patroni. Build spec.image from docs/examples/postgres/Dockerfile.")
     # pg_basebackup writes backup_label first and pg_control last. Patroni neither uses nor removes a copy that was interrupted.
     if os.path.exists(f"{DATA}/backup_label") and not os.path.exists(f"{DATA}/global/pg_control"):
         print("Removing an incomplete copy of the primary.", flush=True)
         for name in sorted(os.listdir(DATA), key=lambda name: name == "backup_label"):
-            (shutil.rmtree if os.path.isdir(f"{DATA}/{name}") else os.remove)(f"{DATA}/{name}")
+            if os.path.isdir(f"{DATA}/{name}"):
+                shutil.rmtree(f"{DATA}/{name}")
+            else:
+                os.remove(f"{DATA}/{name}")
     if os.path.isdir(DATA):
         os.chmod(DATA, 0o700)  # fsGroup makes it group-writable
     if had_data := has_data():
@@ -88,7 +129,7 @@ def start():
     if not wait_for("etcd to have a quorum", read_usable_store, 86400).text("initialize"):
         print("PostgreSQL has data, but etcd has no record of it. Patroni could promote a stale standby, so it is not started. See "
               "docs/guides/postgres.md#copy-the-data-out." if had_data else "Waiting for the database to be initialised.", flush=True)
-    store = wait_for("etcd to have a record of the database", lambda: (found := Store()).text("initialize") and found, 30 * 86400)
+    store = wait_for("etcd to have a record of the database", read_initialised_store, 30 * 86400)
     adopt_identity(store.json("identity"), had_data)
     if store.json("config").get("quorate", {}).get("single_copy") and os.fork() == 0:
         end_single_copy()
@@ -122,33 +163,39 @@ def start():
     os.execvp("python3", ["python3", "/scripts/run_patroni.py", PATRONI_FILE])
 
 
-def check_major_version():
+def check_major_version() -> None:
     with open(f"{DATA}/PG_VERSION") as file:
         data, image = file.read().strip(), binary_directory().split("/")[-2]
     if data != image:
         raise Failure(f"The data is from PostgreSQL {data}, but the image has PostgreSQL {image}. Run: quorate rollback")
 
 
-def read_usable_store():
+def read_usable_store() -> Store | None:
     """A new etcd cluster has no version, and then 3.0.0 until all members are up. Patroni would keep using that version's API paths."""
     version = json.loads(request("etcd", "127.0.0.1", 2379, "/version")[1])["etcdcluster"]
-    return version not in ("not_decided", "3.0.0") and Store()
+    return None if version in ("not_decided", "3.0.0") else Store()
 
 
-def system_identifier(directory):
+def read_initialised_store() -> Store | None:
+    store = Store()
+    return store if store.text("initialize") else None
+
+
+def system_identifier(directory: str) -> str:
     found = re.search(r"Database system identifier: +(\d+)", run("pg_controldata", directory).stdout)
-    return found and found[1]
+    assert found, f"pg_controldata cannot read {directory}"
+    return found[1]
 
 
-def initialise(desired):
-    def prepare():
+def initialise(desired: str) -> None:
+    def prepare() -> None:
         configuration.initdb(STAGED, "--data-checksums")
         run_single_user(GROUPS, {})
 
     create_database(json.loads(desired), None, prepare)
 
 
-def run_single_user(statements, limits):
+def run_single_user(statements: str, limits: dict[str, str]) -> None:
     result = run("postgres", "--single", "-D", STAGED, "--config-file=/dev/null", f"--data_directory={STAGED}", "--hba_file=/dev/null",
                  "--ident_file=/dev/null", "--exit_on_error=on", "--wal_log_hints=on", "--search_path=pg_catalog",
                  "--default_transaction_read_only=off", *(f"--{name}={value}" for name, value in limits.items()), "postgres",
@@ -157,7 +204,8 @@ def run_single_user(statements, limits):
         raise Failure(f"cannot create the roles: {' '.join(result.stderr.split())[-400:]}")
 
 
-def create_database(desired, source, prepare, single_copy=""):
+def create_database(desired: configuration.Desired, source: Source | None, prepare: Callable[[], Point | None],
+                    single_copy: SingleCopy = "") -> Point:
     """Lets prepare create a database in STAGED, registers it in etcd as a new generation, and moves it into place. Returns its origin.
 
     Patroni sees either no data or a complete database with its roles and synchronous settings. Each part can be repeated after a crash.
@@ -179,7 +227,7 @@ def create_database(desired, source, prepare, single_copy=""):
         run_single_user(role_statements(generation),
                         {name: value for name, value in stored["postgresql"]["parameters"].items() if name in configuration.MINIMUMS})
         write_json(intent, {"source": source, "generation": generation})
-        identity = {"generation": generation, "origin": point and {**point, "request": source}}
+        identity: Identity = {"generation": generation, "origin": {**point, "request": source} if point else None}
         store = wait_for("etcd to have a quorum", Store, 200)
         if not store.text("initialize"):
             store.put({"initialize": system_identifier(STAGED), "config": json.dumps(stored), "identity": json.dumps(identity)})
@@ -191,7 +239,7 @@ def create_database(desired, source, prepare, single_copy=""):
     return identity["origin"] or {}
 
 
-def adopt_identity(identity, had_data):
+def adopt_identity(identity: Identity, had_data: bool) -> None:
     """A restored copy has the original's system identifier, so Patroni alone would accept either's volume."""
     own = read_identity().get("generation")
     if had_data and own != identity["generation"]:
@@ -200,9 +248,9 @@ def adopt_identity(identity, had_data):
     shutil.rmtree(RECOVERED, ignore_errors=True)
 
 
-def end_single_copy():
+def end_single_copy() -> NoReturn:
     """Runs beside Patroni after a recovery, and returns to strict mode as soon as there is a synchronous standby."""
-    def attempt():
+    def attempt() -> bool:
         store = Store()
         config = store.json("config")
         if config["quorate"].pop("single_copy", None) and store.synchronous_standbys():
@@ -213,18 +261,26 @@ def end_single_copy():
     os._exit(0)
 
 
-def reload():
+def reload() -> None:
     if os.path.exists(PATRONI_FILE):  # otherwise Patroni has yet to start
         patroni("/reload", {})
 
 
-def set_synchronous_count(count):
+def set_synchronous_count(count: int) -> None:
     store = Store()
     store.put({"config": json.dumps({**store.json("config"), "synchronous_node_count": count})})
 
 
-def switchover(target):
+def switchover(target: str) -> None:
     """Patroni promotes only a synchronous standby, and has no command that selects one. All standbys become synchronous for a moment."""
+    def reset_synchronous_count() -> bool:
+        set_synchronous_count(1)
+        return True
+
+    def has_selected_standby() -> bool:
+        sync = Store().json("sync")
+        return sync.get("leader") == target and bool(sync.get("sync_standby"))
+
     wait_for(f"the name of {target} to lead to it", lambda: patroni("/patroni", host=f"{target}.{ZONE}", timeout=2), 10)
     store = Store()
     needs_selection = target not in store.synchronous_standbys()
@@ -235,12 +291,11 @@ def switchover(target):
         print(patroni("/switchover", {"leader": NAME, "candidate": target}, timeout=40))
     finally:
         if needs_selection or store.json("config").get("synchronous_node_count") != 1:
-            wait_for("synchronous_node_count to be reset", lambda: set_synchronous_count(1) or True, 10)
-    wait_for(f"{target} to select a synchronous standby", lambda: (sync := Store().json("sync")).get("leader") == target and
-             sync.get("sync_standby"), 15)
+            wait_for("synchronous_node_count to be reset", reset_synchronous_count, 10)
+    wait_for(f"{target} to select a synchronous standby", has_selected_standby, 15)
 
 
-def remove_member(member_id):
+def remove_member(member_id: str) -> None:
     """Without another primary, the member that is removed could have the only copy of some commits that Patroni would promote."""
     names = {member["ID"]: member.get("name") for member in etcd("cluster/member/list", {"linearizable": True})["members"]}
     if member_id not in names:

@@ -1,10 +1,65 @@
 """Runs pgBackRest for one generation of the repository, and works out what that generation can restore."""
+from __future__ import annotations
+
 import json
 import os
 import re
 import subprocess
 
 from clients import DATA, Failure
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    import builtins  # Repository.list hides the type
+    from collections.abc import Callable
+    from typing import Literal, NotRequired, TypeAlias, TypedDict
+
+    from clients import ArchiveSettings
+
+    TargetTimeline: TypeAlias = int | Literal["latest"]
+
+    # The parts of pgBackRest's `info` and `repo-ls` that the scripts read. Times are in Unix seconds.
+
+    class LogSpan(TypedDict):
+        start: str
+        stop: str
+
+    class TimeSpan(TypedDict):
+        start: int
+        stop: int
+
+    class BackupInfo(TypedDict):
+        size: int
+
+    class Backup(TypedDict):
+        label: str
+        type: Literal["full", "diff", "incr"]
+        archive: LogSpan  # names of WAL segments
+        lsn: LogSpan
+        timestamp: TimeSpan
+        info: BackupInfo
+
+    class Status(TypedDict):
+        code: int
+        message: str
+
+    class RepositoryInfo(TypedDict):
+        status: Status
+
+    class ArchiveInfo(TypedDict):
+        id: str
+
+    class Stanza(TypedDict):
+        status: Status
+        repo: list[RepositoryInfo]
+        backup: list[Backup]
+        archive: NotRequired[list[ArchiveInfo]]
+
+    class File(TypedDict):
+        time: NotRequired[int]  # a directory has none
+
+    # A period that can be restored. last is the number of its last segment.
+    Range = TypedDict("Range", {"from": int, "to": int, "last": int, "open": bool, "backups": list[Backup]}, total=False)
 
 SECRET = "/etc/quorate/archive"
 STANZA = "db"
@@ -20,21 +75,21 @@ LOOKUP_SECONDS = 40
 SEGMENT_BITS = 24  # a WAL segment has 16 MiB
 
 
-def parse_lsn(text):
+def parse_lsn(text: str) -> int:
     high, low = text.split("/")
     return int(high, 16) << 32 | int(low, 16)
 
 
-def format_lsn(lsn):
+def format_lsn(lsn: int) -> str:
     return f"{lsn >> 32:X}/{lsn & 0xFFFFFFFF:X}"
 
 
-def parse_segment(name):
+def parse_segment(name: str) -> tuple[int, int]:
     """Returns the timeline and the number of a WAL segment."""
     return int(name[:8], 16), int(name[8:16], 16) << 8 | int(name[16:24], 16)
 
 
-def parse_history(text):
+def parse_history(text: str) -> list[tuple[int, int]]:
     """Returns the earlier timelines of a history file, each with the LSN at which it ended."""
     return [(int(timeline), parse_lsn(lsn)) for timeline, lsn in re.findall(r"^(\d+)\t(\S+)", text, re.MULTILINE)]
 
@@ -42,7 +97,7 @@ def parse_history(text):
 class Repository:
     """One generation, or the directory of all generations."""
 
-    def __init__(self, settings, generation=""):
+    def __init__(self, settings: ArchiveSettings | None, generation: str = "") -> None:
         if not settings:
             raise Failure("no repository is configured; set spec.archive, and run `quorate apply`")
         self.generation = generation
@@ -63,7 +118,7 @@ class Repository:
         self.environment = {**os.environ, **{"PGBACKREST_" + name.upper().replace("-", "_"): value for name, value in options.items()}}
 
     @staticmethod
-    def read_secret(name):
+    def read_secret(name: str) -> dict[str, str]:
         keys = [key for key in (os.listdir(SECRET) if os.path.isdir(SECRET) else []) if not key.startswith(".")]
         if not keys:
             raise Failure(f"Secret {name} is missing or empty in this cluster, or the pod does not mount it yet; create it, and run "
@@ -77,14 +132,15 @@ class Repository:
                 options[key] = file.read().strip()
         return options
 
-    def run(self, *arguments, on_line=None, timeout=None):
+    def run(self, *arguments: str, on_line: Callable[[str], None] | None = None, timeout: float | None = None) -> str:
         """Returns the output, or passes each of its lines to on_line."""
         level = "detail" if on_line else "off"
         with subprocess.Popen(["pgbackrest", f"--log-level-console={level}", "--log-level-stderr=error", *arguments], env=self.environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, errors="replace") as process:
             try:
-                for line in process.stdout if on_line else []:
-                    on_line(line)
+                if on_line and process.stdout:
+                    for line in process.stdout:
+                        on_line(line)
                 output, errors = process.communicate(timeout=timeout)
             except subprocess.TimeoutExpired:
                 raise Failure(f"the repository has not responded within {timeout}s") from None
@@ -96,21 +152,25 @@ class Repository:
             raise Failure(f"pgbackrest {arguments[0]} failed: {first_lines(errors) or f'exit code {process.returncode}'}")
         return output
 
-    def list(self, path, *options, timeout=None):
-        return json.loads(self.run("repo-ls", "--output=json", *options, *[path][:len(path)], timeout=timeout))
+    def list(self, path: str, *options: str, timeout: float | None = None) -> dict[str, File]:
+        arguments = [*options, path] if path else options
+        files: dict[str, File] = json.loads(self.run("repo-ls", "--output=json", *arguments, timeout=timeout))
+        return files
 
-    def generations(self):
+    def generations(self) -> builtins.list[str]:
         return sorted(name for name in self.list("", timeout=LOOKUP_SECONDS) if GENERATION.fullmatch(name))
 
-    def backups(self):
+    def backups(self) -> tuple[builtins.list[Backup], str]:
         """Returns the complete backups, oldest first, and the directory of the WAL."""
+        stanza: Stanza
         # With a wrong cipher-pass, the status quotes random bytes without escaping them.
         [stanza] = json.loads(self.run("info", "--output=json", timeout=LOOKUP_SECONDS), strict=False)
         if stanza["status"]["code"] not in (0, 1, 2, 3):  # 1 to 3: there is no stanza or no backup yet
             raise Failure(f"cannot read the repository: {first_lines(stanza['repo'][0]['status']['message'])}")
-        return stanza["backup"], "".join(f"archive/{STANZA}/{archive['id']}" for archive in stanza.get("archive", [])[-1:])
+        archives = stanza.get("archive")
+        return stanza["backup"], f"archive/{STANZA}/{archives[-1]['id']}" if archives else ""
 
-    def read(self):
+    def read(self) -> Contents:
         backups, directory = self.backups()
         files = self.list(directory, "--recurse") if directory else {}
         segments = {parse_segment(name[17:]): file["time"] for name, file in files.items() if re.match(r"\w{16}/[0-9A-F]{24}-", name)}
@@ -121,7 +181,7 @@ class Repository:
                         parse_history(self.run("repo-get", f"{directory}/{history}")) if history in histories else [])
 
 
-def first_lines(text):
+def first_lines(text: str) -> str:
     """The rest of an HTTP error lists the request's headers."""
     return " ".join(text.split("*** Path/Query")[0].split())[:400]
 
@@ -129,27 +189,27 @@ def first_lines(text):
 class Contents:
     """What a generation contains. segments has the upload time of each (timeline, number), and history the ancestors of timeline."""
 
-    def __init__(self, backups, segments, timeline, history):
+    def __init__(self, backups: list[Backup], segments: dict[tuple[int, int], int], timeline: int, history: list[tuple[int, int]]) -> None:
         self.backups, self.segments, self.timeline, self.history = backups, segments, timeline, history
         # The last segment that a complete archive would have.
         self.last = max([number for own, number in segments if own == timeline] + [(lsn >> SEGMENT_BITS) - 1 for _, lsn in history],
                         default=0)
 
-    def timeline_of(self, number):
+    def timeline_of(self, number: int) -> int:
         """A timeline's first segment also has the end of the previous timeline."""
         return next((timeline for timeline, lsn in self.history if number < lsn >> SEGMENT_BITS), self.timeline)
 
-    def target_timeline(self):
+    def target_timeline(self) -> TargetTimeline:
         """The server's own search for the latest timeline stops at the first history file that is missing."""
         return self.timeline if self.history else "latest"
 
-    def is_ancestor(self, timeline, lsn):
+    def is_ancestor(self, timeline: int, lsn: int) -> bool:
         """Reports whether the record at a position is part of the archive's latest timeline."""
         return timeline == self.timeline or lsn < dict(self.history).get(timeline, 0)
 
-    def ranges(self):
+    def ranges(self) -> list[Range]:
         """Returns the periods that can be restored, oldest first, each with its backups. Only an open one reaches the last segment."""
-        found = []
+        found: list[Range] = []
         for backup in self.backups:
             timeline, number = parse_segment(backup["archive"]["start"])
             stop = parse_lsn(backup["lsn"]["stop"]) - 1

@@ -1,4 +1,6 @@
 """Prepares a database from the archive or from a survivor's data. The server that replays the WAL can reach nothing but the repository."""
+from __future__ import annotations
+
 import datetime
 import json
 import os
@@ -10,11 +12,55 @@ import subprocess
 import jobs
 import lifecycle
 import volume
-from clients import (DATA, NAME, VOLUME, Failure, Store, binary_directory, connect, has_data, query, read_identity, read_json, rfc3339,
-                     write_json)
+from clients import (
+    DATA,
+    NAME,
+    VOLUME,
+    Failure,
+    Store,
+    binary_directory,
+    connect,
+    has_data,
+    query,
+    read_identity,
+    read_json,
+    rfc3339,
+    write_json,
+)
 from jobs import Refusal
 from lifecycle import RECOVERED, STAGED
 from repository import SEGMENT_BITS, Repository, format_lsn, parse_lsn
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from typing import Protocol, TypedDict
+
+    from archive import Request
+    from clients import ArchiveSettings, Point, SingleCopy, Source
+    from jobs import OnProgress
+    from repository import Backup, Range, TargetTimeline
+
+    class Comparison(TypedDict, total=False):
+        """The file comparison.json. It has only the position if the archive was not read."""
+        position: volume.Position
+        archive: volume.Position | None
+        diverged: bool
+        restorable: bool
+        target_timeline: TargetTimeline
+
+    class Inspection(Comparison, total=False):
+        """The response to inspect (archive.Report in Go)."""
+        generation: str
+        primary: bool
+        fails_over: bool
+        problem: str
+        repository_error: str
+
+    class RestoreTo(Protocol):
+        """Restores the backup again, and replays WAL with PostgreSQL's recovery_target parameters."""
+
+        def __call__(self, **parameters: str) -> Point: ...
 
 SOCKETS = "/tmp/replay"
 DISCARDED = f"{RECOVERED}/discarded.json"
@@ -34,7 +80,7 @@ SCHEDULERS = {
 }
 
 
-def handle(request):
+def handle(request: Request) -> Mapping[str, object]:
     operation = request["operation"]
     if operation == "inspect":
         return inspect(request)
@@ -45,14 +91,14 @@ def handle(request):
     return jobs.poll(request["id"], key, lambda progress: work(request, progress))
 
 
-def verify(request, progress):
+def verify(request: Request, progress: OnProgress) -> Point:
     try:
         return restore_backup(request, request["source"], progress)
     finally:
         shutil.rmtree(STAGED, ignore_errors=True)
 
 
-def restore(request, progress):
+def restore(request: Request, progress: OnProgress) -> Point:
     source = request["source"]
     origin = lifecycle.create_database(request["configuration"], source, lambda: restore_backup(request, source, progress))
     if origin.get("request") != source:
@@ -60,9 +106,9 @@ def restore(request, progress):
     return origin
 
 
-def recover(request, progress):
+def recover(request: Request, progress: OnProgress) -> Point:
     is_alone = request["configuration"]["replicas"] == 1
-    single_copy = "accepted" if request.get("allow_single_copy") else "blocked" if is_alone else ""
+    single_copy: SingleCopy = "accepted" if request.get("allow_single_copy") else "blocked" if is_alone else ""
     origin = lifecycle.create_database(request["configuration"], {"prefer": request.get("prefer", "")},
                                        lambda: promote_survivor(request, progress), single_copy)
     store = Store()
@@ -73,12 +119,12 @@ def recover(request, progress):
     return origin
 
 
-def describe_ranges(ranges):
+def describe_ranges(ranges: list[Range]) -> str:
     return ", ".join(f"{rfc3339(r['from'])} to {rfc3339(r['to'])}" for r in ranges) or "no backup"
 
 
-def choose_generation(settings):
-    def describe(name):
+def choose_generation(settings: ArchiveSettings) -> str:
+    def describe(name: str) -> str:
         try:
             return f"{name} ({describe_ranges(Repository(settings, name).read().ranges())})"
         except Failure:
@@ -92,7 +138,7 @@ def choose_generation(settings):
     return found[0]
 
 
-def choose_backup(repository, ranges, target):
+def choose_backup(repository: Repository, ranges: list[Range], target: datetime.datetime | None) -> tuple[Backup, Range]:
     """Returns the latest backup from which the target can be reached, and its range."""
     if not ranges:
         raise Refusal("no-backup", f"generation {repository.generation} has no backup")
@@ -105,44 +151,45 @@ def choose_backup(repository, ranges, target):
     raise Refusal("unrecoverable-time", f"generation {repository.generation} cannot restore that time. It has {describe_ranges(ranges)}")
 
 
-def restore_backup(request, source, progress):
+def restore_backup(request: Request, source: Source, progress: OnProgress) -> Point:
     """Restores into STAGED, and returns the point that it reached."""
     settings = request["configuration"]["archive"]
     progress("reading the repository")
     repository = Repository(settings, source.get("generation") or choose_generation(settings))
-    target = source.get("time") and datetime.datetime.fromisoformat(source["time"])
+    target = datetime.datetime.fromisoformat(source["time"]) if source.get("time") else None
     contents = repository.read()
     backup, found = choose_backup(repository, contents.ranges(), target)
 
-    def on_line(line):
+    def on_line(line: str) -> None:
         percent = re.search(r"([\d.]+)%\)", line)
         progress(f"{percent[1] if percent else 0}% of backup {backup['label']} is restored")
 
-    def restore_to(**parameters):
+    def restore_to(**parameters: str) -> Point:
         shutil.rmtree(STAGED, ignore_errors=True)
         os.mkdir(STAGED, 0o700)
         repository.run("restore", f"--pg1-path={STAGED}", f"--set={backup['label']}", on_line=on_line)
         return replay(STAGED, (repository, contents.target_timeline()), request, parameters, progress)
 
     point = restore_to_time(restore_to, target.isoformat(" ")) if target else restore_to()
-    if not target and (shortfall := describe_shortfall(point, found["last"] + 1 << SEGMENT_BITS)):
+    if not target and (shortfall := describe_shortfall(point, (found["last"] + 1) << SEGMENT_BITS)):
         raise Failure(shortfall)
     return {**point, "generation": repository.generation, "backup": backup["label"], "size_bytes": backup["info"]["size"],
             "time": point["time"] or rfc3339(backup["timestamp"]["stop"]), "stopped_at_gap": not target and not found["open"]}
 
 
-def restore_to_time(restore_to, target):
+def restore_to_time(restore_to: RestoreTo, target: str) -> Point:
     """The server replays up to the first commit after the target, but DROP DATABASE deletes its files before it commits. The restore is
     then repeated, first to learn the ID of the last transaction before the target, and then to stop right after it."""
     point = restore_to(recovery_target_time=target)
     if not point["dropped"]:
         return point
-    try:
-        earlier = point["time"] and restore_to(recovery_target_time=point["time"].replace("Z", "+00"), recovery_target_inclusive="off")
-    except Failure as failure:
-        if "before consistent recovery point" not in str(failure):
-            raise
-        earlier = None
+    earlier = None
+    if point["time"]:
+        try:
+            earlier = restore_to(recovery_target_time=point["time"].replace("Z", "+00"), recovery_target_inclusive="off")
+        except Failure as failure:
+            if "before consistent recovery point" not in str(failure):
+                raise
     if not earlier:  # the backup itself has that transaction
         return restore_to(recovery_target="immediate")
     if earlier["dropped"] == point["dropped"]:  # the drop began before the target
@@ -150,7 +197,8 @@ def restore_to_time(restore_to, target):
     return restore_to(recovery_target_xid=earlier["next_xid"])
 
 
-def replay(directory, source, request, target, progress):
+def replay(directory: str, source: tuple[Repository, TargetTimeline] | None, request: Request, target: dict[str, str],
+           progress: OnProgress) -> Point:
     """Replays WAL up to the target or to its end, promotes the server, and stops it. source is a repository and a timeline, or None."""
     repository, timeline = source or (None, "latest")
     for name in ("standby.signal", "postmaster.pid", "patroni.dynamic.json"):
@@ -186,16 +234,20 @@ def replay(directory, source, request, target, progress):
             server.communicate()
 
 
-def wait_for_promotion(server, progress):
+def wait_for_promotion(server: subprocess.Popen[str], progress: OnProgress) -> str:
     """Returns the ID of the transaction before which the replay has stopped, if any."""
-    errors, last_commit, next_xid = [], "", ""
+    assert server.stdout
+    errors: list[str] = []
+    last_commit, next_xid = "", ""
     for line in server.stdout:
         if "ready to accept connections" in line:
             return next_xid
-        next_xid = "".join(re.findall(r"recovery stopping before \w+ of transaction (\d+)", line)) or next_xid
+        if stop := re.search(r"recovery stopping before \w+ of transaction (\d+)", line):
+            next_xid = stop[1]
         if step := re.search(r'restored log file "(\w{24})"|in progress, elapsed time: .* current (?:LSN|path): (\S+)', line):
             progress(f"replaying WAL at {step[1] or step[2]}")
-        last_commit = "".join(re.findall(r"last completed transaction was at log time (.*)", line)) or last_commit
+        if commit := re.search(r"last completed transaction was at log time (.+)", line):
+            last_commit = commit[1]
         errors += re.findall(r"(?:FATAL|PANIC|ERROR): +(.*)", line)
     if any("before configured recovery target" in error for error in errors):
         raise Refusal("target-not-reached", "the archive ends before that time. Its last commit is " + (
@@ -203,7 +255,7 @@ def wait_for_promotion(server, progress):
     raise Failure(f"the server stopped while it replayed WAL: {'; '.join(errors[:3])[:600]}")
 
 
-def finish_copy():
+def finish_copy() -> Point:
     """Disables what would act on other systems, and returns the point that the replay has reached."""
     connection = connect(socket=SOCKETS)
     [(time, lsn)] = query(connection, "select extract(epoch from pg_last_xact_replay_timestamp()), pg_last_wal_replay_lsn()")
@@ -221,29 +273,31 @@ def finish_copy():
             if query(own, f"select 1 from pg_attribute join pg_class c on c.oid = attrelid where c.oid = to_regclass('{table}') "
                           f"and relkind in ('r', 'p') and attname = '{column}' and atttypid = 'bool'::regtype"):
                 count = len(query(own, f"update {table} set {column} = false where {column} returning 1"))
-                disabled += [f"{count} in {table} in {database}"][:count]
+                if count:
+                    disabled.append(f"{count} in {table} in {database}")
         own.close()
     connection.close()
-    return {"time": time and rfc3339(float(time)), "lsn": lsn, "disabled": disabled, "dropped": dropped}
+    return {"time": rfc3339(float(time)) if time else None, "lsn": lsn, "disabled": disabled, "dropped": dropped}
 
 
-def compare_with_archive(directory, generation, request):
+def compare_with_archive(directory: str, generation: str, request: Request) -> Comparison:
     """Returns the survivor's position and, unless the archive is skipped, how it relates to the archive."""
     timeline, lsn = volume.end_of_wal(directory)
-    found, settings = {"position": volume.position(timeline, lsn)}, request["configuration"].get("archive")
+    found: Comparison = {"position": volume.position(timeline, lsn)}
+    settings = request["configuration"].get("archive")
     if not settings or request.get("skip_archive"):
         return found
     contents = Repository(settings, generation).read()
     return {
-        **found, "archive": volume.position(contents.timeline, contents.last + 1 << SEGMENT_BITS) if contents.timeline else None,
+        **found, "archive": volume.position(contents.timeline, (contents.last + 1) << SEGMENT_BITS) if contents.timeline else None,
         # An archive with an older timeline only lacks the survivor's latest WAL.
         "diverged": contents.timeline > timeline and not contents.is_ancestor(timeline, lsn),
         "restorable": any(r["open"] for r in contents.ranges()), "target_timeline": contents.target_timeline(),
     }
 
 
-def inspect(request):
-    report = {"generation": read_identity().get("generation", ""), "primary": False}
+def inspect(request: Request) -> Inspection:
+    report: Inspection = {"generation": read_identity().get("generation", ""), "primary": False}
     try:
         report["position"] = volume.position(*volume.end_of_wal(DATA))
     except Failure as failure:
@@ -259,7 +313,7 @@ def inspect(request):
         return {**report, "repository_error": str(failure)}
 
 
-def promote_survivor(request, progress):
+def promote_survivor(request: Request, progress: OnProgress) -> Point:
     """Turns the copy of the survivor's volume into STAGED, or restores the archive there if the user has chosen that."""
     directory, prefer = f"{RECOVERED}/pgdata", request.get("prefer")
     generation = read_json(f"{RECOVERED}/identity.json").get("generation")
@@ -270,21 +324,26 @@ def promote_survivor(request, progress):
     if not os.path.isdir(directory):
         os.rename(STAGED, directory)  # an earlier attempt got further
     # The promotion removes recovery.signal. It forks the copy's timeline, which can then no longer be compared with the archive.
-    found = read_json(f"{RECOVERED}/comparison.json")
-    is_promoted = found and not os.path.exists(f"{directory}/recovery.signal")
+    found: Comparison = read_json(f"{RECOVERED}/comparison.json")
+    is_promoted = bool(found) and not os.path.exists(f"{directory}/recovery.signal")
     if not is_promoted:
         progress("comparing the survivor with the archive")
         found = compare_with_archive(directory, generation, request)
         volume.remove_unused_histories(directory, found["position"]["timeline"])
         open(f"{directory}/recovery.signal", "w").close()
         write_json(f"{RECOVERED}/comparison.json", found)
-    own, end, point = found["position"], None if request.get("skip_archive") else found.get("archive"), {}
-    conflict = end and found["diverged"] and f"the survivor (timeline {own['timeline']}, LSN {own['lsn']}) has diverged from the archive"
-    if not conflict or prefer == "survivor":
-        is_behind = end and not conflict and end["timeline"] >= own["timeline"]
-        repository = Repository(request["configuration"]["archive"], generation) if is_behind and not is_promoted else None
-        point = replay(directory, repository and (repository, found["target_timeline"]), request, {}, progress)
-        conflict = is_behind and describe_shortfall(point, end["offset"])
+    own = found["position"]
+    end = None if request.get("skip_archive") else found.get("archive")
+    point: Point = {}
+    conflict = ""  # why the result would lack commits that the archive has
+    if end and found["diverged"] and prefer != "survivor":
+        conflict = f"the survivor (timeline {own['timeline']}, LSN {own['lsn']}) has diverged from the archive"
+    elif end and not found["diverged"] and end["timeline"] >= own["timeline"]:  # the archive may continue the survivor's WAL
+        source = None if is_promoted else (Repository(request["configuration"]["archive"], generation), found["target_timeline"])
+        point = replay(directory, source, request, {}, progress)
+        conflict = describe_shortfall(point, end["offset"])
+    else:
+        point = replay(directory, None, request, {}, progress)
     if conflict and not prefer:
         raise Refusal("diverged", conflict)
     if conflict and prefer == "archive":
@@ -296,7 +355,7 @@ def promote_survivor(request, progress):
     return {**point, "generation": generation}
 
 
-def restore_over_survivor(request, generation, progress):
+def restore_over_survivor(request: Request, generation: str, progress: OnProgress) -> Point:
     """Deletes the copy of the survivor if the volume cannot hold both. The retained volume still has that data."""
     if request.get("prefer") != "archive":
         raise Failure("the copy of the survivor was deleted to make space for the archive. Pass --prefer archive, or run "
@@ -308,7 +367,7 @@ def restore_over_survivor(request, generation, progress):
     return restore_backup(request, {"generation": generation}, progress)
 
 
-def describe_shortfall(point, end):
+def describe_shortfall(point: Point, end: int) -> str:
     """Returns "" if the replay has reached the last segment before an LSN."""
     if parse_lsn(point["lsn"]) < end - (1 << SEGMENT_BITS):
         return f"the replay stopped at LSN {point['lsn']}, and WAL is missing from there to the archive's end at {format_lsn(end)}"

@@ -1,4 +1,6 @@
 """Reads a data directory whose server may be down. It also runs in a helper pod, which has no environment and no /tmp."""
+from __future__ import annotations
+
 import glob
 import json
 import os
@@ -8,15 +10,25 @@ import shutil
 from clients import Failure, read_json, run
 from repository import SEGMENT_BITS, format_lsn, parse_history, parse_lsn, parse_segment
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import TypedDict
+
+    class Position(TypedDict):
+        """archive.Position in Go. offset is the LSN as a number."""
+        timeline: int
+        lsn: str
+        offset: int
+
 # The copy of a survivor's data directory and of its identity, in the new volume.
 RECOVERED = "recovered"
 
 
-def control_data(directory):
+def control_data(directory: str) -> dict[str, str]:
     return dict(re.findall(r"^(.+?): +(.*)$", run("pg_controldata", directory).stdout, re.MULTILINE))
 
 
-def end_of_wal(directory):
+def end_of_wal(directory: str) -> tuple[int, int]:
     """Returns the timeline and the LSN of the last valid record, which may not be replayed yet."""
     control = control_data(directory)
     if "Latest checkpoint location" not in control:
@@ -37,30 +49,31 @@ def end_of_wal(directory):
     return known
 
 
-def remove_unused_histories(directory, timeline):
+def remove_unused_histories(directory: str, timeline: int) -> None:
     """A diverged standby fetches the history of a timeline that it cannot follow. The server would fail trying to recover to it."""
     for name in glob.glob(f"{directory}/pg_wal/*.history"):
         if int(os.path.basename(name)[:8], 16) > timeline and not glob.glob(name.removesuffix(".history") + "?" * 16):
             os.remove(name)
 
 
-def has_space_for_copy(directory):
+def has_space_for_copy(directory: str) -> bool:
     size = sum(os.lstat(f"{parent}/{file}").st_size for parent, _, files in os.walk(directory) for file in files)
     return shutil.disk_usage(directory).free > 1.5 * size  # the replay needs space too
 
 
-def position(timeline, lsn):
+def position(timeline: int, lsn: int) -> Position:
     return {"timeline": timeline, "lsn": format_lsn(lsn), "offset": lsn}
 
 
-def copy_volume(source, target):
+def copy_volume(source: str, target: str) -> None:
     """Copies a survivor's data to a new volume, and prints its generation and position."""
     shutil.rmtree(f"{target}/{RECOVERED}", ignore_errors=True)
     try:
         report = {"position": position(*end_of_wal(f"{source}/pgdata"))}
     except Failure as failure:
-        return print(json.dumps({"problem": str(failure)}))
-    for name in ("pgdata", "identity.json"):
-        (shutil.copytree if name == "pgdata" else shutil.copy)(f"{source}/{name}", f"{target}/{RECOVERED}/{name}")
+        print(json.dumps({"problem": str(failure)}))
+        return
+    shutil.copytree(f"{source}/pgdata", f"{target}/{RECOVERED}/pgdata")
+    shutil.copy(f"{source}/identity.json", f"{target}/{RECOVERED}/identity.json")
     os.sync()
     print(json.dumps({**report, "generation": read_json(f"{source}/identity.json").get("generation", "")}))
