@@ -227,13 +227,13 @@ class Histories(unittest.TestCase):
     def test_mistakes_in_the_repository_settings(self):
         for key in ("CIPHER_PASS", "s3-keys"):
             write_json(f"/tmp/{key}", "")
-            with mock.patch("repository.SECRET", "/tmp"), mock.patch("os.listdir", lambda _: [key]):
+            with mock.patch("repository.SECRET", "/tmp"), mock.patch("os.listdir", return_value=[key]):
                 self.assertRaisesRegex(Failure, key, archive.back_up, {}, quiet)
         with mock.patch.object(repository.Repository, "read_secret", lambda *_: {"cipher-pass": "other"}):
             repository.Repository(SETTINGS, GENERATION[:-1] + "1").run("stanza-create")
         self.assertRaisesRegex(restore.Refusal, f"{GENERATION} .*unreadable", restore.choose_generation, SETTINGS)
         for options, works in (("s3", "/db"), False), (("posix", "/data/db"), False), (("posix", "/mnt"), True):
-            desired = {**SETTINGS, "repository": dict(zip(("type", "path"), options))}
+            desired = {**SETTINGS, "repository": dict(zip(("type", "path"), options, strict=True))}
             self.assertEqual(configuration.repository_problem(desired, SETTINGS) is None, works, options)
 
 
