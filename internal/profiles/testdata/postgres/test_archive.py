@@ -1,0 +1,100 @@
+import os
+
+import pod
+from pod import EPOCH, GENERATION, SETTINGS, backup, desired, quiet, segments
+
+import archive
+import clients
+
+MOVED = {**SETTINGS, "repository": {"type": "gcs", "path": "/db"}}
+
+
+class Archive(pod.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.create_data()
+        self.pgbackrest.fill([backup(1)], segments(1, 1, 2))
+        self.sql.rows["pg_stat_archiver"] = [(False, None)]
+
+    def status(self, *keys, **changes):
+        report = archive.status({"configuration": desired(**changes), "wait_seconds": 5})
+        return [report.get(key) for key in keys]
+
+    def test_healthy_primary_needs_no_backup(self):
+        self.assertEqual(self.status("primary", "needs_backup", "failing"), [True, False, False])
+
+    def test_backup_is_needed_without_an_open_range(self):
+        for backups, error in ([], ""), ([backup(1)], ""), ([backup(3)], "timeout"):
+            self.now += 100
+            self.pgbackrest.fill(backups, segments(1, 1, 3))
+            self.pgbackrest.error = error
+            self.assertEqual(self.status("needs_backup"), [True], (backups, error))
+
+    def test_backup_is_needed_for_another_repository(self):
+        self.assertEqual(self.status("needs_backup", archive=MOVED), [True])
+
+    def test_no_archive_needs_no_backup(self):
+        self.assertEqual((self.status("primary", "needs_backup", archive=None), self.pgbackrest.commands), ([True, False], []))
+
+    def test_standby_and_stopped_server_do_not_read_the_repository(self):
+        self.sql.rows["pg_stat_archiver"] = [(True, None)]
+        for self.sql.is_up in True, False:
+            self.assertEqual((self.status("primary", "needs_backup"), self.pgbackrest.commands), ([False, False], []))
+
+    def test_missing_secret_is_a_problem(self):
+        os.remove(f"{self.root}/etc/quorate/archive/s3-key")
+        self.assertEqual([bool(value) for value in self.status("problem", "needs_backup")], [True, True])
+
+    def test_archiving_fails_only_while_wal_waits(self):
+        self.assertFalse(archive.waiting_wal(True)["failing"])
+        pod.write(ready := f"{self.data}/pg_wal/archive_status/3.ready")
+        for age, has_failed, want in (59, False, False), (1, True, True), (61, None, True):
+            os.utime(ready, (self.now - age, self.now - age))
+            self.sql.rows["pg_stat_archiver"] = [(False, has_failed)]
+            self.assertEqual(self.status("failing", "needs_backup"), [want, want], age)
+
+    def test_listing_is_reused_for_a_minute_and_only_for_its_repository(self):
+        def has_listing():
+            return "ranges" in archive.read_listing(archive.own_repository(), 0)
+
+        self.assertFalse(has_listing())
+        self.run_detached()
+        self.now += 60
+        self.assertTrue(has_listing())
+        self.create_data(MOVED)
+        self.assertFalse(has_listing())
+        self.create_data()
+        self.now += 1
+        self.assertFalse(has_listing())
+
+    def test_last_backup_is_printed_unless_a_gap_follows(self):
+        self.assertEqual(pod.output_of(archive.last_backup), "2026-03-01T00:01:40Z\n")
+        self.now += 100
+        self.pgbackrest.fill([backup(1)], segments(1, 1, 3))
+        self.assertEqual(pod.output_of(archive.last_backup), "")
+        self.now += 100
+        self.pgbackrest.error = "timeout"
+        with self.assert_failure():
+            archive.last_backup()
+
+    def test_full_backup_every_week(self):
+        week, existing = 7 * 86400, [backup(1), backup(2, kind="diff")]
+        for backups, age, want in ([], 0, "full"), (existing, week - 1, "diff"), (existing, week, "full"):
+            self.pgbackrest.fill(backups, segments(1, 1, 2))
+            self.now = EPOCH + 100 + age
+            self.assertEqual(archive.back_up({}, quiet)["type"], want)
+
+    def test_if_missing_backs_up_only_after_a_gap(self):
+        self.assertEqual(archive.back_up({"if_missing": True}, quiet)["backup"], "at-100")
+        self.assertEqual(self.pgbackrest.calls("check"), [[]])
+        self.pgbackrest.fill([backup(1)], segments(1, 1, 3))
+        self.assertEqual(archive.back_up({"if_missing": True}, quiet)["backup"], "at-900")
+
+    def test_archive_command_writes_only_to_its_own_generation(self):
+        with self.assertRaises(pod.Exit) as caught:
+            archive.pgbackrest("archive-push", "pg_wal/1")
+        _, argv, environment = caught.exception.args
+        self.assertEqual((argv, environment["PGBACKREST_REPO1_PATH"]), (["pgbackrest", "archive-push", "pg_wal/1"], f"/db/{GENERATION}"))
+        os.remove(clients.IDENTITY)
+        with self.assert_failure():
+            archive.pgbackrest("archive-push", "pg_wal/1")

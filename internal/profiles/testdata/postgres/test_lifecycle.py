@@ -1,0 +1,181 @@
+import json
+import os
+from unittest import mock
+
+import pod
+from pod import GENERATION, NAME, OTHER, STANDBY, desired
+
+import clients
+import lifecycle
+import repository
+from clients import Failure
+
+
+class Start(pod.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.etcd.set(initialize="7", identity={"generation": GENERATION, "origin": None})
+        self.patch("shutil.which", lambda _: "/usr/bin/patroni")
+
+    def start(self):
+        """Returns Patroni's settings."""
+        with self.assertRaises(pod.Exit):
+            pod.output_of(lifecycle.start)
+        return clients.read_json(lifecycle.PATRONI_FILE)
+
+    def test_empty_etcd_volume_needs_an_admission_and_no_data(self):
+        for has_etcd, has_data, state, joiner, want in (
+            (True, True, "running", "", True), (False, False, "bootstrapping", "", True), (False, False, "running", clients.HOST, True),
+            (False, False, "running", f"{OTHER}.db.test", False), (False, True, "bootstrapping", clients.HOST, False),
+        ):
+            with (self.subTest(etcd=has_etcd, data=has_data, state=state), mock.patch("os.path.isdir", return_value=has_etcd),
+                  mock.patch("lifecycle.has_data", return_value=has_data),
+                  mock.patch.dict(os.environ, QUORATE_MEMBER_STATE=state, QUORATE_JOINER=joiner)):
+                if want:
+                    lifecycle.check_volumes()
+                else:
+                    self.assertRaises(Failure, lifecycle.check_volumes)
+
+    def test_new_replica_adopts_the_generation_and_cannot_bootstrap(self):
+        self.create_survivor()
+        settings = self.start()
+        self.assertNotIn("bootstrap", settings)
+        self.assertEqual(settings["postgresql"]["authentication"]["replication"]["username"], "replicator_0123abcd")
+        self.assertEqual(os.listdir(clients.VOLUME), ["identity.json"])
+
+    def test_data_of_another_generation_or_major_version(self):
+        for path, contents in (clients.IDENTITY, {"generation": "earlier"}), (f"{self.data}/PG_VERSION", "16\n"):
+            self.create_data()
+            pod.write(path, contents)
+            with self.assert_failure():
+                self.start()
+
+    def test_only_an_interrupted_copy_is_removed(self):
+        self.create_data()
+        for name in "backup_label", "global/pg_control":
+            pod.write(f"{self.data}/{name}")
+        self.start()
+        self.assertTrue(clients.has_data())
+        os.remove(f"{self.data}/global/pg_control")
+        self.start()
+        self.assertEqual(os.listdir(self.data), [])
+
+    def test_waits_until_etcd_has_a_version_and_a_database(self):
+        def initialise():
+            self.etcd.entries = entries
+
+        def set_version():
+            self.etcd.version = "3.6.0"
+
+        steps = [lambda: None, set_version, lambda: None, initialise]
+        entries, self.etcd.entries, self.etcd.version = self.etcd.entries, {}, "3.0.0"
+        self.assertFalse(lifecycle.read_usable_store())
+        self.patch("time.sleep", lambda _: steps.pop(0)())
+        self.start()
+        self.assertEqual(steps, [])
+
+    def test_single_copy_ends_with_the_first_synchronous_standby(self):
+        config = {"synchronous_mode_strict": False, "quorate": {"single_copy": "accepted"}}
+        self.etcd.set(config=config)
+
+        def add_standby():
+            self.assertEqual(self.etcd.get("config"), config)
+            self.etcd.set(sync={"sync_standby": STANDBY})
+
+        self.detach(add_standby)
+        self.assertRaises(pod.Exit, lifecycle.end_single_copy)
+        self.assertEqual((self.etcd.get("config"), self.detached), ({"synchronous_mode_strict": True, "quorate": {}}, []))
+
+
+class CreateDatabase(pod.TestCase):
+    def initialise(self, **changes):
+        lifecycle.initialise(json.dumps(desired(**changes)))
+
+    def assert_refused(self, **changes):
+        with self.assert_failure():
+            self.initialise(**changes)
+        self.assertEqual(self.etcd.entries, {})
+
+    def test_registers_one_generation_with_its_roles(self):
+        self.initialise()
+        identity = self.etcd.get("identity")
+        self.assertRegex(identity["generation"], repository.GENERATION)
+        self.assertIn(f"create role {clients.role('replicator')} login replication", self.postgres.statements[-1])
+        self.initialise()
+        self.assertEqual((clients.has_data(), clients.read_identity(), self.etcd.get("identity"), self.etcd.get("initialize")),
+                         (True, identity, identity, 7))
+
+    def test_resumes_after_a_crash_before_the_rename(self):
+        self.initialise()
+        os.rename(self.data, self.staged)
+        self.initialise()
+        self.assertTrue(clients.has_data())
+
+    def test_replica_that_loses_the_race_does_not_use_its_data(self):
+        def prepare():
+            pod.write(f"{self.staged}/PG_VERSION")
+            self.etcd.set(initialize="8", identity={"generation": GENERATION, "origin": None})
+
+        lifecycle.create_database(desired(), None, prepare)
+        self.assertEqual((clients.has_data(), self.etcd.get("initialize")), (False, 8))
+
+    def test_refuses_existing_data(self):
+        self.create_data()
+        self.assert_refused()
+
+    def test_refuses_after_the_bootstrap(self):
+        self.enterContext(mock.patch.dict(os.environ, QUORATE_MEMBER_STATE="running"))
+        self.assert_refused()
+
+    def test_refuses_invalid_parameters(self):
+        self.assert_refused(parameters={"max_connections": "1"})
+
+    def test_empty_database_does_not_replace_a_failed_restore(self):
+        self.assertRaises(Failure, lifecycle.create_database, desired(), {}, mock.Mock(side_effect=Failure))
+        self.assert_refused()
+
+    def test_empty_database_does_not_replace_a_recovery(self):
+        self.create_survivor()
+        self.assert_refused()
+
+
+class Members(pod.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.etcd.set(config={"synchronous_node_count": 1}, sync={"leader": NAME, "sync_standby": STANDBY},
+                      **{f"members/{name}": {} for name in (NAME, STANDBY, OTHER)})
+
+    def test_switchover_makes_its_target_synchronous_first(self):
+        def select_standbys():
+            self.assertEqual((self.etcd.get("config"), self.patroni.posts), ({"synchronous_node_count": 2}, []))
+            self.etcd.set(sync={"leader": NAME, "sync_standby": f"{STANDBY},{OTHER}"})
+
+        def promote():
+            self.etcd.set(sync={"leader": OTHER})
+            self.detach(lambda: self.etcd.set(sync={"leader": OTHER, "sync_standby": NAME}))
+
+        self.detach(select_standbys)
+        self.patroni.on_post = promote
+        pod.output_of(lifecycle.switchover, OTHER)
+        self.assertEqual(self.patroni.posts, [("/switchover", {"leader": NAME, "candidate": OTHER})])
+        self.assertEqual((self.etcd.get("config"), self.detached), ({"synchronous_node_count": 1}, []))
+
+    def test_failed_switchover_resets_the_synchronous_count(self):
+        with self.assert_failure():
+            lifecycle.switchover(OTHER)
+        self.assertEqual((self.etcd.get("config"), self.patroni.posts), ({"synchronous_node_count": 1}, []))
+
+    def test_switchover_fails_if_the_leader_is_unchanged(self):
+        with self.assert_failure():
+            pod.output_of(lifecycle.switchover, STANDBY)
+
+    def test_member_is_removed_only_while_another_is_the_primary(self):
+        self.etcd.members = [{"ID": "1", "name": NAME}, {"ID": "2", "name": STANDBY}]
+        lifecycle.remove_member("3")
+        for leader in "", STANDBY:
+            self.etcd.set(leader=leader)
+            with self.assert_failure():
+                lifecycle.remove_member("2")
+        self.etcd.set(leader=NAME)
+        lifecycle.remove_member("2")
+        self.assertEqual(self.etcd.members, [{"ID": "1", "name": NAME}])

@@ -1,0 +1,58 @@
+import contextlib
+import importlib
+import io
+import re
+import runpy
+import subprocess
+import sys
+import types
+import unittest
+from unittest import mock
+
+import pod
+from pod import GENERATION, SCRIPTS
+
+
+class Programs(pod.TestCase):
+    def admin(self, *arguments):
+        with mock.patch("sys.argv", ["admin.py", *arguments]), contextlib.redirect_stdout(io.StringIO()) as output:
+            return runpy.run_path(str(SCRIPTS / "admin.py"))["COMMANDS"], output.getvalue()
+
+    def test_every_command_of_the_profile_has_a_function(self):
+        self.create_data()
+        commands, output = self.admin("database-id")
+        self.assertEqual(output, f"{GENERATION}\n")
+        files = SCRIPTS.parent / "profile.yaml", SCRIPTS / "statefulset.yaml", SCRIPTS / "configuration.py"
+        used = {name for file in files for name in re.findall(r"/scripts/admin\.py,? ([a-z-]+)", file.read_text())}
+        self.assertEqual(used, set(commands))
+        for command, (module, _) in commands.items():
+            self.assertTrue(callable(getattr(importlib.import_module(module), command.replace("-", "_"))), command)
+
+    def test_failure_exits_with_code_1(self):
+        with self.assertRaises(pod.Exit) as caught, contextlib.redirect_stderr(io.StringIO()) as errors:
+            self.admin("commit", "select 1")
+        self.assertEqual((caught.exception.args, len(errors.getvalue().splitlines())), ((1,), 1))
+
+    def test_patroni_does_not_cache_addresses(self):
+        class Resolver:
+            def __init__(self, cache_time=600.0, cache_fail_time=30.0):
+                self.times = cache_time, cache_fail_time
+
+        times = []
+        modules = {"patroni.__main__": types.SimpleNamespace(main=lambda: times.append(Resolver().times)),
+                   "patroni.dcs.etcd": types.SimpleNamespace(DnsCachingResolver=Resolver)}
+        with mock.patch.dict(sys.modules, modules):
+            runpy.run_path(str(SCRIPTS / "run_patroni.py"), run_name="__main__")
+        self.assertEqual(times, [(0, 0)])
+
+
+class Files(unittest.TestCase):
+    def test_config_map_has_every_script(self):
+        listed = re.findall(r"\w+\.py", (SCRIPTS / "kustomization.yaml").read_text())
+        self.assertEqual(set(listed), {path.name for path in SCRIPTS.glob("*.py")})
+
+    def test_frequent_commands_import_little(self):
+        """The modules also load without an environment, as in the helper pod."""
+        program = "import archive, health, sys; print(*sys.modules)"
+        result = subprocess.run([sys.executable, "-BSc", program], cwd=SCRIPTS, env={}, capture_output=True, text=True, check=True)
+        self.assertEqual({"typing", "psycopg2", "restore", "lifecycle"} & set(result.stdout.split()), set())
