@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
@@ -28,7 +27,7 @@ func run() error {
 	selector := binaries.Selector{Installers: binaries.FindCondaInstallers(os.Getenv), Progress: os.Stderr}
 	sources := flag.String("sources", ".", "directory of the sandbox's Go module")
 	flag.StringVar(&selector.Dir, "dir", "", "directory of binaries to try first")
-	flag.DurationVar(&selector.DownloadTimeout, "timeout", 5*time.Minute, "how long to wait for the download")
+	flag.DurationVar(&selector.DownloadTimeout, "timeout", binaries.DefaultDownloadTimeout, "how long to wait for the download")
 	flag.Func("failed", "directory of binaries that failed to start; may be repeated", func(dir string) error {
 		selector.Failed = append(selector.Failed, dir)
 		return nil

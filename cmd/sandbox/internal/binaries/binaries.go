@@ -1,6 +1,6 @@
-// Package binaries builds and caches the programs that a sandbox runs, all from Go modules: the control plane as one multi-call binary,
-// and the kustomize binary against which overlays are compared. For the containers runtime, it also builds containerd, runc, the network
-// plugins and the container images. Start with [Ensure]; build_recipes.go lists what is built.
+// Package binaries builds and caches the programs that a sandbox runs, from Go modules: the control plane as one multi-call binary, and
+// the kustomize binary against which overlays are compared. For the containers runtime, it also builds containerd, runc, the network
+// plugins and the container images. Start with [Ensure]; build_recipes.go lists what is built. [Selector] downloads Kubernetes instead.
 package binaries
 
 import (

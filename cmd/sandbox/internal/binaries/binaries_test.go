@@ -16,7 +16,7 @@ import (
 
 func testSources() fstest.MapFS {
 	sources := fstest.MapFS{"go.sum": {Data: []byte{}}}
-	for _, name := range containersRuntimeRecipe(Set{}).sources {
+	for _, name := range (ContainersRuntime{}).recipe().sources {
 		sources[name] = &fstest.MapFile{Data: []byte("module x\n")}
 	}
 	for _, name := range []string{
@@ -202,7 +202,11 @@ func TestTailBufferKeepsLastBytes(t *testing.T) {
 
 func TestEnsureContainersPutsAllBinariesInOneDirectory(t *testing.T) {
 	calls, cache := installFakeGoCommand(t, false), t.TempDir()
-	set, err := EnsureContainersRuntime(context.Background(), cache, testSources(), io.Discard)
+	base, err := Ensure(t.Context(), cache, testSources(), io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set, err := ContainersRuntime{Kubernetes: base}.Ensure(t.Context(), cache, testSources(), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

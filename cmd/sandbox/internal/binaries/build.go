@@ -18,7 +18,7 @@ import (
 
 // buildStep is one build command.
 type buildStep struct {
-	description   string // description is built, and how long it usually takes
+	description   string // what is built, and how long it usually takes
 	progressLabel string // enables progress reports; the command must be `go build -v` of one package
 	dir           string // relative to the temporary directory
 	env           []string
@@ -41,13 +41,29 @@ func EnsureLightControlPlane(ctx context.Context, cache string, sources fs.FS, p
 	return lightControlPlaneRecipe().ensureBuilt(ctx, cache, sources, progressOut)
 }
 
-// EnsureContainersRuntime is like Ensure for the containers runtime. The result includes the binaries of the simulated runtime.
-func EnsureContainersRuntime(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
-	base, err := Ensure(ctx, cache, sources, progressOut)
-	if err != nil {
-		return Set{}, err
+// EnsureKustomize returns a set with kustomize and the binaries of base, a result of [Selector.SelectWithNodes].
+func EnsureKustomize(ctx context.Context, base Set, cache string, progressOut io.Writer) (Set, error) {
+	return buildRecipe{
+		name: "kustomize", description: "kustomize", typicalDuration: "half a minute",
+		versions:  []string{filepath.Base(base.Dir), KustomizeVersion},
+		steps:     func(out string) []buildStep { return []buildStep{kustomizeBuildStep(out)} },
+		postBuild: func(out string) error { return symlinkBaseBinaries(base, out) },
+	}.ensureBuilt(ctx, cache, nil, progressOut)
+}
+
+// ContainersRuntime selects a variant of the containers runtime.
+type ContainersRuntime struct {
+	Kubernetes Set  // a result of [Ensure] or [Selector.SelectWithNodes]
+	Light      bool // omit kube-router, and all etcd images but the first
+}
+
+// Ensure builds the runtime if it is not cached. The result includes the Kubernetes binaries. A cached full runtime replaces a light one.
+func (r ContainersRuntime) Ensure(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
+	full, err := ContainersRuntime{Kubernetes: r.Kubernetes}.recipe().locateInCache(cache, sources)
+	if err != nil || full.isBuilt() {
+		return full, err
 	}
-	return containersRuntimeRecipe(base).ensureBuilt(ctx, cache, sources, progressOut)
+	return r.recipe().ensureBuilt(ctx, cache, sources, progressOut)
 }
 
 func (r buildRecipe) ensureBuilt(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {

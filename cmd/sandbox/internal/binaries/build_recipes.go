@@ -74,29 +74,33 @@ func controlPlaneBuildSteps(out string) []buildStep {
 	return []buildStep{
 		kubernetesBuildStep(out, "controlplane", "./controlplane", "etcd, kube-apiserver, kube-controller-manager, kube-scheduler, "+
 			"kubelet, kube-proxy, kubectl"),
-		{
-			description: "kustomize " + KustomizeVersion + " (10 seconds)",
-			env:         []string{"GOBIN=" + out},
-			command:     []string{"go", "install", "-ldflags", commonLDFlags, "sigs.k8s.io/kustomize/kustomize/v5@" + KustomizeVersion},
-		},
+		kustomizeBuildStep(out),
 	}
 }
 
-// containersRuntimeRecipe builds what real nodes need in addition to base, the control plane's binaries.
-func containersRuntimeRecipe(base Set) buildRecipe {
+func kustomizeBuildStep(out string) buildStep {
+	return buildStep{
+		description: "kustomize " + KustomizeVersion + " (10 seconds)",
+		env:         []string{"GOBIN=" + out},
+		command:     []string{"go", "install", "-ldflags", commonLDFlags, "sigs.k8s.io/kustomize/kustomize/v5@" + KustomizeVersion},
+	}
+}
+
+// recipe builds what real nodes need in addition to Kubernetes.
+func (r ContainersRuntime) recipe() buildRecipe {
 	modules := []string{"containerd", "runc", "cni", "coredns", "kube-router"}
 	for _, version := range EtcdVersions() {
 		modules = append(modules, etcdModuleName(version))
 	}
 	return buildRecipe{
-		name: "containers", description: "containerd, runc, network plugins and images", typicalDuration: "about 3 minutes",
+		name: "containers", description: "containerd, runc, network plugins and images", typicalDuration: "about 5 minutes",
 		sources: append([]string{
 			"go.mod", "pause/main.go", "components/coredns.go", "components/kube-router.go",
 		}, moduleFiles(modules...)...),
-		versions: []string{filepath.Base(base.Dir), "images 1"},
-		steps:    containersRuntimeBuildSteps,
+		versions: []string{filepath.Base(r.Kubernetes.Dir), "images 1", fmt.Sprint(r.Light)},
+		steps:    r.buildSteps,
 		postBuild: func(out string) error {
-			if err := symlinkBaseBinaries(base, out); err != nil {
+			if err := symlinkBaseBinaries(r.Kubernetes, out); err != nil {
 				return err
 			}
 			return writeImages(Set{Dir: out})
@@ -107,7 +111,7 @@ func containersRuntimeRecipe(base Set) buildRecipe {
 // etcdModuleName returns etcd-v3.6 for v3.6.16.
 func etcdModuleName(version string) string { return "etcd-" + minorVersion(version) }
 
-func containersRuntimeBuildSteps(out string) []buildStep {
+func (r ContainersRuntime) buildSteps(out string) []buildStep {
 	const containerd = "github.com/containerd/containerd/v2/cmd/"
 	const plugins = "github.com/containernetworking/plugins/plugins/"
 	steps := []buildStep{
@@ -131,16 +135,18 @@ func containersRuntimeBuildSteps(out string) []buildStep {
 			description: "CoreDNS " + CoreDNSVersion + " (1 minute)", dir: moduleDir("coredns"),
 			command: []string{"go", "build", "-ldflags", commonLDFlags, "-o", filepath.Join(out, "coredns"), "go.go"},
 		},
-		{
-			description: "kube-router " + KubeRouterVersion + " (half a minute)", dir: moduleDir("kube-router"),
-			command: []string{"go", "build", "-ldflags", commonLDFlags, "-o", filepath.Join(out, "kube-router"), "go.go"},
-		},
 		{description: "pause", dir: "src", command: goBuildCommand(out, "", "./pause")},
+	}
+	if r.Light {
+		return append(steps, etcdBuildSteps(out, EtcdVersions()[0])...)
 	}
 	for _, version := range EtcdVersions() {
 		steps = append(steps, etcdBuildSteps(out, version)...)
 	}
-	return steps
+	return append(steps, buildStep{
+		description: "kube-router " + KubeRouterVersion + " (half a minute)", dir: moduleDir("kube-router"),
+		command: []string{"go", "build", "-ldflags", commonLDFlags, "-o", filepath.Join(out, "kube-router"), "go.go"},
+	})
 }
 
 func etcdBuildSteps(out, version string) (steps []buildStep) {

@@ -27,7 +27,9 @@ func EtcdImage(version string) string { return "quorate.test/etcd:" + version }
 func (s Set) ImageArchives() []ImageArchive {
 	all := []ImageArchive{{PauseImage, s.imagePath("pause")}, {CoreDNSImage, s.imagePath("coredns")}}
 	for _, version := range EtcdVersions() {
-		all = append(all, ImageArchive{EtcdImage(version), s.imagePath("etcd-" + version)})
+		if _, err := os.Stat(s.Path("etcd-" + version)); err == nil { // the light runtime has only the first
+			all = append(all, ImageArchive{EtcdImage(version), s.imagePath("etcd-" + version)})
+		}
 	}
 	return all
 }

@@ -14,10 +14,16 @@ import (
 // files in components/ pin each version and its dependencies.
 func OlderKubernetesVersions() []string { return []string{"v1.29.15", "v1.35.3"} }
 
+// The names that can be requested instead of a version.
+const (
+	NewestKubernetes   = "newest"   // KubernetesVersion
+	PrebuiltKubernetes = "prebuilt" // conda-forge's release if it can be downloaded, and otherwise the newest
+)
+
 // ResolveOlderVersion resolves a version such as v1.35 or v1.35.3 to one of OlderKubernetesVersions. It returns "" for the newest version
 // or an empty request.
 func ResolveOlderVersion(requested string) (string, error) {
-	if slices.Contains([]string{"", KubernetesVersion, minorVersion(KubernetesVersion)}, requested) {
+	if slices.Contains([]string{"", NewestKubernetes, KubernetesVersion, minorVersion(KubernetesVersion)}, requested) {
 		return "", nil
 	}
 	for _, version := range OlderKubernetesVersions() {
@@ -25,8 +31,8 @@ func ResolveOlderVersion(requested string) (string, error) {
 			return version, nil
 		}
 	}
-	return "", fmt.Errorf("the sandbox cannot build Kubernetes %q: choose one of %s, including the leading \"v\"", requested,
-		strings.Join(append(OlderKubernetesVersions(), KubernetesVersion), ", "))
+	return "", fmt.Errorf("the sandbox cannot build Kubernetes %q: choose one of %s, including the leading \"v\", or %s or %s",
+		requested, strings.Join(append(OlderKubernetesVersions(), KubernetesVersion), ", "), NewestKubernetes, PrebuiltKubernetes)
 }
 
 // EnsureKubernetesVersion is like Ensure for a version returned by ResolveOlderVersion. For an older version, it builds only the control

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -33,7 +34,12 @@ type Selector struct {
 	Installers      []string // see FindCondaInstallers
 	DownloadTimeout time.Duration
 	Progress        io.Writer
+
+	withNodes bool // also download kubelet, kube-proxy and kubectl
 }
+
+// DefaultDownloadTimeout limits the download from conda-forge, after which Kubernetes is compiled instead.
+const DefaultDownloadTimeout = 5 * time.Minute
 
 // Select tries Dir, a cached source build and conda-forge, in that order, and reports its choice and each rejection to Progress. A zero
 // result selects [EnsureLightControlPlane]. It fails only if ctx is done.
@@ -50,10 +56,21 @@ func (s Selector) Select(ctx context.Context) (Prebuilt, error) {
 			return Prebuilt{}, nil
 		}
 	}
+	return s.selectDownload(ctx)
+}
+
+// SelectWithNodes returns conda-forge's control plane with kubelet, kube-proxy and kubectl. Unlike Select, it ignores Dir and any cached
+// source build, so that the version under test does not depend on what ran before. A zero result selects [Ensure].
+func (s Selector) SelectWithNodes(ctx context.Context) (Prebuilt, error) {
+	s.withNodes = true
+	return s.selectDownload(ctx)
+}
+
+func (s Selector) selectDownload(ctx context.Context) (Prebuilt, error) {
 	if found, err := s.ensureDownloaded(ctx); ctx.Err() != nil || s.reportCandidate(condaChannel, found, err) {
 		return found, ctx.Err()
 	}
-	fmt.Fprintf(s.Progress, "sandbox: compiling Kubernetes %s from source\n", KubernetesVersion)
+	fmt.Fprintf(s.Progress, "sandbox: using Kubernetes %s, compiled from source\n", KubernetesVersion)
 	return Prebuilt{}, nil
 }
 
@@ -72,13 +89,18 @@ const oldestEtcdVersion = "3.4.16"
 // InspectPrebuilt checks that dir has all control plane components, that they run on this machine, and that their versions are supported.
 // The result has the absolute path of dir.
 func InspectPrebuilt(ctx context.Context, dir string) (Prebuilt, error) {
+	return inspectComponents(ctx, dir, lightComponentNames())
+}
+
+// inspectComponents is like InspectPrebuilt for the given components, of which the first is etcd.
+func inspectComponents(ctx context.Context, dir string, names []string) (Prebuilt, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return Prebuilt{}, err
 	}
 	set, versions := Set{Dir: dir}, map[string]string{}
 	var problems error
-	for _, name := range lightComponentNames() {
+	for _, name := range names {
 		versions[name], err = readVersion(ctx, set.Path(name))
 		problems = errors.Join(problems, err)
 	}
@@ -93,7 +115,7 @@ func InspectPrebuilt(ctx context.Context, dir string) (Prebuilt, error) {
 	if isOlder(versions["etcd"], oldestEtcdVersion) {
 		return Prebuilt{}, fmt.Errorf("etcd %s is not supported: use v%s or newer", versions["etcd"], oldestEtcdVersion)
 	}
-	for _, name := range lightComponentNames()[1:] {
+	for _, name := range names[1:] {
 		if minorVersion(versions[name]) != minor {
 			return Prebuilt{}, fmt.Errorf("%s is %s, but kube-apiserver is %s: use the same minor version", name, versions[name], version)
 		}
@@ -103,7 +125,7 @@ func InspectPrebuilt(ctx context.Context, dir string) (Prebuilt, error) {
 
 const versionTimeout = 30 * time.Second
 
-var versionPattern = regexp.MustCompile(`(?m)^(?:Kubernetes v|etcd Version: )(\d+\.\d+\.\d+)`)
+var versionPattern = regexp.MustCompile(`(?m)^(?:Kubernetes v|Client Version: v|etcd Version: )(\d+\.\d+\.\d+)`)
 
 // readVersion runs a component, and returns its version with a leading "v" and without a vendor's suffix.
 func readVersion(ctx context.Context, path string) (string, error) {
@@ -112,13 +134,17 @@ func readVersion(ctx context.Context, path string) (string, error) {
 	if _, err := exec.LookPath(path); err != nil {
 		return "", fmt.Errorf("%s is missing or not executable", filepath.Base(path))
 	}
-	output, err := runProcessGroup(ctx, nil, path, "--version")
+	args := []string{"--version"}
+	if filepath.Base(path) == "kubectl" {
+		args = []string{"version", "--client", "--kubeconfig", os.DevNull}
+	}
+	output, err := runProcessGroup(ctx, nil, path, args...)
 	if err != nil {
 		return "", fmt.Errorf("%s does not run on %s/%s: %w", filepath.Base(path), runtime.GOOS, runtime.GOARCH, err)
 	}
 	match := versionPattern.FindStringSubmatch(output)
 	if match == nil {
-		return "", fmt.Errorf("`%s --version` printed no version: %.80q", filepath.Base(path), output)
+		return "", fmt.Errorf("`%s %s` printed no version: %.80q", filepath.Base(path), args[0], output)
 	}
 	return "v" + match[1], nil
 }

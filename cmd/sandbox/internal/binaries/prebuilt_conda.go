@@ -33,11 +33,27 @@ func FindCondaInstallers(getenv func(string) string) []string {
 	return found
 }
 
-func (s Selector) downloadDir() string {
-	return filepath.Join(s.Cache, "bin", fmt.Sprintf("%s-v%s-%s-%s", condaChannel, condaKubernetesVersion, runtime.GOOS, runtime.GOARCH))
+// condaBundle is a set of components that are downloaded and cached together.
+type condaBundle struct {
+	suffix     string   // of the cache directory
+	packages   []string // of Kubernetes
+	components []string
+	megabytes  int
 }
 
-// ensureDownloaded returns conda-forge's control plane, and downloads it if the cached copy is missing or damaged.
+func (s Selector) bundle() condaBundle {
+	if s.withNodes {
+		return condaBundle{"-nodes", []string{"kubernetes-server", "kubernetes-node", "kubernetes-client"}, multiCallComponentNames(), 160}
+	}
+	return condaBundle{"", []string{"kubernetes-server"}, lightComponentNames(), 90}
+}
+
+func (s Selector) downloadDir() string {
+	return filepath.Join(s.Cache, "bin",
+		fmt.Sprintf("%s-v%s-%s-%s%s", condaChannel, condaKubernetesVersion, runtime.GOOS, runtime.GOARCH, s.bundle().suffix))
+}
+
+// ensureDownloaded returns conda-forge's components, and downloads them if the cached copy is missing or damaged.
 func (s Selector) ensureDownloaded(ctx context.Context) (Prebuilt, error) {
 	if slices.Contains(s.Failed, s.downloadDir()) {
 		return Prebuilt{}, errors.New("its control plane did not start")
@@ -49,7 +65,7 @@ func (s Selector) ensureDownloaded(ctx context.Context) (Prebuilt, error) {
 		return Prebuilt{}, err
 	}
 	defer unlock()
-	if cached, err := InspectPrebuilt(ctx, s.downloadDir()); err == nil {
+	if cached, err := inspectComponents(ctx, s.downloadDir(), s.bundle().components); err == nil {
 		return cached, nil
 	}
 	if len(s.Installers) == 0 {
@@ -57,8 +73,8 @@ func (s Selector) ensureDownloaded(ctx context.Context) (Prebuilt, error) {
 	}
 	var failures error
 	for _, installer := range s.Installers {
-		fmt.Fprintf(s.Progress, "sandbox: downloading Kubernetes v%s and etcd from %s with %s (about 90 MB)\n", condaKubernetesVersion,
-			condaChannel, filepath.Base(installer))
+		fmt.Fprintf(s.Progress, "sandbox: downloading Kubernetes v%s and etcd from %s with %s (about %d MB)\n", condaKubernetesVersion,
+			condaChannel, filepath.Base(installer), s.bundle().megabytes)
 		downloaded, err := s.download(ctx, installer)
 		if err == nil {
 			return downloaded, nil
@@ -82,13 +98,16 @@ func (s Selector) download(ctx context.Context, installer string) (Prebuilt, err
 	if err := os.MkdirAll(out.Dir, 0o755); err != nil {
 		return Prebuilt{}, fmt.Errorf("create the download directory: %w", err)
 	}
-	// The components need no libraries from conda, and their dependencies would add the node components.
+	// The components need no libraries from conda, and their dependencies would always add the node components.
+	args := []string{"create", "--prefix", prefix, "--yes", "--no-deps", "--override-channels", "--channel", condaChannel, condaEtcdSpec}
+	for _, name := range s.bundle().packages {
+		args = append(args, name+"="+condaKubernetesVersion)
+	}
 	if _, err := runProcessGroup(ctx, []string{"CONDA_PKGS_DIRS=" + filepath.Join(temp, "packages"), "CONDA_REGISTER_ENVS=false"},
-		installer, "create", "--prefix", prefix, "--yes", "--no-deps", "--override-channels", "--channel", condaChannel,
-		"kubernetes-server="+condaKubernetesVersion, condaEtcdSpec); err != nil {
+		installer, args...); err != nil {
 		return Prebuilt{}, err
 	}
-	for _, name := range lightComponentNames() {
+	for _, name := range s.bundle().components {
 		path, err := filepath.EvalSymlinks(filepath.Join(prefix, "bin", name)) // conda can be configured to link to its package cache
 		if err == nil {
 			err = os.Link(path, out.Path(name))
@@ -97,7 +116,7 @@ func (s Selector) download(ctx context.Context, installer string) (Prebuilt, err
 			return Prebuilt{}, fmt.Errorf("extract %s from the downloaded packages: %w", name, err)
 		}
 	}
-	downloaded, err := InspectPrebuilt(ctx, out.Dir)
+	downloaded, err := inspectComponents(ctx, out.Dir, s.bundle().components)
 	if err != nil {
 		return Prebuilt{}, err
 	}

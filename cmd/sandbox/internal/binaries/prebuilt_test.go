@@ -26,9 +26,10 @@ func newComponents(t *testing.T, kubernetes, etcd string) string {
 	t.Helper()
 	set := Set{Dir: t.TempDir()}
 	writeScript(t, set.Path("etcd"), "echo etcd Version: "+etcd+"; echo Go Version: go1.13.15")
-	for _, name := range lightComponentNames()[1:] {
+	for _, name := range multiCallComponentNames()[1:] {
 		writeScript(t, set.Path(name), "echo Kubernetes "+kubernetes)
 	}
+	writeScript(t, set.Path("kubectl"), `[ "$1 $2" = "version --client" ] && echo Client Version: `+kubernetes)
 	return set.Dir
 }
 
@@ -165,6 +166,47 @@ func TestTestsGetPinnedVersionDespitePrebuiltBinaries(t *testing.T) {
 	full, err := EnsureKubernetesVersion(t.Context(), s.Cache, s.Sources, "", t.Output())
 	assert.NilError(t, errors.Join(lightErr, err))
 	assert.Check(t, strings.Contains(light.Dir, KubernetesVersion) && strings.Contains(full.Dir, KubernetesVersion), "%v, %v", light, full)
+}
+
+func TestContainersRuntimeUsesDownloadedKubernetes(t *testing.T) {
+	s := newSelector(t, newInstaller(t, `case "$*" in *kubernetes-node=*kubernetes-client=*) ;; *) rm "$bin/kubelet" ;; esac`))
+	assertSelects(t, s, s.downloadDir()) // the demo's download has no kubelet
+	calls := installFakeGoCommand(t, false)
+	_, err := Ensure(t.Context(), s.Cache, s.Sources, t.Output())
+	assert.NilError(t, errors.Join(err, os.Remove(calls)))
+	downloaded, err := s.SelectWithNodes(t.Context())
+	assert.NilError(t, err)
+	assert.Equal(t, downloaded.Version, "v1.34.3", "a cached source build must not change the version")
+
+	ensure := func(light bool) Set {
+		set, err := ContainersRuntime{Kubernetes: downloaded.Set, Light: light}.Ensure(t.Context(), s.Cache, s.Sources, t.Output())
+		assert.NilError(t, err)
+		found, err := inspectComponents(t.Context(), set.Dir, multiCallComponentNames())
+		assert.NilError(t, err)
+		assert.Equal(t, found.Version, downloaded.Version)
+		return set
+	}
+	light := ensure(true)
+	assert.Equal(t, light.ImageArchives()[len(light.ImageArchives())-1].Ref, EtcdImage(EtcdVersions()[0]))
+	for _, call := range readBuildCalls(t, calls) {
+		assert.Check(t, !strings.Contains(call, "controlplane") && !strings.Contains(call, "kube-router"), call)
+	}
+	full := ensure(false)
+	assert.Equal(t, len(full.ImageArchives()), len(light.ImageArchives())+len(EtcdVersions())-1)
+	assert.Equal(t, ensure(true), full)
+}
+
+func TestUnusableNodeComponentsSelectSourceBuild(t *testing.T) {
+	for name, installers := range map[string][]string{
+		"no installer":   nil,
+		"no kubelet":     {newInstaller(t, `rm "$bin/kubelet"`)},
+		"mixed versions": {newInstaller(t, `printf '#!/bin/sh\necho Kubernetes v1.33.0' > "$bin/kube-proxy"`)},
+	} {
+		s := newSelector(t, installers...)
+		selected, err := s.SelectWithNodes(t.Context())
+		assert.Check(t, err == nil && selected == Prebuilt{}, "%s: %v, %v", name, selected, err)
+		assertNothingDownloaded(t, s)
+	}
 }
 
 func TestFindCondaInstallersIncludesShellHooks(t *testing.T) {

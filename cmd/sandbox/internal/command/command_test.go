@@ -67,6 +67,8 @@ func TestErrorMessagesAreActionable(t *testing.T) {
 		{"up", "--kubernetes", "v1.2"},
 		{"up", "--kubernetes", "v1.35", "--light"},
 		{"up", "--kubernetes", "v1.35", "--runtime", "containers"},
+		{"up", "--runtime", "containers", "--light", "--network-policies"},
+		{"build", "--containers", "--kubernetes", "v1.35"},
 		{"build", "--kubernetes", "1.35.3"},
 		{"db", "set", "--start-delay", "-1s"},
 	} {
@@ -147,6 +149,9 @@ func TestKubernetesVersionFromFlagOrConfigFile(t *testing.T) {
 		{upFlags{kubernetes: "v1.35"}, "v1.35.3", true, "a series"},
 		{upFlags{kubernetes: "v1.35.3"}, "v1.35.3", true, "a version"},
 		{upFlags{kubernetes: binaries.KubernetesVersion}, "", true, "the newest version"},
+		{upFlags{kubernetes: "prebuilt"}, "prebuilt", true, "a download"},
+		{upFlags{runtime: "containers"}, "prebuilt", false, "containers"},
+		{upFlags{runtime: "containers", kubernetes: "newest"}, "", true, "containers with the newest version"},
 		{upFlags{config: file}, "v1.35.3", true, "a file"},
 		{upFlags{config: file, kubernetes: binaries.KubernetesVersion}, "", true, "a version that differs from the file"},
 	} {

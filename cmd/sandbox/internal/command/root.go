@@ -15,7 +15,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -91,52 +90,6 @@ func (a *app) withSandboxLock(ctx context.Context, do func() error) (err error) 
 	}
 	defer unlock()
 	return do()
-}
-
-func (a *app) newBuildCommand() *cobra.Command {
-	var printPath, containers, light, nats, olderEtcd bool
-	var kubernetes string
-	cmd := &cobra.Command{
-		Use:   "build",
-		Short: "Build and cache the Kubernetes binaries (10+ minutes on two cores)",
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			older, err := binaries.ResolveOlderVersion(kubernetes)
-			if err != nil {
-				return err
-			}
-			var set binaries.Set
-			switch {
-			case containers:
-				set, err = binaries.EnsureContainersRuntime(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
-			case light:
-				set, err = binaries.EnsureLightControlPlane(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
-			case olderEtcd:
-				set, err = binaries.EnsureOlderEtcd(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
-			case nats:
-				set, err = binaries.EnsureNATS(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
-			default:
-				set, err = binaries.EnsureKubernetesVersion(cmd.Context(), a.paths.Cache, a.sources, older, a.stderr)
-			}
-			if err == nil && printPath {
-				fmt.Fprintln(a.stdout, set.Dir)
-			}
-			return err
-		},
-	}
-	cmd.Flags().BoolVar(&containers, "containers", false, "also build the containers runtime (about 3 more minutes the first time)")
-	cmd.Flags().BoolVar(&light, "light", false, "build only the binaries for \"up --light\" (about 9 minutes on two cores the first time)")
-	cmd.Flags().BoolVar(&nats, "nats", false, "build only the binaries for \"load-database nats\" (about a minute the first time)")
-	cmd.Flags().BoolVar(&olderEtcd, "older-etcd", false, "build only etcd "+binaries.OlderEtcdVersion+" (about a minute the first time)")
-	addKubernetesVersionFlag(cmd, &kubernetes)
-	cmd.MarkFlagsMutuallyExclusive("containers", "light", "nats", "older-etcd", "kubernetes")
-	cmd.Flags().BoolVar(&printPath, "print-path", false, "print the directory of the binaries")
-	return cmd
-}
-
-func addKubernetesVersionFlag(cmd *cobra.Command, version *string) {
-	cmd.Flags().StringVar(version, "kubernetes", "", "version of the control planes: "+
-		strings.Join(binaries.OlderKubernetesVersions(), ", ")+" or "+binaries.KubernetesVersion+" (default)")
 }
 
 func (a *app) newKubeconfigCommand() *cobra.Command {

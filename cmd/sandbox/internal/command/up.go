@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/clusters"
 	"quorate.dev/quorate/cmd/sandbox/internal/daemon"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
@@ -70,8 +69,8 @@ func (a *app) newUpCommand() *cobra.Command {
 		"clusters' pods; isolated: no traffic between clusters' nodes either (with --runtime containers)")
 	cmd.Flags().StringVar(&flags.loadBalancer, "load-balancer", "", "implementation of Services of type LoadBalancer: simulated or "+
 		"metallb (with --runtime containers)")
-	cmd.Flags().BoolVar(&flags.light, "light", false, "use a smaller control plane that builds faster, for demos (no DaemonSets or "+
-		"autoscaling)")
+	cmd.Flags().BoolVar(&flags.light, "light", false, "build less, for demos: no DaemonSets or autoscaling with simulated nodes; no "+
+		"NetworkPolicies and one etcd image with containers")
 	cmd.Flags().StringVar(&flags.binariesDir, "binaries", "", "directory with etcd, kube-apiserver, kube-controller-manager and "+
 		"kube-scheduler to run instead of compiling them")
 	cmd.Flags().StringVar(&flags.quorateBinary, "quorate", "", "quorate binary to run as the in-cluster DNS server (default: quorate in "+
@@ -106,7 +105,7 @@ func (f *upFlags) buildRequest() (request state.UpRequest, explicit bool, err er
 	}
 	f.overrideConfigFile(&request)
 	if err == nil {
-		request.Kubernetes, err = binaries.ResolveOlderVersion(request.Kubernetes)
+		request.Kubernetes, err = resolveKubernetesVersion(request.Kubernetes, request.Runtime)
 	}
 	return request, f.hasExplicitConfig(), err
 }
@@ -192,59 +191,6 @@ func resolveExecutablePath(name string) (string, error) {
 		return "", err
 	}
 	return filepath.Abs(path)
-}
-
-// validateBuildOptions rejects the option combinations for which no binaries can be built.
-func validateBuildOptions(wanted *state.Spec) error {
-	switch {
-	case wanted.LightControlPlane && wanted.Runtime == state.RuntimeContainers:
-		return fmt.Errorf("--light requires simulated nodes and cannot be combined with --runtime %s", state.RuntimeContainers)
-	case wanted.Kubernetes != "" && wanted.Runtime == state.RuntimeContainers:
-		return fmt.Errorf("version %s of Kubernetes is not available with --runtime %s. Omit --kubernetes to use %s", wanted.Kubernetes,
-			state.RuntimeContainers, binaries.KubernetesVersion)
-	case wanted.Kubernetes != "" && wanted.LightControlPlane:
-		return fmt.Errorf("--light supports only Kubernetes %s: omit --light to use %s", binaries.KubernetesVersion, wanted.Kubernetes)
-	}
-	return nil
-}
-
-// resolvePrebuilt checks the directory of --binaries, if any, and sets its absolute path and its version in wanted.
-func resolvePrebuilt(ctx context.Context, wanted *state.Spec) error {
-	if wanted.BinariesDir == "" {
-		return nil
-	}
-	if wanted.LightControlPlane || wanted.Kubernetes != "" || wanted.Runtime == state.RuntimeContainers {
-		return fmt.Errorf("--binaries cannot be combined with --light, --kubernetes or --runtime %s", state.RuntimeContainers)
-	}
-	prebuilt, err := binaries.InspectPrebuilt(ctx, wanted.BinariesDir)
-	if err != nil {
-		return fmt.Errorf("--binaries %s: %w\nOmit --binaries to compile the control plane", wanted.BinariesDir, err)
-	}
-	wanted.BinariesDir, wanted.PrebuiltVersion = prebuilt.Dir, prebuilt.Version
-	return nil
-}
-
-// ensureBinaries checks the runtime's prerequisites and builds any missing binaries. It sets wanted.MetalLBDir.
-func (a *app) ensureBinaries(ctx context.Context, wanted *state.Spec) (binaries.Set, error) {
-	if wanted.PrebuiltVersion != "" {
-		return binaries.Set{Dir: wanted.BinariesDir}, nil
-	}
-	if wanted.LightControlPlane {
-		return binaries.EnsureLightControlPlane(ctx, a.paths.Cache, a.sources, a.stderr)
-	}
-	if wanted.Runtime != state.RuntimeContainers {
-		return binaries.EnsureKubernetesVersion(ctx, a.paths.Cache, a.sources, wanted.Kubernetes, a.stderr)
-	}
-	if err := missingPrerequisitesError(a.missingPrerequisites(ctx, false, wanted.NetworkPolicies)); err != nil {
-		return binaries.Set{}, err
-	}
-	set, err := binaries.EnsureContainersRuntime(ctx, a.paths.Cache, a.sources, a.stderr)
-	if err != nil || wanted.LoadBalancer != state.LoadBalancerMetalLB {
-		return set, err
-	}
-	metalLB, err := binaries.EnsureMetalLB(ctx, a.paths.Cache, a.sources, a.stderr)
-	wanted.MetalLBDir = metalLB.Dir
-	return set, err
 }
 
 // startSandbox calls startClusters, writes the kubeconfig, and starts the simulator if the runtime needs it.

@@ -136,8 +136,12 @@ func joinWithCommas[T fmt.Stringer](all []T) string {
 }
 
 // parseFeatureGates parses the Name=bool,… flag syntax, for components that read feature gates from a file.
+// parseFeatureGates returns the gates of the node components.
 func (c Cluster) parseFeatureGates() (map[string]bool, error) {
 	gates := map[string]bool{}
+	if strings.HasPrefix(c.Sandbox.PrebuiltVersion, "v1.34.") {
+		gates["KubeletCrashLoopBackOffMax"] = true // for crashLoopBackOff in kubelet.yaml; on by default since 1.35
+	}
 	for pair := range strings.SplitSeq(c.Sandbox.FeatureGates, ",") {
 		if pair == "" {
 			continue

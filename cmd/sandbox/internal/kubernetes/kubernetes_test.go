@@ -210,6 +210,10 @@ func TestParseFeatureGates(t *testing.T) {
 	if gates, err := c.parseFeatureGates(); err != nil || len(gates) != 2 || !gates["A"] || gates["B"] {
 		t.Errorf("%v, %v", gates, err)
 	}
+	c.Sandbox.PrebuiltVersion = "v1.34.3"
+	if gates, err := c.parseFeatureGates(); err != nil || !gates["A"] || !gates["KubeletCrashLoopBackOffMax"] {
+		t.Errorf("Kubernetes 1.34: %v, %v", gates, err)
+	}
 	c.Sandbox.FeatureGates = "A"
 	if _, err := c.parseFeatureGates(); err == nil {
 		t.Error("a gate without a value was accepted")

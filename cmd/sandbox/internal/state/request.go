@@ -14,7 +14,7 @@ import (
 // UpRequest holds the options of `sandbox up`. It is also the schema of the YAML file for --config.
 type UpRequest struct {
 	Clusters        []RequestedCluster `json:"clusters"`
-	Kubernetes      string             `json:"kubernetes,omitempty"` // a supported version; empty means the newest
+	Kubernetes      string             `json:"kubernetes,omitempty"` // as for `up --kubernetes`
 	FeatureGates    string             `json:"featureGates,omitempty"`
 	Runtime         string             `json:"runtime,omitempty"` // RuntimeSimulated (default) or RuntimeContainers
 	Nodes           int                `json:"nodes,omitempty"`   // per cluster, default 1; containers runtime only

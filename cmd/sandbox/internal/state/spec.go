@@ -30,7 +30,7 @@ type Spec struct {
 	FeatureGates      string    `json:"feature_gates,omitempty"` // Name=bool,…
 	BinariesDir       string    `json:"binaries"`                // the binaries with which the sandbox was created
 	LightControlPlane bool      `json:"light,omitempty"`
-	PrebuiltVersion   string    `json:"prebuilt_version,omitempty"` // the Kubernetes version of `up --binaries`
+	PrebuiltVersion   string    `json:"prebuilt_version,omitempty"` // the Kubernetes version, if the sandbox did not compile it
 	NetworkPolicies   bool      `json:"policies,omitempty"`
 	QuorateBinary     string    `json:"quorate,omitempty"` // runs the in-cluster DNS servers
 	AdminPort         int       `json:"admin_port"`        // the simulator's port for `sandbox db`
@@ -152,7 +152,7 @@ func (s *Spec) EqualIgnoringAllocations(other *Spec) bool {
 
 func (s *Spec) hasSameKubernetes(other *Spec) bool {
 	return s.Kubernetes == other.Kubernetes && s.PrebuiltVersion == other.PrebuiltVersion &&
-		(s.PrebuiltVersion == "" || s.BinariesDir == other.BinariesDir)
+		(s.PrebuiltVersion == "" || s.Runtime == RuntimeContainers || s.BinariesDir == other.BinariesDir)
 }
 
 // LoadSpec reads the sandbox's spec. If the sandbox does not exist, the error wraps os.ErrNotExist.
