@@ -21,17 +21,13 @@ SEEDS     ?= 5000
 CHECKS    ?= 5000
 BENCH     ?= .
 COUNT     ?= 10
-WHAT      ?= demo test ci
+WHAT      ?= demo postgres test ci
 
 BIN       := $(CURDIR)/bin
 SANDBOX   := $(BIN)/sandbox
 MODULES   := . cmd/sandbox cmd/internal/e2e/certmanager cmd/internal/e2e/flux
 LDFLAGS   := -s -w -X quorate.dev/quorate/cmd/internal/cli.Version=$(VERSION)
-# Each group of tools has its own module, so that running tests does not build the linter.
-# `go tool` ignores the build flags in GOFLAGS, so it would compile a second copy of the standard library. Most of the linter's packages
-# are analysers that are not enabled, so they are compiled without inlining.
-LINT      := go run -modfile=$(CURDIR)/.tools/lint/go.mod '-gcflags=github.com/...=-l -dwarf=false' \
-	github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+LINT      := $(CURDIR)/.ci/golangci-lint
 
 # All targets and clones share the build cache: -trimpath removes paths, and only the race detector enables cgo.
 # Tests skip vet, which `make lint` runs: analysing client-go again takes minutes with a cold cache.
@@ -75,7 +71,7 @@ build-sandbox:
 
 .PHONY: sandbox-binaries
 sandbox-binaries: build-sandbox ## build and cache the sandbox's Kubernetes binaries (about 10 minutes on two cores the first time)
-	bin/sandbox build
+	bin/sandbox build --kubernetes='$(QUORATE_KUBERNETES)'
 
 .PHONY: demo demo-down
 demo: ## simulate a rollout, then run it on three local Kubernetes control planes; CONTROL_PLANE_DIR=DIR uses your binaries
@@ -92,14 +88,14 @@ demo-real-down: build-sandbox ## stop the demo-real sandbox and delete its files
 	bash docs/examples/etcd/demo.sh down
 
 .PHONY: demo-postgres demo-postgres-down
-demo-postgres: needs-postgres build container-binaries ## install PostgreSQL in real containers, kill the primary's region, and count lost commits (Debian, root)
+demo-postgres: needs-postgres ## install PostgreSQL in real containers, kill the primary's region, and count lost commits (Debian, root)
 	bash docs/examples/postgres/demo.sh up
 
 demo-postgres-down: build-sandbox ## stop the demo-postgres sandbox and delete its files
 	bash docs/examples/postgres/demo.sh down
 
-container-binaries: needs-runc build-sandbox ## build and cache the binaries for the sandbox's containers runtime (about 3 more minutes the first time)
-	bin/sandbox build --containers
+container-binaries: needs-runc build-sandbox ## build and cache the binaries for the sandbox's containers runtime (about 5 minutes the first time, and 10 more without micromamba)
+	bin/sandbox build --containers --kubernetes='$(QUORATE_KUBERNETES)'
 
 ##@ Install and release
 
@@ -141,19 +137,26 @@ dist-check: ## verify that the release build is reproducible, using two clones: 
 
 ##@ Test
 
-.PHONY: test test-unit
-test: ## run the tests that need only Go, including full rollouts in the simulator
+.PHONY: test test-unit test-python
+test: export OPTIONAL = --optional
+test: ## run the tests that need only Go, including full rollouts in the simulator; with Python, also those of the PostgreSQL scripts
 	@echo 'Skipping tests that need clusters, containers or DNS servers; `make test-all` includes them.'
-	@.ci/stages test-unit
+	@.ci/stages test-python test-unit
 
 # Most tests have small heaps, so a higher GOGC saves a tenth of their CPU time. GOMEMLIMIT applies to each process.
-test-unit test-wide: export GOGC := 1600
-test-unit test-wide: export GOMEMLIMIT := 1GiB
+test-unit test-wide test-safety: export GOGC := 1600
+test-unit test-wide test-safety: export GOMEMLIMIT := 1GiB
 
 test-unit:
 	@.ci/test-unit
 
-.PHONY: test-wide
+test-python: ## run the unit tests of the PostgreSQL profile's scripts (needs Python 3.11)
+	@.ci/test-python $(OPTIONAL)
+
+.PHONY: test-wide test-safety
+test-safety: ## try every safety check on every operation, and follow its advice; part of `make test-wide`
+	@. .ci/lib.sh; QUORATE_SAMPLE=wide go_test 'safety all' -timeout 20m -run '^Test(EveryCheck|AdviceAfter)' ./planner/fleet
+
 test-wide: ## rerun the tests that `make test` only samples, with more seeds, crash points and variants
 	@.ci/test-wide
 
@@ -162,7 +165,7 @@ MORE := test-lock test-wide test-bugs test-race test-integration test-names test
 
 .PHONY: test-all
 test-all: ## run all tests, including the race detector, real control planes, DNS servers and containers (needs cc; over 30 minutes on two cores once built)
-	@.ci/stages test-unit $(MORE)
+	@.ci/stages test-python test-unit $(MORE)
 
 .PHONY: test-more
 test-more: ## run only the tests that `make test` skips
@@ -174,6 +177,21 @@ test-race: needs-cc ## run the unit tests of quorate's concurrent packages with 
 
 test-integration: build sandbox-binaries ## run the integration tests against real control planes on loopback
 	@.ci/test-integration
+
+.PHONY: test-adapter test-snapshots test-zones
+test-adapter: sandbox-binaries
+	@.ci/test-adapter
+
+test-snapshots: container-binaries
+	@.ci/test-snapshots
+
+# locality.zone: podLabel needs Kubernetes 1.35, which conda-forge does not have.
+test-zones: export QUORATE_KUBERNETES = newest
+test-zones: sandbox-binaries
+	@NO_SERVERS=1 .ci/test-stories zones -timeout 20m -run '^TestLifecycle$$'
+
+gate/%:
+	@.ci/gate-stage '$*'
 
 test-names: ## run the DNS tests against BIND, Knot, PowerDNS, NSD and Unbound, and print a compatibility matrix
 	@.ci/test-names
@@ -209,6 +227,9 @@ RUN_SHARDS    = .ci/stages $(addprefix soak/,$(or $(SHARDS),$(shell .ci/soak --l
 soak: ## run the shards in .ci/shards, at most 30 minutes each (race: 60): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
 	@$(call RUN_SHARDS)
 
+# The soak tests the newest Kubernetes, unless QUORATE_KUBERNETES=prebuilt selects conda-forge's.
+soak/%: export QUORATE_KUBERNETES ?= newest
+soak-stories soak-containers: export QUORATE_KUBERNETES ?= newest
 soak/race-%: SOAK_TIMEOUT = 60m
 soak/%:
 	@SEEDS='$(SEEDS)' CHECKS='$(CHECKS)' SOAK_TIMEOUT='$(SOAK_TIMEOUT)' .ci/soak '$*'
@@ -222,6 +243,12 @@ soak-containers: needs-zookeeper ## run every variant of the container scenarios
 soak-versions: SHARDS = $(KUBERNETES:v%=kubernetes-%)
 soak-versions: ## run full rollouts on older Kubernetes versions: KUBERNETES='v1.29 v1.35' (each is built on first use)
 	@$(call RUN_SHARDS,kubernetes)
+
+RELEASE_SHARDS ?= release histories guides restore recovery postgres-restore postgres-recover postgres-rand-1
+
+.PHONY: release-check
+release-check: ## run the shards that a release needs, for at most four hours; a re-run on the same commit resumes (Linux, root)
+	@.ci/release-check $(RELEASE_SHARDS)
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target in turn: FUZZTIME=20s
@@ -245,7 +272,7 @@ bench-write-gap: ## measure the write gaps of real etcd and PostgreSQL during re
 	@cat bin/write-gap.md
 
 .PHONY: bench-build
-bench-build: ## time `make demo`, `make test` and .ci/run with cold and warm caches, and update docs/benchmarks.md: WHAT='demo test ci', FETCH=1 (takes hours)
+bench-build: ## time the demos, `make test` and .ci/run with cold and warm caches, and update docs/benchmarks.md: WHAT='demo postgres test ci', FETCH=1 (takes hours)
 	go build -o $(BIN)/bench ./cmd/devtools/bench
 	$(BIN)/bench -waits '$(WHAT)' $(if $(filter 1,$(FETCH)),-modules) -record docs/benchmarks.md
 
@@ -260,7 +287,8 @@ microbench: ## run the Go benchmarks and save the results to bin/microbench.txt 
 DEEP := staticcheck,govet,unparam,contextcheck,unused,modernize,exhaustive,nolintlint
 
 .PHONY: lint
-lint: ## run golangci-lint, built from source at the version in .tools/lint/go.mod (minutes the first time)
+lint: ## run ruff, mypy and golangci-lint, which come from conda-forge if micromamba is installed
+	@.ci/lint-python
 	@for module in $(MODULES); do \
 		echo "== golangci-lint in $$module"; less=; [[ $$module != cmd/internal/e2e/* ]] || less=--disable=$(DEEP); \
 		(cd $$module && $(LINT) run --config $(CURDIR)/.golangci.yml $$less ./...) || exit 1; \

@@ -6,6 +6,8 @@ root=$PWD results=$PWD/bin/test-results sandbox=$PWD/bin/sandbox
 dns_servers='named knotd pdns_server nsd unbound'
 # Go 1.26's race detector crashes if two threads run the timers of one synctest bubble at once. It detects races with one thread too.
 race_flags=(-race -cpu 1)
+# QUORATE_KUBERNETES selects the version under test. By default, simulated nodes get the newest, and containers get conda-forge's.
+kubernetes_flag=--kubernetes=${QUORATE_KUBERNETES:-}
 mkdir -p bin
 
 # The race detector needs cgo. gotestsum does not, so it is built once, without it.
@@ -55,9 +57,31 @@ unit_packages() {
 
 # export_tools [FLAG]... exports the paths of the programs of `sandbox build FLAG...`, and sets `tools` to their directory.
 export_tools() {
-  tools=$("$sandbox" build --print-path "$@")
+  tools=$("$sandbox" build --print-path "$kubernetes_flag" "$@")
   export QUORATE_SANDBOX=$sandbox QUORATE_KUBECTL=$tools/kubectl QUORATE_KUSTOMIZE=$tools/kustomize
   [[ ! -e $tools/coredns ]] || export QUORATE_COREDNS=$tools/coredns
+}
+
+# read_shard TABLE NAME sets `kind` and `selection` from a row of .ci/shards or .ci/gate. It sets the patterns `run` and `skip` so that a
+# test runs only in the first row of its kind that matches.
+read_shard() {
+  local rows
+  rows=$(grep -v -e '^#' -e '^$' "$1")
+  read -r _ kind selection < <(awk -v name="$2" '$1 == name' <<< "$rows") ||
+    { echo "$1 has no row $2. Choose from:" $(awk '{ print $1 }' <<< "$rows") >&2; exit 2; }
+  run="^Test(${selection%% *})"
+  [[ ${selection%% *} != . ]] || run=. # includes examples and the seeds of fuzz targets
+  skip="^\$$(awk -v name="$2" -v kind="$kind" '$1 == name { found = 1 } !found && $2 == kind { printf "|^Test(%s)", $3 }' <<< "$rows")"
+}
+
+# remove_abandoned_sandboxes stops the sandboxes of test processes that were killed or timed out. Their names end in the process ID.
+remove_abandoned_sandboxes() {
+  local dir
+  [[ -x $sandbox && -z ${QUORATE_KEEP:-} ]] || return 0
+  for dir in "${QUORATE_SANDBOX_DIR:-${QUORATE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/quorate}/sandbox}"/e2e-*; do
+    [[ $dir =~ /e2e-[^/]+-([0-9]+)$ ]] || continue
+    kill -0 "${BASH_REMATCH[1]}" 2> /dev/null || "$sandbox" down --name "${dir##*/}" || true
+  done
 }
 
 # Some unit tests mostly wait for real timers, so oversubscribe a machine with one or two cores.

@@ -1,4 +1,4 @@
-# Runs the stages of .ci/run as parallel jobs. Runs on main fill the caches that pull requests read.
+# Runs the stages of `.ci/run --full` as parallel jobs. Runs on main fill the caches that pull requests read.
 name: pull request
 on:
   pull_request:
@@ -16,7 +16,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {name: unit, targets: test-unit test-wide}
+          - {name: unit, targets: test-python test-unit test-wide}
           - {name: lint, targets: lint generate-check}
           - {name: race, targets: test-race test-lock test-browser}
           - {name: integration, targets: test-integration test-names}

@@ -23,6 +23,7 @@ var clusterNames = []string{"usw1", "use1", "euw1"}
 type sandboxHandle struct {
 	name             string
 	kubeconfig       string
+	version          string // as the API servers report it
 	clients          map[string]kubernetes.Interface
 	once             sync.Once
 	err              error
@@ -56,7 +57,7 @@ func sharedSandbox(t *testing.T, name string, args ...string) *sandboxHandle {
 	return h
 }
 
-// kubernetesVersion is the value for `sandbox up --kubernetes`. Empty means the newest version.
+// kubernetesVersion is the value for `sandbox up --kubernetes`, which may be a name such as "prebuilt". Empty means the newest version.
 var kubernetesVersion = os.Getenv("QUORATE_KUBERNETES")
 
 // reserveOldKubernetesSandbox gives the test exclusive use of a sandbox that behaves like older Kubernetes. It enforces no
@@ -89,7 +90,7 @@ func (h *sandboxHandle) setDeadNodeTimeout(t *testing.T, timeout string) {
 
 // defaultZoneLocality returns the value of locality.zone that this sandbox supports.
 func (h *sandboxHandle) defaultZoneLocality() string {
-	if strings.Contains(h.name, "gate-off") || regions.PredatesZoneLabelCopy(kubernetesVersion) {
+	if strings.Contains(h.name, "gate-off") || regions.PredatesZoneLabelCopy(h.version) {
 		return "none"
 	}
 	return "podLabel"
@@ -114,7 +115,14 @@ func (h *sandboxHandle) startClusters(args []string) error {
 		return err
 	}
 	h.kubeconfig = strings.TrimSpace(path)
-	return h.createClients()
+	if err := h.createClients(); err != nil {
+		return err
+	}
+	server, err := h.clients[clusterNames[0]].Discovery().ServerVersion()
+	if err == nil {
+		h.version = server.GitVersion
+	}
+	return err
 }
 
 func (h *sandboxHandle) createClients() error {

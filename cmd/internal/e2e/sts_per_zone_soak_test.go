@@ -25,7 +25,7 @@ func TestStatefulSetPerZone(t *testing.T) {
 		s.Locality = "podLabel"
 	})
 	wantCode := "zone-not-copied"
-	if regions.PredatesZoneLabelCopy(kubernetesVersion) {
+	if regions.PredatesZoneLabelCopy(d.sandbox.version) {
 		wantCode = "server-too-old"
 	}
 	refusals := d.planWithExitCode(12).Refusals

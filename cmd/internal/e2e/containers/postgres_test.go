@@ -1,9 +1,12 @@
 package containers
 
 import (
+	"os/exec"
 	"testing"
 
 	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
 // Real PostgreSQL runs under restricted Pod Security and least-privilege roles, while an independent client commits continuously.
@@ -35,4 +38,20 @@ func TestPostgresLifecycle(t *testing.T) {
 	d.mustRunAndLog("replace", admin.primaryCluster()+"/shop-0", "--auto-approve")
 	d.expectEmptyPlan()
 	expectNoLostCommit(c)
+}
+
+// The script runs in the image's root file system, without a network.
+func TestPostgresRestoreHistories(t *testing.T) {
+	skipUnlessConfigured(t)
+	const script = `mkdir "$2/upper" "$2/work" "$2/root"
+mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/root"
+mkdir -p "$2/root/scripts" "$2/root/data" "$2/root/etc/quorate/archive"
+cp ../../../../internal/profiles/postgres/base/*.py testdata/archive_histories.py "$2/root/scripts"
+echo passphrase > "$2/root/etc/quorate/archive/cipher-pass"
+chown 999 "$2/root/data"
+mount --rbind /dev "$2/root/dev"
+chroot --userspec=999:999 "$2/root" env -i PATH=/usr/lib/postgresql/17/bin:/usr/bin python3 -B /scripts/archive_histories.py`
+	r := subprocess.Run(t, exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "sh", "-ec", script, "sh",
+		postgresRoot(t, ""), t.TempDir()))
+	assert.Equal(t, r.Code, 0, r.Stderr)
 }

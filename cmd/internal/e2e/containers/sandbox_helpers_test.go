@@ -52,9 +52,10 @@ func sharedSandbox(t *testing.T) *containerSandbox {
 	return sandboxSingleton.sandbox
 }
 
+// newContainerSandbox names the sandbox after this process, so that .ci/lib.sh can remove it if the process is killed.
 func newContainerSandbox(prefix string) *containerSandbox {
 	return &containerSandbox{
-		name: fmt.Sprintf("%s-%d", prefix, os.Getpid()), nodes: 1, clients: map[string]kubernetes.Interface{},
+		name: fmt.Sprintf("e2e-%s-%d", prefix, os.Getpid()), nodes: 1, clients: map[string]kubernetes.Interface{},
 		podCIDRs: map[string][]string{}, serviceCIDRs: map[string][]string{},
 	}
 }
@@ -63,7 +64,7 @@ func newContainerSandbox(prefix string) *containerSandbox {
 func (f *containerSandbox) startClusters(upFlags ...string) error {
 	if _, err := f.runSandboxCLI(append([]string{
 		"up", "--runtime", "containers", "--nodes", fmt.Sprint(f.nodes), "--cluster", "eu1=eu-central", "--cluster", "us1=us-east",
-		"--cluster", "ap1=ap-south",
+		"--cluster", "ap1=ap-south", "--kubernetes", os.Getenv("QUORATE_KUBERNETES"),
 	}, upFlags...)...); err != nil {
 		return err
 	}
