@@ -35,6 +35,11 @@ func buildScenarios(name string) []buildScenario {
 			{title: "`make demo`", condition: "warm cache", command: demo, cleanup: down},
 			{title: "`make test`", condition: "after `make demo`", command: test},
 		}
+	case "postgres":
+		return []buildScenario{{
+			title: "`make demo-postgres`", condition: "cold cache" + describeCondaInstaller(),
+			command: []string{"make", "demo-postgres"}, cleanup: []string{"make", "demo-postgres-down"},
+		}}
 	case "test":
 		return []buildScenario{{title: "`make test`", condition: "cold cache", command: test}, {
 			title:     "`make test`",
@@ -66,7 +71,7 @@ func measureBuildTimes(o benchOptions, _, progress io.Writer) error {
 	defer stop()
 	for name := range strings.FieldsSeq(o.buildScenarios) {
 		if buildScenarios(name) == nil {
-			return fmt.Errorf("unknown -waits name %q; use demo, test or ci", name)
+			return fmt.Errorf("unknown -waits name %q; use demo, postgres, test or ci", name)
 		}
 	}
 	for name := range strings.FieldsSeq(o.buildScenarios) {

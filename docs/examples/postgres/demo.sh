@@ -13,9 +13,12 @@ work=$bin/demo-postgres
 name=(--name demo-postgres)
 export PATH=$bin:$PATH
 
-sandbox down "${name[@]}" 2> /dev/null
-rm -rf "$work"
-[[ ${1:-up} == up ]] || exit 0
+remove() {
+  sandbox down "${name[@]}" 2> /dev/null
+  rm -rf "$work"
+}
+[[ ${1:-up} == up ]] || { remove; exit; }
+trap 'kill $(jobs -p) 2> /dev/null || true' EXIT
 
 say() { printf '\n── %s\n' "$*"; }
 run() { printf '\n$ %s\n' "$*"; "$@"; }
@@ -31,9 +34,16 @@ acknowledged() { grep -c '"endpoint"' client.jsonl; }
 has_committed() { (($(acknowledged) >= $1)); }
 await_commits() { until_true "100 more commits are acknowledged" has_committed $(($(acknowledged || true) + 100)); }
 
-say "Start three local Kubernetes clusters, and load an image with PostgreSQL and Patroni"
+say "Build quorate, the container runtime and an image with PostgreSQL and Patroni (several minutes the first time)"
+"$root/.ci/postgres-image" > /dev/null & # it mostly waits for downloads and the disk
+make --no-print-directory -s -C "$root" build
+sandbox build --containers --light
+wait $!
 image=$("$root/.ci/postgres-image")
-run sandbox up "${name[@]}" --runtime containers --cluster eu1=eu-central --cluster us1=us-east --cluster ap1=ap-south
+
+say "Start three local Kubernetes clusters, and load the images"
+remove
+run sandbox up "${name[@]}" --runtime containers --light --cluster eu1=eu-central --cluster us1=us-east --cluster ap1=ap-south
 run sandbox load-image "${name[@]}" quorate.test/quorate:demo "$bin/quorate"
 run sandbox load-image "${name[@]}" --rootfs "$image" quorate.test/postgres-patroni:17 /bin/bash
 
@@ -54,7 +64,6 @@ run quorate certs client app
 
 say "Start a client outside the clusters. It lists all replicas, and libpq finds the primary"
 sandbox run "${name[@]}" --at client -- quorate dns serve --listen 127.0.0.1:53 2> dns.log &
-trap 'kill $(jobs -p) 2> /dev/null || true' EXIT
 until_true "the client can resolve names" grep -q '^serving' dns.log
 hosts=$(printf 'shop-0.%s.shop.db.example.com,' eu1 us1 ap1)
 sandbox witness mark client.jsonl "steady state"
