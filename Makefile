@@ -210,7 +210,7 @@ test-sandbox: ## test the sandbox's own lifecycle, crash recovery and cleanup (L
 	make --no-print-directory container-binaries; cd cmd/sandbox; \
 	QUORATE_SANDBOX_IT=1 QUORATE_CONTAINERS=1 go_test 'sandbox all' -count 1 -timeout $(SOAK_TIMEOUT) -run '^Test(Sandbox|Containers)Lifecycle' .
 
-test-cgroup-v2: container-binaries ## run the containers sandbox in a QEMU virtual machine that has only cgroup v2 (Debian, root)
+test-cgroup-v2: needs-runc build-sandbox ## run the containers sandbox in a QEMU virtual machine that has only cgroup v2 (Debian, root)
 	@.ci/cgroup-v2
 
 test-lock: ## model-check the deployment lock, planner/rollout/lock.pml, with spin (needs cc)

@@ -74,12 +74,12 @@ read_shard() {
   skip="^\$$(awk -v name="$2" -v kind="$kind" '$1 == name { found = 1 } !found && $2 == kind { printf "|^Test(%s)", $3 }' <<< "$rows")"
 }
 
-# remove_abandoned_sandboxes stops the sandboxes of test processes that were killed or timed out. Their names end in the process ID.
+# remove_abandoned_sandboxes stops the sandboxes of test processes that were killed or timed out. They are named e2e-*-pPID.
 remove_abandoned_sandboxes() {
   local dir
-  [[ -x $sandbox && -z ${QUORATE_KEEP:-} ]] || return 0
+  [[ -x $sandbox ]] || return 0
   for dir in "${QUORATE_SANDBOX_DIR:-${QUORATE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/quorate}/sandbox}"/e2e-*; do
-    [[ $dir =~ /e2e-[^/]+-([0-9]+)$ ]] || continue
+    [[ $dir =~ /e2e-[^/]+-p([0-9]+)$ ]] || continue
     kill -0 "${BASH_REMATCH[1]}" 2> /dev/null || "$sandbox" down --name "${dir##*/}" || true
   done
 }

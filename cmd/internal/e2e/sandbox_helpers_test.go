@@ -46,7 +46,7 @@ func sharedSandbox(t *testing.T, name string, args ...string) *sandboxHandle {
 	testEnv.mu.Lock()
 	h := testEnv.started[name]
 	if h == nil {
-		h = &sandboxHandle{name: fmt.Sprintf("e2e-%s-%d", name, os.Getpid())}
+		h = &sandboxHandle{name: fmt.Sprintf("e2e-%s-p%d", name, os.Getpid())} // .ci/lib.sh removes it if this process is killed
 		testEnv.started[name] = h
 	}
 	testEnv.mu.Unlock()

@@ -35,8 +35,10 @@ has_committed() { (($(acknowledged) >= $1)); }
 await_commits() { until_true "100 more commits are acknowledged" has_committed $(($(acknowledged || true) + 100)); }
 
 say "Build quorate, the container runtime and an image with PostgreSQL and Patroni (several minutes the first time)"
-"$root/.ci/postgres-image" > /dev/null & # it mostly waits for downloads and the disk
-make --no-print-directory -s -C "$root" build
+# Each build leaves CPUs idle while it downloads and links. The sandbox goes first, because the others share its packages.
+"$root/.ci/postgres-image" > /dev/null &
+make --no-print-directory -s -C "$root" build-sandbox
+make --no-print-directory -s -C "$root" build-quorate &
 sandbox build --containers --light
 wait $!
 image=$("$root/.ci/postgres-image")

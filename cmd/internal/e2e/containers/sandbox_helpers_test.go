@@ -54,8 +54,12 @@ func sharedSandbox(t *testing.T) *containerSandbox {
 
 // newContainerSandbox names the sandbox after this process, so that .ci/lib.sh can remove it if the process is killed.
 func newContainerSandbox(prefix string) *containerSandbox {
+	name := fmt.Sprintf("e2e-%s-p%d", prefix, os.Getpid())
+	if os.Getenv("QUORATE_KEEP") != "" {
+		name = strings.Replace(name, "e2e-", "kept-", 1)
+	}
 	return &containerSandbox{
-		name: fmt.Sprintf("e2e-%s-%d", prefix, os.Getpid()), nodes: 1, clients: map[string]kubernetes.Interface{},
+		name: name, nodes: 1, clients: map[string]kubernetes.Interface{},
 		podCIDRs: map[string][]string{}, serviceCIDRs: map[string][]string{},
 	}
 }

@@ -120,6 +120,9 @@ func (a *app) ensureBinaries(ctx context.Context, wanted *state.Spec) (binaries.
 		}
 	}
 	if wanted.PrebuiltVersion != "" { // --binaries, or an existing sandbox, whose version must not change
+		if _, err := os.Stat(wanted.BinariesDir); err != nil {
+			return binaries.Set{}, fmt.Errorf("find the binaries of sandbox %s: %w; remove it with `sandbox down --name %[1]s`", a.name, err)
+		}
 		return binaries.Set{Dir: wanted.BinariesDir}, nil
 	}
 	set, err := a.buildBinaries(ctx, wanted)

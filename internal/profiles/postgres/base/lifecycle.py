@@ -183,7 +183,8 @@ def read_initialised_store() -> Store | None:
 
 def system_identifier(directory: str) -> str:
     found = re.search(r"Database system identifier: +(\d+)", run("pg_controldata", directory).stdout)
-    assert found, f"pg_controldata cannot read {directory}"
+    if not found:
+        raise Failure(f"pg_controldata cannot read {directory}")
     return found[1]
 
 
