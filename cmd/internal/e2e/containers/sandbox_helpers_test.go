@@ -89,7 +89,14 @@ func (f *containerSandbox) startClusters(upFlags ...string) error {
 }
 
 func (f *containerSandbox) startSharedClusters() error {
-	if err := f.startClusters("--network-policies", "--dual-stack", "--cluster", "us2=us-west", "--cluster", "ap2=ap-east"); err != nil {
+	flags, spares := []string{"--network-policies", "--dual-stack"}, spareClusters
+	if os.Getenv("QUORATE_NO_SPARES") != "" { // they take a minute to start and stop, and the tests of CI's core use none
+		spares = nil
+	}
+	for _, spare := range spares {
+		flags = append(flags, "--cluster", spare.Name+"="+spare.Region)
+	}
+	if err := f.startClusters(flags...); err != nil {
 		return err
 	}
 	pause := filepath.Join(filepath.Dir(binaryPaths.kubectl), "pause")
@@ -100,7 +107,7 @@ func (f *containerSandbox) startSharedClusters() error {
 			return err
 		}
 	}
-	for _, spare := range spareClusters {
+	for _, spare := range spares {
 		if err := f.connectToCluster(spare.Name); err != nil {
 			return fmt.Errorf("connect to cluster %s: %w", spare.Name, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/hostinit"
 	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
@@ -45,13 +46,15 @@ func (m Manager) LoadArchive(ctx context.Context, spec *state.Spec, ref string, 
 	if err != nil {
 		return err
 	}
-	var failures error
-	for _, host := range layout.Hosts {
+	failures := make([]error, len(layout.Hosts))
+	var imports sync.WaitGroup
+	for i, host := range layout.Hosts {
 		if host.Kind == hosts.Node {
-			failures = errors.Join(failures, m.importImageOnNode(ctx, host, archive))
+			imports.Go(func() { failures[i] = m.importImageOnNode(ctx, host, archive) })
 		}
 	}
-	return failures
+	imports.Wait()
+	return errors.Join(failures...)
 }
 
 // importImageOnNode does nothing if the node is down.
