@@ -8,14 +8,15 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/cache"
+
+	"quorate.dev/quorate/internal/kubefake"
 )
 
 // Opening a streaming list (KEP-3157) is not enough: until it completes, the cache predates the outage.
 func TestWatchIsHealthyOnlyAfterResync(t *testing.T) {
-	client, down := fake.NewClientset(), true
+	client, down := kubefake.NewClientset(), true
 	client.PrependWatchReactor("endpointslices", func(clienttesting.Action) (bool, watch.Interface, error) {
 		if down {
 			return true, nil, errors.New("connection refused")

@@ -17,10 +17,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/kubefake"
 )
 
 const testNamespace = "bank"
@@ -28,7 +28,7 @@ const testNamespace = "bank"
 // fakeCluster is an in-memory API server that can be made unreachable.
 type fakeCluster struct {
 	name   string
-	client *fake.Clientset
+	client *kubefake.Clientset
 	down   atomic.Bool
 	// streams receives each watch opened after useManualWatchEvents.
 	streams chan *watch.RaceFreeFakeWatcher
@@ -38,7 +38,7 @@ var errClusterDown = errors.New("connection refused by the test")
 
 func newFakeCluster(t *testing.T, name string) *fakeCluster {
 	t.Helper()
-	c := &fakeCluster{name: name, client: fake.NewClientset(), streams: make(chan *watch.RaceFreeFakeWatcher, 100)}
+	c := &fakeCluster{name: name, client: kubefake.NewClientset(), streams: make(chan *watch.RaceFreeFakeWatcher, 100)}
 	c.client.PrependReactor("list", "endpointslices", func(clienttesting.Action) (bool, runtime.Object, error) {
 		if c.down.Load() {
 			return true, nil, errClusterDown

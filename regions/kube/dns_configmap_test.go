@@ -11,14 +11,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/rest"
 	clienttesting "k8s.io/client-go/testing"
+
+	"quorate.dev/quorate/internal/kubefake"
 )
 
-func newFakeCluster(objects ...runtime.Object) (*Cluster, *fake.Clientset) {
+func newFakeCluster(objects ...runtime.Object) (*Cluster, *kubefake.Clientset) {
 	c := newCluster(&rest.Config{}, "use1", Options{}.withDefaults())
-	clientset := fake.NewClientset(objects...)
+	clientset := kubefake.NewClientset(objects...)
 	c.clientset = clientset
 	return c, clientset
 }

@@ -14,13 +14,14 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
 	k8stesting "k8s.io/client-go/testing"
+
+	"quorate.dev/quorate/internal/kubefake"
 )
 
 func TestElectHasOneLeaderAndFailsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := newClusterFromConnection(&connection{name: "one", clientset: fake.NewClientset(), log: slog.New(slog.DiscardHandler)})
+		cluster := newClusterFromConnection(&connection{name: "one", clientset: kubefake.NewClientset(), log: slog.New(slog.DiscardHandler)})
 		var a, b atomic.Bool // whether each candidate is the leader
 		var notifications sync.Map
 		run := func(holder string, leads *atomic.Bool) (stop func()) {
@@ -76,7 +77,7 @@ func TestElectHasOneLeaderAndFailsOver(t *testing.T) {
 func TestElectLogsPersistentErrorOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
-		client := fake.NewClientset()
+		client := kubefake.NewClientset()
 		var refused atomic.Bool
 		refused.Store(true)
 		client.PrependReactor("create", "leases", func(k8stesting.Action) (bool, runtime.Object, error) {
@@ -116,7 +117,7 @@ func TestElectLogsPersistentErrorOnce(t *testing.T) {
 func TestElectLogsUnreachableClusterOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
-		client := fake.NewClientset()
+		client := kubefake.NewClientset()
 		var unreachable atomic.Bool
 		client.PrependReactor("*", "leases", func(a k8stesting.Action) (bool, runtime.Object, error) {
 			return unreachable.Load(), nil, &url.Error{Op: a.GetVerb(), URL: "https://one", Err: errors.New("connection refused")}

@@ -12,8 +12,9 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
 	k8stesting "k8s.io/client-go/testing"
+
+	"quorate.dev/quorate/internal/kubefake"
 )
 
 type electionCandidate struct {
@@ -49,13 +50,13 @@ func advanceTime(d time.Duration) {
 	synctest.Wait()
 }
 
-func newFakeElectionCluster() (*Cluster, *fake.Clientset) {
-	client := fake.NewClientset()
+func newFakeElectionCluster() (*Cluster, *kubefake.Clientset) {
+	client := kubefake.NewClientset()
 	return newClusterFromConnection(&connection{name: "one", clientset: client, log: slog.New(slog.DiscardHandler)}), client
 }
 
 // writeClientGoLease writes a Lease as client-go's leader election does.
-func writeClientGoLease(t *testing.T, client *fake.Clientset, holder string, seconds int32, renewed time.Time) {
+func writeClientGoLease(t *testing.T, client *kubefake.Clientset, holder string, seconds int32, renewed time.Time) {
 	t.Helper()
 	transitions, stamp := int32(3), metav1.NewMicroTime(renewed)
 	lease := &coordinationv1.Lease{
@@ -73,7 +74,7 @@ func writeClientGoLease(t *testing.T, client *fake.Clientset, holder string, sec
 	}
 }
 
-func mustGetLeaseSpec(t *testing.T, client *fake.Clientset) coordinationv1.LeaseSpec {
+func mustGetLeaseSpec(t *testing.T, client *kubefake.Clientset) coordinationv1.LeaseSpec {
 	t.Helper()
 	lease, err := client.CoordinationV1().Leases("bank").Get(t.Context(), "writer", metav1.GetOptions{})
 	if err != nil {

@@ -11,17 +11,17 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/fake"
 
 	"quorate.dev/quorate/dns/query"
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/kubefake"
 )
 
 // childDNSServer is quorate's DNS server in its own process, like the servers that it is compared with. It uses a fake API server,
 // because no sandbox can run this many pods. The fake's memory is not counted.
 type childDNSServer struct {
 	server         *serve.Server
-	client         *fake.Clientset
+	client         *kubefake.Clientset
 	address        string
 	baselineHeap   uint64 // heap bytes before the server started
 	addressChanges int
@@ -32,7 +32,7 @@ type childDNSServer struct {
 func runChildDNSServer(ctx context.Context, replicas int, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := childDNSServer{client: fake.NewClientset(newEndpointSlices(replicas)...)}
+	c := childDNSServer{client: kubefake.NewClientset(newEndpointSlices(replicas)...)}
 	c.baselineHeap = liveHeapBytes()
 	var err error
 	c.server, err = serve.New(ctx, serve.Config{Topology: dnsTopology(replicas), Now: time.Now, Sources: []serve.Source{{

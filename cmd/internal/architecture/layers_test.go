@@ -39,6 +39,7 @@ func layerRules() []layerRule {
 	return []layerRule{
 		{"atomicfile", layerAdapter, nil},
 		{"internal/sampling", layerTestSupport, nil},
+		{"internal/kubefake", layerTestSupport, nil},
 
 		{"internal/lists", layerPure, nil},
 		{"internal/redact", layerPure, nil},

@@ -14,10 +14,10 @@ import (
 	"gotest.tools/v3/poll"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/kubefake"
 	"quorate.dev/quorate/regions"
 )
 
@@ -37,7 +37,7 @@ func TestInClusterServerReadiness(t *testing.T) {
 	}}
 	services := map[string]string{"bank": "bank"}
 	server, err := serve.New(t.Context(), serve.Config{Topology: topology, Now: time.Now, Sources: []serve.Source{
-		{Cluster: "use1", Namespace: "bank", Client: fake.NewClientset(), Services: services},
+		{Cluster: "use1", Namespace: "bank", Client: kubefake.NewClientset(), Services: services},
 		{Cluster: "usw1", Namespace: "bank", Connector: failingConnector{}, Services: services},
 	}})
 	if err != nil {
@@ -93,12 +93,12 @@ func TestReadinessWaitsForLoadBalancers(t *testing.T) {
 		DNS: regions.DNS{Zone: "bank.db.example.com"}, Network: regions.Network{LoadBalancer: &regions.LoadBalancer{}},
 		Regions: []regions.Region{{Name: "us", Clusters: []regions.Cluster{{Name: "use1", Replicas: 1}, {Name: "usw1", Replicas: 1}}}},
 	}}
-	remote, services := fake.NewClientset(), map[string]string{"bank": "bank"}
+	remote, services := kubefake.NewClientset(), map[string]string{"bank": "bank"}
 	remote.PrependReactor("list", "services", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, errors.New("forbidden")
 	})
 	server, err := serve.New(t.Context(), serve.Config{Topology: topology, LocalCluster: "use1", Now: time.Now, Sources: []serve.Source{
-		{Cluster: "use1", Client: fake.NewClientset(), Services: services}, {Cluster: "usw1", Client: remote, Services: services},
+		{Cluster: "use1", Client: kubefake.NewClientset(), Services: services}, {Cluster: "usw1", Client: remote, Services: services},
 	}})
 	assert.NilError(t, err)
 	done := make(chan error, 1)

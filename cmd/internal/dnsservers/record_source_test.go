@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
-	"k8s.io/client-go/kubernetes/fake"
 
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/kubefake"
 	"quorate.dev/quorate/regions"
 )
 
@@ -21,7 +21,7 @@ func TestRecordsOfRemovedUnreachableClusterAreDeleted(t *testing.T) {
 		}}},
 	}}
 	server, err := serve.New(t.Context(), serve.Config{Topology: topology, Now: time.Now, Sources: []serve.Source{
-		{Cluster: "use1", Namespace: "bank", Client: fake.NewClientset(), Services: map[string]string{"bank": "bank"}},
+		{Cluster: "use1", Namespace: "bank", Client: kubefake.NewClientset(), Services: map[string]string{"bank": "bank"}},
 	}})
 	assert.NilError(t, err)
 	f := RecordSource{

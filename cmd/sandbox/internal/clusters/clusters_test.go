@@ -15,11 +15,11 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
+	"quorate.dev/quorate/cmd/sandbox/internal/kubefake"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -189,7 +189,7 @@ func TestWaitForControllerManagerRequiresRecreatedConfigMap(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			client := fake.NewClientset(published.DeepCopy())
+			client := kubefake.NewClientset(published.DeepCopy())
 			reads := 0
 			client.PrependReactor("get", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
 				switch reads++; {
@@ -214,7 +214,7 @@ func TestWaitForSchedulerRequiresNewDecision(t *testing.T) {
 	}
 	for _, works := range []bool{true, false} {
 		ctx, cancel := context.WithCancel(t.Context())
-		client := fake.NewClientset(decided.DeepCopy())
+		client := kubefake.NewClientset(decided.DeepCopy())
 		client.PrependReactor("get", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
 			cancel()
 			return works, decided, nil

@@ -6,14 +6,14 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/fake"
 
+	"quorate.dev/quorate/cmd/sandbox/internal/kubefake"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
 func TestSyncNodeReportsStatusAndHeartbeats(t *testing.T) {
 	sim, clock := newTestSimulator(t, t.TempDir())
-	client := fake.NewClientset(
+	client := kubefake.NewClientset(
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{
 			Name:        "played",
 			Annotations: map[string]string{state.AnnotationNodeInternalIP: "10.192.0.1"},

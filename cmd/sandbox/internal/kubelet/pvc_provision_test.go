@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
 
+	"quorate.dev/quorate/cmd/sandbox/internal/kubefake"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -19,7 +19,7 @@ import (
 func newTestWorker(t *testing.T, objects ...runtime.Object) *clusterWorker {
 	t.Helper()
 	sim, _ := newTestSimulator(t, t.TempDir())
-	client := fake.NewClientset(objects...)
+	client := kubefake.NewClientset(objects...)
 	informers := newInformerSet(client, 0)
 	w := newClusterWorker(newClusterSession(sim, state.Cluster{Name: "use1"}), client, informers)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -135,7 +135,7 @@ func TestSyncPodUpdatesStatusAndDeletesTerminatedPod(t *testing.T) {
 		t.Errorf("status written: %+v, %v", pod.Status, err)
 	}
 	deleted := false
-	for _, action := range w.client.(*fake.Clientset).Actions() {
+	for _, action := range w.client.(*kubefake.Clientset).Actions() {
 		deleted = deleted || action.Matches("delete", "pods")
 	}
 	if !deleted {

@@ -7,12 +7,13 @@ import (
 	"gotest.tools/v3/assert"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/fake"
+
+	"quorate.dev/quorate/cmd/sandbox/internal/kubefake"
 )
 
 func TestFinalizerPrecedesAddressAndDelaysDeletion(t *testing.T) {
 	service := newService("db", "1", "")
-	r := &reconciler{Controller: Controller{Client: fake.NewClientset(&service)}, tracker: *newTracker()}
+	r := &reconciler{Controller: Controller{Client: kubefake.NewClientset(&service)}, tracker: *newTracker()}
 	r.tracker.updateAt(0, withPod(service, "p1"))
 	r.tracker.updateAt(2, withPod(service, "p1"))
 	update := func(deletedBefore int64) bool {
