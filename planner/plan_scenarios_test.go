@@ -41,7 +41,7 @@ func TestScenarioPlansMatchGoldenFiles(t *testing.T) {
 // Each run crashes after steps that change something, both before and after the step's replicas are ready. A new plan must converge.
 func TestScenariosResumeAfterCrash(t *testing.T) {
 	t.Parallel()
-	for name := range planScenarios(t) {
+	for name := range sampling.Map(t, 12, planScenarios(t)) {
 		t.Run(name, func(t *testing.T) {
 			w := planScenarios(t)[name]()
 			p := w.buildPlan()

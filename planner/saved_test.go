@@ -46,7 +46,7 @@ func (w *fakeDeployment) resumeSavedPlan(s *planner.SavedPlan, crashedIn string)
 
 func TestSavedPlanResumesAfterCrash(t *testing.T) {
 	t.Parallel()
-	for name := range planScenarios(t) {
+	for name := range sampling.Map(t, 12, planScenarios(t)) {
 		t.Run(name, func(t *testing.T) {
 			w := planScenarios(t)[name]()
 			s, p := w.saveAndReloadPlan(), w.buildPlan()

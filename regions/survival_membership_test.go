@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"quorate.dev/quorate/internal/sampling"
 )
 
 // randomDeployment is a small deployment's observed states, with the ground truth for each replica. The ground truth is recorded during
@@ -115,7 +117,7 @@ func (s *randomDeployment) expectedLayout(surplus SurplusReplicaPolicy, alsoDown
 
 func TestObservedFaultToleranceMatchesBruteForce(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for n := range 10_000 {
+	for n := range sampling.Size(t, 2_000, 10_000) {
 		s := newRandomDeployment(rng)
 		var alsoDown []ReplicaID
 		for _, replica := range s.replicas {

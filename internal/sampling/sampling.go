@@ -5,7 +5,9 @@ package sampling
 import (
 	"flag"
 	"hash/crc32"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"testing"
 )
@@ -51,6 +53,15 @@ func Subset[T any](t testing.TB, n int, cases []T) []T {
 	offset, subset := int(crc32.ChecksumIEEE([]byte(t.Name()))>>1)%len(cases), make([]T, n)
 	for i := range subset {
 		subset[i] = cases[(offset+i*len(cases))/n]
+	}
+	return subset
+}
+
+// Map is like [Subset] for named cases.
+func Map[T any](t testing.TB, n int, cases map[string]T) map[string]T {
+	subset := map[string]T{}
+	for _, name := range Subset(t, n, slices.Sorted(maps.Keys(cases))) {
+		subset[name] = cases[name]
 	}
 	return subset
 }

@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/regions"
@@ -53,7 +54,7 @@ func assertAllMatchesBuild(t rapid.TB, files map[string][]byte, dirs []string) {
 }
 
 func TestAllMatchesIndividualBuilds(t *testing.T) {
-	for _, name := range []string{"one", "three", "five", "members", "streams", "inside", "perzone", "perzone-members"} {
+	for _, name := range sampling.Subset(t, 2, []string{"one", "three", "five", "members", "streams", "inside", "perzone", "perzone-members"}) {
 		r := renderTestdata(t, name)
 		assertAllMatchesBuild(t, r.Files, overlayDirs(r))
 	}
@@ -120,7 +121,7 @@ func drawRandomTopology(t *rapid.T) string {
 
 // QUORATE_SEEDS runs more topologies, and also compares each template directly with every member of its group.
 func TestAllMatchesBuildForRandomTopologies(t *testing.T) {
-	seeds, thorough := 5, false
+	seeds, thorough := sampling.Size(t, 2, 5), false
 	if more, err := strconv.Atoi(os.Getenv("QUORATE_SEEDS")); err == nil {
 		seeds, thorough = more, true
 	}

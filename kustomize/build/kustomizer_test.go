@@ -18,12 +18,13 @@ import (
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize/build"
 )
 
 func TestBuildMatchesKrusty(t *testing.T) {
 	trees := map[string]map[string][]byte{}
-	for _, name := range []string{"one", "streams", "inside", "perzone"} {
+	for _, name := range sampling.Subset(t, 1, []string{"one", "streams", "inside", "perzone"}) {
 		trees[name] = renderTestdata(t, name).Files
 	}
 	trees["options"] = map[string][]byte{

@@ -61,7 +61,7 @@ func TestAdviceAfterAnUnsafeResultWorks(t *testing.T) {
 			}
 		}
 	}
-	for _, k := range sampling.Subset(t, 6, trials) {
+	for _, k := range sampling.Subset(t, 3, trials) {
 		t.Run(fmt.Sprintf("%s %s after %s", cmp.Or(k.file.database, "cockroachdb"), k.command.name, k.obstacle.name), func(t *testing.T) {
 			t.Parallel()
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {
@@ -174,7 +174,7 @@ func (f *testSimulator) runAdvisedCommand(w testTopology, command string, depth 
 // TestAdviceAfterAnUnknownResultWorks fails each query that each operation needs. The output offers two ways forward, and both must work.
 func TestAdviceAfterAnUnknownResultWorks(t *testing.T) {
 	t.Parallel()
-	for _, k := range sampling.Subset(t, 3, checkedOperations()) {
+	for _, k := range sampling.Subset(t, 1, checkedOperations()) {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			var kinds []evidence.Kind

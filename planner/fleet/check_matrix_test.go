@@ -140,7 +140,7 @@ func TestEveryCheckStopsEveryOperation(t *testing.T) {
 			assert.DeepEqual(t, lists.SortedUnique(detected.checks), slices.Sorted(maps.Keys(hazards)))
 		}
 	})
-	for _, k := range sampling.Subset(t, 8, checkedOperations()) {
+	for _, k := range sampling.Subset(t, 3, checkedOperations()) {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			var trials []checkTrial

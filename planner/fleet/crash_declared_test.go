@@ -127,14 +127,14 @@ func TestCrashDuringDeclaredMembershipChange(t *testing.T) {
 		runCrashTests(t, cases, 1, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, begin, resume)
 		return
 	}
-	if !sampling.Wide(t) { // each command once, with the profiles in turn
+	if !sampling.Wide(t) { // the profiles in turn
 		profiles := []string{stopFirst, addAfterStart, registerFirst, selfJoining}
 		cases = declaredCases(stopFirst)
 		for i := range cases {
 			cases[i] = declaredCases(profiles[i%len(profiles)])[i]
 		}
 	}
-	for i, k := range cases {
+	for i, k := range sampling.Subset(t, 3, cases) {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			var writes writeRecorder

@@ -18,7 +18,7 @@ func TestCrashDuringMembershipChange(t *testing.T) {
 		runCrashTests(t, membershipCases(), 1, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, begin, resume)
 		return
 	}
-	for i, k := range membershipCases() {
+	for i, k := range sampling.Subset(t, 3, membershipCases()) {
 		t.Run(k.name, func(t *testing.T) {
 			var writes writeRecorder
 			c := crashTest{commandCase: k, prepareFirstRun: begin, resume: resume}

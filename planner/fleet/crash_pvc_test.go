@@ -17,7 +17,7 @@ func TestCrashDuringVolumeChange(t *testing.T) {
 		runCrashTests(t, volumeCases(), 1, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, begin, resume)
 		return
 	}
-	for _, k := range volumeCases() {
+	for _, k := range sampling.Subset(t, 2, volumeCases()) {
 		t.Run(k.name, func(t *testing.T) {
 			var writes writeRecorder
 			c := crashTest{commandCase: k, prepareFirstRun: begin, resume: resume}

@@ -197,7 +197,7 @@ func bookkeepingCases() []recoveryCase {
 
 // After a crash at any write, or a failed write, another machine finishes the operation with exactly the announced data.
 func TestRecoveryCrashAtEveryWrite(t *testing.T) {
-	for _, k := range slices.Concat(restoreCases(), recoverCases(), bookkeepingCases()) {
+	for _, k := range sampling.Subset(t, 7, slices.Concat(restoreCases(), recoverCases(), bookkeepingCases())) {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			var writes writeRecorder

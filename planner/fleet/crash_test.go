@@ -129,7 +129,7 @@ func runCrashTests(t *testing.T, cases []commandCase, stride int, faults []write
 	commandCase) *preparedRun, resume func(*testSimulator, commandCase),
 ) {
 	wide := sampling.Wide(t)
-	for n, k := range cases {
+	for n, k := range sampling.Subset(t, (len(cases)+5)/6, cases) {
 		for _, f := range faults {
 			if !wide && f != faults[n%len(faults)] {
 				continue

@@ -158,10 +158,10 @@ func TestPlannedFaultToleranceHoldsAtEachStep(t *testing.T) {
 		DomainRegion: regions.FailureRegion, DomainZone: regions.FailureZone,
 		DomainNode: regions.FailureNode,
 	}
-	for _, w := range [][2]testTopology{{cockroachTopology(imageV1), cockroachTopology(imageV2)}, {
+	for _, w := range sampling.Subset(t, 1, [][2]testTopology{{cockroachTopology(imageV1), cockroachTopology(imageV2)}, {
 		etcdTopology(etcdImageV1),
 		etcdTopology(etcdImageV2),
-	}} {
+	}}) {
 		f := New(w[0].buildTopology(t), testAssumptions)
 		applyAllAndCollectEvents(t, f, w[0])
 		_, plan := observeAndPlan(t, f, w[1])
@@ -236,7 +236,7 @@ func TestTracedOffsetsIncludeWorstMoment(t *testing.T) {
 	isSoak := func(s planner.Step) bool { return s.Traits().Soaks }
 	adds := func(s planner.Step) bool { return s.Traits().Counts }
 	three, five, upgraded := threeMemberEtcd(), threeMemberEtcd().withReplicas(2, 2, 1), etcdTopology(etcdImageV2)
-	for name, c := range map[string]struct {
+	for name, c := range sampling.Map(t, 1, map[string]struct {
 		before, after testTopology
 		at            func(planner.Step) bool
 		loss          string
@@ -245,7 +245,7 @@ func TestTracedOffsetsIncludeWorstMoment(t *testing.T) {
 		"replica during a restart": {etcdTopology(etcdImageV1), upgraded, matchDisruptiveStepIn("west"), "east/bank-0"},
 		"runner during a soak":     {etcdTopology(etcdImageV1), upgraded, isSoak, "quorate"},
 		"region during a join":     {three, five, adds, "r-west"},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f, in, plan := slowRestartRehearsal(t, c.before, c.after)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -12,7 +13,7 @@ import (
 // if its pod still exists. Re-running the command finishes the expansion.
 func TestRegionOutageDuringRegionExpansion(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
+	for _, c := range sampling.Subset(t, 1, []struct {
 		expansion, lost, step string
 		outage                bool
 	}{
@@ -20,7 +21,7 @@ func TestRegionOutageDuringRegionExpansion(t *testing.T) {
 		{"etcd 3 to 1+1+1", "r-north", "west/join/bank-0", false},
 		{"etcd 3 to 1+1+1", "r-north", "east/shrink/bank-1", false},
 		{"nodes 5 to 3+3+3", "r-north", "remove", false},
-	} {
+	}) {
 		t.Run(c.expansion+" "+c.step, func(t *testing.T) {
 			t.Parallel()
 			w := regionExpansionsByName()[c.expansion]

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -21,11 +22,11 @@ func TestSavedMembershipChangeResumesAfterCrash(t *testing.T) {
 			rehearseAndAssertMembers(f.t, saved, in)
 		}
 	}
-	runScenarios(t, map[string]func(*testSimulator){
+	runScenarios(t, sampling.Map(t, 1, map[string]func(*testSimulator){
 		"join":         saveAndCrash(threeMemberEtcd(), fiveMemberEtcd(), isLearner),
 		"remove":       saveAndCrash(fiveMemberEtcd(), threeMemberEtcd(), isRemoved),
 		"decommission": saveAndCrash(sevenNodeCockroach(), fiveNodeCockroach(), isBeingRemoved),
-	})
+	}))
 }
 
 // rehearseAndAssertMembers rehearses a saved plan from the state that it observed, and checks the final number of members.

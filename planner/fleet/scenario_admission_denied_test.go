@@ -6,6 +6,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -20,7 +21,7 @@ func (f *testSimulator) denyAfterPlanning(rule admissionRule) (allow func()) {
 func TestHintWorksAfterDeniedPVRetention(t *testing.T) {
 	t.Parallel()
 	w := fiveNodeCockroach()
-	for _, rule := range []admissionRule{{"east", "patch", "persistentvolumes"}, {"east", "delete", "persistentvolumeclaims"}} {
+	for _, rule := range sampling.Subset(t, 1, []admissionRule{{"east", "patch", "persistentvolumes"}, {"east", "delete", "persistentvolumeclaims"}}) {
 		t.Run("scale-down/"+rule.verb, func(t *testing.T) {
 			t.Parallel()
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {

@@ -6,6 +6,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -82,7 +83,7 @@ func TestRunsEndWithPreferredLeader(t *testing.T) {
 		return f.prepareReplace(replace.target, replicaIn("north", 0), id)
 	}
 	drill.name, drill.newRun = "drill", func(f *testSimulator, id string) *preparedRun { return f.prepareFailoverDrill(drill.target, id) }
-	for _, c := range append(cases, replace, drill) {
+	for _, c := range sampling.Subset(t, 3, append(cases, replace, drill)) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {

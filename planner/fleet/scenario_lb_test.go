@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/loadbalancer"
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -138,7 +139,7 @@ func runOnOverlayNetwork(t *testing.T, w testTopology, scenario func(*testSimula
 
 func TestLoadBalancerLifecycle(t *testing.T) {
 	t.Parallel()
-	for name, w := range map[string]testTopology{"etcd": fiveMemberEtcd(), "cockroachdb": fiveNodeCockroach()} {
+	for name, w := range sampling.Map(t, 1, map[string]testTopology{"etcd": fiveMemberEtcd(), "cockroachdb": fiveNodeCockroach()}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -69,7 +70,7 @@ func TestReplaceReplicaVolume(t *testing.T) {
 		"node is gone": {func(f *testSimulator) { f.damageVolume(id, func(v *fakePV) { v.lostNode = "node-7" }) }, 1},
 		"emptied":      {func(f *testSimulator) { f.wipeVolumes(id) }, -1},
 	} {
-		for name, w := range map[string]testTopology{"etcd": threeMemberEtcd(), "cockroachdb": fiveNodeCockroach()} {
+		for name, w := range sampling.Map(t, 1, map[string]testTopology{"etcd": threeMemberEtcd(), "cockroachdb": fiveNodeCockroach()}) {
 			if how == "healthy" && name == "etcd" {
 				w = fiveMemberEtcd()
 			}
@@ -120,11 +121,11 @@ func TestReplaceMultipleReplicas(t *testing.T) {
 			f.assertNoRestartsExcept()
 		}
 	}
-	runScenarios(t, map[string]func(*testSimulator){
+	runScenarios(t, sampling.Map(t, 2, map[string]func(*testSimulator){
 		"etcd": lost(fiveMemberEtcd()), "cockroachdb": lost(sevenNodeCockroach()), "rebuilt etcd": rebuilt(fiveMemberEtcd()),
 		"rebuilt etcd by zone": rebuilt(withStatefulSetPerZone(fiveMemberEtcd(), fiveReplicaCounts())),
 		"rebuilt cockroachdb":  rebuilt(fiveNodeCockroach()),
-	})
+	}))
 }
 
 // The member list stays in bootstrap mode until every initial member has started or been replaced.

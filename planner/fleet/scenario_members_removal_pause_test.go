@@ -8,6 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -121,7 +122,7 @@ func TestPauseFinishesCurrentMember(t *testing.T) {
 			f.assertStoppedByPause(f.prepareReplace(w, replicaIn("west", 1), "another").executePlan(), 1)
 		}
 	}
-	runScenarios(t, map[string]func(*testSimulator){
+	runScenarios(t, sampling.Map(t, 2, map[string]func(*testSimulator){
 		"replace in cockroachdb": replaced(fiveNodeCockroach()),
 		"replace in etcd":        replaced(fiveMemberEtcd()),
 		"first of two etcd members": func(f *testSimulator) {
@@ -143,7 +144,7 @@ func TestPauseFinishesCurrentMember(t *testing.T) {
 				planner.KindDecommission)))
 			f.assertMembersConverged(fiveNodeCockroach(), 2)
 		},
-	})
+	}))
 }
 
 // A run that adds replicas before it removes others would otherwise hold the lock while paused, and remove them after `quorate resume`.

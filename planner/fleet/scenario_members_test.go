@@ -31,14 +31,14 @@ func TestRepeatedScaleUpAndDown(t *testing.T) {
 		}
 	}
 	byZone := func(w testTopology) testTopology { return withStatefulSetPerZone(w, w.replicas) }
-	runScenarios(t, map[string]func(*testSimulator){
+	runScenarios(t, sampling.Map(t, 2, map[string]func(*testSimulator){
 		"etcd":         upAndDown(threeMemberEtcd(), fiveMemberEtcd()),
 		"etcd by zone": upAndDown(byZone(threeMemberEtcd()), byZone(fiveMemberEtcd())),
 		"secure etcd": upAndDown(withDynamicMembership(withBuiltinTLS(threeMemberEtcd())),
 			withDynamicMembership(withBuiltinTLS(fiveMemberEtcd()))),
 		"cockroachdb":         upAndDown(fiveNodeCockroach(), sevenNodeCockroach()),
 		"cockroachdb by zone": upAndDown(byZone(fiveNodeCockroach()), byZone(sevenNodeCockroach())),
-	})
+	}))
 }
 
 // One apply can move members between clusters, or remove some and update the rest.
@@ -50,7 +50,7 @@ func TestMembershipChangeWithOtherChanges(t *testing.T) {
 			f.assertMembersConverged(to, retained)
 		}
 	}
-	runScenarios(t, map[string]func(*testSimulator){
+	runScenarios(t, sampling.Map(t, 3, map[string]func(*testSimulator){
 		"etcd member moves": changes(fiveMemberEtcd(), fiveMemberEtcd().withReplicas(1, 2, 2), 1),
 		"etcd is updated":   changes(fiveMemberEtcd(), threeMemberEtcd().withImage(etcdImageV2), 2),
 		"etcd scales up and updates": changes(withoutUpdateSurvivalGoal(threeMemberEtcd()),
@@ -60,7 +60,7 @@ func TestMembershipChangeWithOtherChanges(t *testing.T) {
 		"static etcd scales down": changes(fiveMemberStaticEtcd(etcdImageV1), threeMemberEtcd(), 2),
 		"cockroachdb node moves":  changes(fiveNodeCockroach(), fiveNodeCockroach().withReplicas(1, 2, 2), 1),
 		"cockroachdb is updated":  changes(sevenNodeCockroach(), fiveNodeCockroach().withImage(imageV2), 2),
-	})
+	}))
 }
 
 // The rollback of a scale-up is a scale-down.

@@ -11,6 +11,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -231,10 +232,10 @@ func firstReplicaOfEachCluster() []regions.ReplicaID {
 // Without a quorum, volumes are expanded and StatefulSets recreated, also when the run is killed while a StatefulSet is missing.
 func TestExpansionWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	for database, w := range map[string]testTopology{
+	for database, w := range sampling.Map(t, 1, map[string]testTopology{
 		"cockroachdb": fiveNodeCockroach(), "static": etcdTopology(etcdImageV1),
 		"dynamic": fiveMemberEtcd(),
-	} {
+	}) {
 		for how, takeDown := range replicaFailureModes() {
 			for _, killed := range []bool{false, true} {
 				t.Run(fmt.Sprint(database, "-", how, "-", killed), func(t *testing.T) {

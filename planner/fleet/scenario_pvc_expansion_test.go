@@ -8,6 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -172,7 +173,7 @@ func TestAdoptManuallyExpandedPVCs(t *testing.T) {
 // New replicas start with the new size, and the PVCs of removed replicas are not expanded.
 func TestExpandPVCsWithOtherChanges(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
+	for name, test := range sampling.Map(t, 3, map[string]struct {
 		from, to           testTopology
 		restarts, expanded int
 	}{
@@ -190,7 +191,7 @@ func TestExpandPVCsWithOtherChanges(t *testing.T) {
 			withStatefulSetPerZone(sevenNodeCockroach(), sevenNodeCockroach().replicas).withImage(imageV2),
 			5, 5,
 		},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			runVolumeScenario(t, expandOnline, test.from, func(f *testSimulator) {
 				f.mustRun(f.prepareApply(test.to.withVolumeSize("2Gi"), "both"))

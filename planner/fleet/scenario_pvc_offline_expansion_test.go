@@ -9,6 +9,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -56,7 +57,7 @@ func (f *testSimulator) assertPodsRestartedOnce(before map[regions.ReplicaID]str
 func TestRestartToExpandWithUpdate(t *testing.T) {
 	t.Parallel()
 	w, both := fiveNodeCockroach(), fiveNodeCockroach().withImage(imageV2).withVolumeSize("2Gi")
-	for driver, expansion := range expansionModesRequiringRestart() {
+	for driver, expansion := range sampling.Map(t, 1, expansionModesRequiringRestart()) {
 		for _, partialUpdate := range []bool{false, true} {
 			t.Run(fmt.Sprint(driver, "-", partialUpdate), func(t *testing.T) {
 				runVolumeScenario(t, expansion, w, func(f *testSimulator) {
@@ -75,7 +76,7 @@ func TestRestartToExpandWithUpdate(t *testing.T) {
 func TestRestartToExpandFullVolumeFirst(t *testing.T) {
 	t.Parallel()
 	w := fiveNodeCockroach()
-	for driver, expansion := range expansionModesRequiringRestart() {
+	for driver, expansion := range sampling.Map(t, 1, expansionModesRequiringRestart()) {
 		for name, test := range map[string]struct {
 			from, to testTopology
 			full     []regions.ReplicaID

@@ -10,6 +10,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -66,7 +67,7 @@ func (f *testSimulator) assertNoVolumes() {
 func TestRetainedVolumeAfterCrash(t *testing.T) {
 	t.Parallel()
 	w, id := fiveNodeCockroach(), replicaIn("east", 1)
-	for _, op := range []string{"retain", "give-up", "point-volume"} {
+	for _, op := range sampling.Subset(t, 2, []string{"retain", "give-up", "point-volume"}) {
 		for finish, begin := range map[string]func(*testSimulator) *preparedRun{
 			"quorate replace east/bank-1": func(f *testSimulator) *preparedRun {
 				f.mustApply(w, "install")

@@ -7,6 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,10 +25,10 @@ func (f *testSimulator) hasRenamedMembers(n int) func() bool {
 // Until the first new member has joined, applying the previous topology restores the previous names.
 func TestRevertRegionExpansionBeforeFirstJoin(t *testing.T) {
 	all := map[string]func(*testSimulator){}
-	for name, w := range map[string]regionExpansion{
+	for name, w := range sampling.Map(t, 1, map[string]regionExpansion{
 		"etcd":  newRegionExpansion(adoptedEtcd(3), 1, 1, 1),
 		"nodes": newRegionExpansion(adoptedCockroach(3), 2, 2, 1),
-	} {
+	}) {
 		for renamed := 1; renamed <= 3; renamed++ {
 			all[fmt.Sprint(name, " after ", renamed)] = func(f *testSimulator) {
 				f.installAdoptedDatabase(w.from)
@@ -51,10 +52,10 @@ func TestRevertRegionExpansionBeforeFirstJoin(t *testing.T) {
 // Only one of three clusters records the run before the expansion, so the rollback must name it. It works until a new member has joined.
 func TestRollbackDuringRegionExpansion(t *testing.T) {
 	all := map[string]func(*testSimulator){}
-	for name, w := range map[string]regionExpansion{
+	for name, w := range sampling.Map(t, 1, map[string]regionExpansion{
 		"etcd":  newRegionExpansion(adoptedEtcd(3), 1, 1, 1),
 		"nodes": newRegionExpansion(adoptedCockroach(3), 2, 2, 1),
-	} {
+	}) {
 		killed := func(f *testSimulator, renamed int) (previous string) {
 			f.installAdoptedDatabase(w.from)
 			latest, _ := regions.LatestTopology(reachableClusterStates(f.observeInput(w.from, "look")), f.now())

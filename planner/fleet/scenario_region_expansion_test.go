@@ -112,16 +112,16 @@ func (f *testSimulator) runRegionExpansion(w regionExpansion) {
 // forEtcdAndCockroachExpansion runs a scenario on each database's smallest expansion that both adds and removes replicas.
 func forEtcdAndCockroachExpansion(t *testing.T, scenario func(*testSimulator, regionExpansion)) {
 	t.Helper()
-	runScenarios(t, map[string]func(*testSimulator){
+	runScenarios(t, sampling.Map(t, 1, map[string]func(*testSimulator){
 		"etcd":  func(f *testSimulator) { scenario(f, newRegionExpansion(adoptedEtcd(3), 1, 1, 1)) },
 		"nodes": func(f *testSimulator) { scenario(f, newRegionExpansion(adoptedCockroach(3), 2, 2, 1)) },
-	})
+	}))
 }
 
 // One plan expands a database from one cluster to three regions.
 func TestRegionExpansion(t *testing.T) {
 	all := map[string]func(*testSimulator){}
-	for _, name := range sampling.Subset(t, 3, slices.Sorted(maps.Keys(regionExpansionsByName()))) {
+	for _, name := range sampling.Subset(t, 2, slices.Sorted(maps.Keys(regionExpansionsByName()))) {
 		all[name] = func(f *testSimulator) { f.runRegionExpansion(regionExpansionsByName()[name]) }
 	}
 	runScenarios(t, all)

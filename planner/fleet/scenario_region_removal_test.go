@@ -7,6 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -146,7 +147,7 @@ func rareRegionRemovalCases() []commandCase {
 // Whatever state a region is in, its removal restarts no replica.
 func TestRemoveRegion(t *testing.T) {
 	t.Parallel()
-	for _, k := range slices.Concat(commonRegionRemovalCases(), rareRegionRemovalCases()) {
+	for _, k := range sampling.Subset(t, 4, slices.Concat(commonRegionRemovalCases(), rareRegionRemovalCases())) {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -28,7 +29,7 @@ func (f *testSimulator) crashOnImage(image string, clusters ...string) {
 
 func TestApplyCorrectsTemplateOnWhichAllMembersCrash(t *testing.T) {
 	t.Parallel()
-	for _, ordered := range []bool{false, true} {
+	for _, ordered := range sampling.Subset(t, 1, []bool{false, true}) {
 		for killedAt := range 4 {
 			t.Run(fmt.Sprintf("ordered=%t/killed=%d", ordered, killedAt), func(t *testing.T) {
 				opts := defaultOptions()

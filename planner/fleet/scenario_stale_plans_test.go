@@ -9,6 +9,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -45,7 +46,7 @@ func (f *testSimulator) podCounts() (out [3]int) {
 
 func TestEvacuationApprovedAfterAnotherIsRefused(t *testing.T) {
 	t.Parallel()
-	for _, w := range []testTopology{cockroachTopology(imageV1), threeMemberEtcd(), genericProfileTopology()} {
+	for _, w := range sampling.Subset(t, 1, []testTopology{cockroachTopology(imageV1), threeMemberEtcd(), genericProfileTopology()}) {
 		forEachEngine(t, func(t *testing.T, configure func(*preparedRun) *preparedRun) {
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {
 				f.mustApply(w, "install")

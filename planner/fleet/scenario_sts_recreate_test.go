@@ -145,7 +145,7 @@ func TestRerunWhileStatefulSetIsTerminating(t *testing.T) {
 func TestSavedPVCExpansionResumesAfterCrash(t *testing.T) {
 	t.Parallel()
 	w := fiveNodeCockroach()
-	for name, test := range map[string]struct {
+	for name, test := range sampling.Map(t, 1, map[string]struct {
 		to        testTopology
 		expansion expansionMode
 		flags     func(*planner.Input)
@@ -155,7 +155,7 @@ func TestSavedPVCExpansionResumesAfterCrash(t *testing.T) {
 		"size and replica count": {sevenNodeCockroach().withVolumeSize("2Gi"), expandOnline, func(*planner.Input) {}},
 		"restart-to-grow":        {w.withVolumeSize("2Gi"), expandOffline, setRestartToExpandFlag},
 		"new-disks":              {w.withStorageClass("fast"), expandOnline, setNewVolumesOnlyFlag},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			runVolumeScenario(t, test.expansion, w, func(f *testSimulator) {
 				in, c := f.prepareApplyWithFlags(test.to, "killed", test.flags)

@@ -79,7 +79,7 @@ func firstDifference(a, b []string) string {
 // With the system clock and concurrent goroutines, the simulator reaches the same final state.
 func TestVirtualClockAgreesWithSystemClock(t *testing.T) {
 	t.Parallel()
-	for name, commands := range applySequences() {
+	for name, commands := range sampling.Map(t, 1, applySequences()) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			virtual := New(commands[0].buildTopology(t), testAssumptions)

@@ -14,6 +14,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner/fleet"
 )
 
@@ -43,11 +44,11 @@ func TestRehearseDirectoryProfile(t *testing.T) {
 		assert.Equal(t, code, ExitOK, "%v: %s", args, &out)
 		return out.String()
 	}
-	for _, args := range [][]string{
+	for _, args := range sampling.Subset(t, 1, [][]string{
 		{"-f", three, "--replace", first.ID.String()},
 		{"-f", three, "--from", five, "--lose", first.Region + "@4", "--outage-duration=20s"},
 		{"-f", three, "--from", three, "--every-loss", "--outage-duration=20s"},
-	} {
+	}) {
 		words := strings.Join(strings.Fields(rehearse(args...)), " ")
 		assert.Check(t, strings.Count(words, assumptions[1]) == 1, "%v: %s", args, words)
 	}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/regions"
 )
 
@@ -96,12 +97,12 @@ func TestEveryYAMLFileInEveryEncoding(t *testing.T) {
 	for file := range validInputFiles(t) {
 		want, code := runWithFiles(t, validInputFiles(t), commandThatReadsFile(file))
 		assert.Equal(t, code, 0, want)
-		for name, e := range map[string]encoding.Encoding{
+		for name, e := range sampling.Map(t, 2, map[string]encoding.Encoding{
 			"UTF-8 with BOM":       unicode.UTF8BOM,
 			"UTF-16LE":             unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 			"UTF-16BE without BOM": unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
 			"UTF-32LE":             utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
-		} {
+		}) {
 			t.Run(file+" in "+name, func(t *testing.T) {
 				files := validInputFiles(t)
 				var err error

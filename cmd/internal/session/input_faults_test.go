@@ -11,6 +11,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/internal/yamlalias"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/fleet"
@@ -206,11 +207,11 @@ func TestSimulatedVersionChangesAgreeForEveryImageReference(t *testing.T) {
 	tagged := func(version string) string { return ":v" + version }
 	pinned := func(version string) string { return ":" + version + "-fips" + digest(version) }
 	custom := func(version string) string { return ":build-" + version }
-	for _, db := range [][3]string{
+	for _, db := range sampling.Subset(t, 1, [][3]string{
 		{topologyWithPatches("etcd"), "3.6.16", "3.7.3"},
 		{withSingleCluster(topologyWithPatches("cockroachdb")), "25.4.1", "26.2.0"},
 		{storeTopology, "1.2.0", "1.3.0"},
-	} {
+	}) {
 		build := func(reference string) *Deployment {
 			return mustBuildDeployment(t, strings.Replace(db[0], tagged(db[1]), reference, 1), storeFiles()...)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
@@ -43,7 +44,7 @@ func assertRefusals(t *testing.T, plan *planner.Plan, codes ...string) {
 
 func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 	const mount = firstContainerPath + "/volumeMounts/0"
-	for profile, cases := range map[string]map[string][]string{
+	for profile, cases := range sampling.Map(t, 1, map[string]map[string][]string{
 		"cockroachdb": {
 			jsonPatchAdd(mount+"/subPath", "data"):                         {codeDataMoved},
 			jsonPatchAdd(mount+"/subPathExpr", "$(POD_NAME)"):              {codeDataMoved},
@@ -62,7 +63,7 @@ func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 			jsonPatchAdd(mount+"/mountPath", "/var/lib/etcd/data") + jsonPatchAdd(mount+"/subPath",
 				"data"): nil,
 		},
-	} {
+	}) {
 		clusters := simulateDeployed(t, mustBuildDeployment(t, topologyWithPatches(profile)))
 		for patch, codes := range cases {
 			t.Run(patch, func(t *testing.T) {
@@ -94,11 +95,11 @@ func TestExistingManifestFaultDoesNotBlockOperations(t *testing.T) {
 	assertRefusals(t, planner.BuildRestart(clusters.Observe(deployed.OfflinePlanInput()), planner.Restart{}))
 	assertRefusals(t, plan(topologyWithPatches("cockroachdb", append(faults, addArgPatch("--store=/mnt/three"))...)),
 		regions.CodeDataNotOnPVC)
-	for _, change := range [][2]string{
+	for _, change := range sampling.Subset(t, 2, [][2]string{
 		{"v25.4.1", "v25.4.2"},
 		{"replicas: 3", "replicas: 4"},
 		{"regions: [", "regions: [{name: d, clusters: [{name: four, replicas: 3, zones: [d1, d2, d3]}]}, "},
-	} {
+	}) {
 		changed := plan(strings.Replace(topology, change[0], change[1], 1))
 		assertRefusals(t, changed)
 		assert.Assert(t, !changed.Empty())

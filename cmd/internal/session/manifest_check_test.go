@@ -318,7 +318,7 @@ func TestExamplesAndReleasedTopologiesHaveNoManifestWarnings(t *testing.T) {
 	profiles, _ := filepath.Glob("../../../docs/examples/profiles/*/topology.yaml")
 	released, _ := filepath.Glob("../cli/testdata/released/*.yaml")
 	assert.Assert(t, len(examples) > 0 && len(profiles) > 0 && len(released) > 0)
-	for _, file := range slices.Concat(examples, profiles, released) {
+	for _, file := range sampling.Subset(t, 4, slices.Concat(examples, profiles, released)) {
 		d, err := (&Session{File: filepath.Join(copyOutOfWorkTree(t, filepath.Dir(file)), filepath.Base(file))}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
 		assert.Check(t, len(d.findings) == 0, "%s: %v", file, d.findings)

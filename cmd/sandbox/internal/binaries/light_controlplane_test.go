@@ -9,6 +9,9 @@ import (
 )
 
 func TestLightControlPlaneHasRequiredControllersAndFewerPackages(t *testing.T) {
+	if os.Getenv("QUORATE_SAMPLE") != "wide" {
+		t.Skip("this downloads the source of Kubernetes: run `make test-wide`")
+	}
 	const pkg = "quorate.dev/quorate/cmd/sandbox/controlplane"
 	// Go's test cache does not see the files that `go list` reads. Listing a directory makes the result depend on all its entries.
 	for _, dir := range []string{"../../controlplane", "../../controlplane/light"} {
