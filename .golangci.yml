@@ -64,6 +64,8 @@ linters:
           alias: metav1
         - pkg: k8s.io/apimachinery/pkg/api/errors
           alias: apierrors
+    modernize:
+      disable: [fmtappendf, slicesbackward, stringsbuilder] # their rewrites are no clearer
     nolintlint:
       require-explanation: true
       require-specific: true

@@ -130,13 +130,13 @@ func TestDeleteCapExemptsRemovedClusters(t *testing.T) {
 	full.Spec.Regions[0].Clusters[0].Replicas, empty.Spec.Regions[0].Clusters[0].Replicas = 6, 0
 	rest := slices.DeleteFunc(allPods(), func(e dns.Endpoint) bool { return e.Replica.Cluster == "use1" })
 	ports := []dns.Port{sqlPort, {Name: "http", Number: 8080}}
-	w, pods := dns.DesiredZone{}, rest
+	pods := rest
 	var retired []regions.ReplicaID
 	for i := range 6 {
 		retired = append(retired, replicaID("use1", i))
 		pods = append(pods, podEndpoint("use1", i, "a", fmt.Sprintf("10.1.0.%d", i+1)))
 	}
-	w = dns.NewDesiredZone(full, nil, pods, nil, ports...)
+	w := dns.NewDesiredZone(full, nil, pods, nil, ports...)
 	zone := mustApplyPlan(t, nil, mustReconcile(t, w, nil, dns.Options{}))
 	w = dns.NewDesiredZone(empty, nil, rest, nil, ports...)
 	if _, err := dns.Reconcile(w, dns.Snapshot{Sets: zone}, dns.Options{}); err == nil {

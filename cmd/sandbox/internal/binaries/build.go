@@ -41,7 +41,24 @@ func EnsureLightControlPlane(ctx context.Context, cache string, sources fs.FS, p
 	return lightControlPlaneRecipe().ensureBuilt(ctx, cache, sources, progressOut)
 }
 
-// EnsureKustomize returns a set with kustomize and the binaries of base, a result of [Selector.SelectWithNodes].
+// EnsureStorageEtcd returns the binaries of base, a result of [Selector.SelectWithNodes], with a compiled etcd. conda-forge's etcd 3.4.16
+// sends no progress notifications, so the API server cannot start a watch at the most recent revision while other resources change.
+func EnsureStorageEtcd(ctx context.Context, base Set, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
+	version := EtcdVersions()[0]
+	return buildRecipe{
+		name: "storage", description: "etcd for the API servers", typicalDuration: "about 2 minutes",
+		sources: moduleFiles(etcdModuleName(version)), versions: []string{filepath.Base(base.Dir)},
+		steps: func(out string) []buildStep { return etcdBuildSteps(out, version)[:1] },
+		postBuild: func(out string) error {
+			if err := os.Rename(filepath.Join(out, "etcd-"+version, "etcd"), filepath.Join(out, "etcd")); err != nil {
+				return fmt.Errorf("move etcd next to the downloaded binaries: %w", err)
+			}
+			return errors.Join(os.Remove(filepath.Join(out, "etcd-"+version)), symlinkBaseBinaries(base, out))
+		},
+	}.ensureBuilt(ctx, cache, sources, progressOut)
+}
+
+// EnsureKustomize returns a set with kustomize and the binaries of base, a result of [EnsureStorageEtcd].
 func EnsureKustomize(ctx context.Context, base Set, cache string, progressOut io.Writer) (Set, error) {
 	return buildRecipe{
 		name: "kustomize", description: "kustomize", typicalDuration: "half a minute",
@@ -53,7 +70,7 @@ func EnsureKustomize(ctx context.Context, base Set, cache string, progressOut io
 
 // ContainersRuntime selects a variant of the containers runtime.
 type ContainersRuntime struct {
-	Kubernetes Set  // a result of [Ensure] or [Selector.SelectWithNodes]
+	Kubernetes Set  // a result of [Ensure] or [EnsureStorageEtcd]
 	Light      bool // omit kube-router, and all etcd images but the first
 }
 

@@ -181,7 +181,7 @@ func sourcePathInBuildDir(name string) string {
 	return dir + strings.TrimSuffix(file, extension) + "/go" + extension
 }
 
-// symlinkBaseBinaries links every binary of base into out, so that one directory contains all binaries.
+// symlinkBaseBinaries links every binary of base into out, so that one directory contains all binaries. Those in out take precedence.
 func symlinkBaseBinaries(base Set, out string) error {
 	entries, err := os.ReadDir(base.Dir)
 	if err != nil {
@@ -189,7 +189,7 @@ func symlinkBaseBinaries(base Set, out string) error {
 	}
 	for _, entry := range entries {
 		target := filepath.Join("..", filepath.Base(base.Dir), entry.Name())
-		if err := os.Symlink(target, filepath.Join(out, entry.Name())); err != nil {
+		if err := os.Symlink(target, filepath.Join(out, entry.Name())); err != nil && !os.IsExist(err) {
 			return fmt.Errorf("link a control plane binary: %w", err)
 		}
 	}

@@ -196,6 +196,23 @@ func TestContainersRuntimeUsesDownloadedKubernetes(t *testing.T) {
 	assert.Equal(t, ensure(true), full)
 }
 
+func TestCompiledEtcdReplacesDownloadedOne(t *testing.T) {
+	s := newSelector(t, newInstaller(t, ""))
+	downloaded, err := s.SelectWithNodes(t.Context())
+	assert.NilError(t, err)
+	installFakeGoCommand(t, false)
+	set, err := EnsureStorageEtcd(t.Context(), downloaded.Set, s.Cache, s.Sources, t.Output())
+	assert.NilError(t, err)
+	set, err = EnsureKustomize(t.Context(), set, s.Cache, t.Output())
+	assert.NilError(t, err)
+	for _, name := range append(multiCallComponentNames(), "kustomize") {
+		path, err := filepath.EvalSymlinks(set.Path(name))
+		assert.NilError(t, err)
+		isDownloaded := filepath.Base(filepath.Dir(path)) == filepath.Base(downloaded.Dir)
+		assert.Check(t, isDownloaded == (name != "etcd" && name != "kustomize"), path)
+	}
+}
+
 func TestUnusableNodeComponentsSelectSourceBuild(t *testing.T) {
 	for name, installers := range map[string][]string{
 		"no installer":   nil,

@@ -149,6 +149,7 @@ func (a *app) buildBinaries(ctx context.Context, wanted *state.Spec) (set binari
 	hasContainers := wanted.Runtime == state.RuntimeContainers
 	switch {
 	case wanted.PrebuiltVersion != "":
+		set, err = binaries.EnsureStorageEtcd(ctx, set, a.paths.Cache, a.sources, a.stderr)
 	case wanted.LightControlPlane && !hasContainers:
 		set, err = binaries.EnsureLightControlPlane(ctx, a.paths.Cache, a.sources, a.stderr)
 	default:
