@@ -147,7 +147,7 @@ func TestRunDefersStagesWithoutCountingThem(t *testing.T) {
 		runsLock, runsWide bool
 		code               int
 	}{
-		"CI_BUDGET=100000": {true, true, 0}, "CI_BUDGET=600": {true, false, 0}, "CI_BUDGET=0": {false, false, 0},
+		"CI_BUDGET=100000": {true, true, 0}, "CI_BUDGET=800": {true, false, 0}, "CI_BUDGET=0": {false, false, 0},
 		"FAIL=lint": {false, false, 1}, "FAIL=gate/lock": {true, true, 1},
 	} {
 		output, code, targets := c.run(env + " CI_BASE=HEAD CI_ROTATION=0 .ci/run")
