@@ -11,7 +11,6 @@ import (
 	"gotest.tools/v3/assert"
 	"gotest.tools/v3/golden"
 
-	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/regions"
@@ -102,7 +101,7 @@ func TestRenderPatchesAndComponentsGolden(t *testing.T) {
 func TestProtectedFieldChangesAreRejected(t *testing.T) {
 	const pod, container = "/spec/template/spec", "/spec/template/spec/containers/0"
 	var output strings.Builder
-	for _, test := range sampling.Subset(t, 4, []struct{ topology, cluster, kind, operation string }{
+	for _, test := range []struct{ topology, cluster, kind, operation string }{
 		{"three", "use1", "StatefulSet", "{op: replace, path: " + container + "/args, value: [--cache=35%]}"},
 		{"three", "use1", "StatefulSet", "{op: add, path: " + container + "/args/-, value: '--locality=region=moon'}"},
 		{"three", "use1", "StatefulSet", "{op: add, path: " + container + "/args/-, value: --advertise-port=1}"},
@@ -115,7 +114,7 @@ func TestProtectedFieldChangesAreRejected(t *testing.T) {
 		{"three", "use1", "StatefulSet", "{op: replace, path: /spec/volumeClaimTemplates/0/metadata/name, value: data}"},
 		{"three", "use1", "Service", "{op: replace, path: /spec/ports/0/port, value: 1}"},
 		{"perzone", "", "StatefulSet", "{op: replace, path: " + pod + "/affinity, value: {}}"},
-	}) {
+	} {
 		top := mustParseTopology(t, test.topology)
 		c := top.Spec.Regions[0].Clusters[0]
 		before := buildOverlayObjects(t, mustRender(t, top), c.Name)

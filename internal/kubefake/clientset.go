@@ -7,14 +7,20 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/applyconfigurations"
+	"k8s.io/client-go/discovery"
+	apidiscoveryfake "k8s.io/client-go/discovery/fake"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/scheme"
+	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
+	appsfake "k8s.io/client-go/kubernetes/typed/apps/v1/fake"
 	coordinationclient "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	coordinationfake "k8s.io/client-go/kubernetes/typed/coordination/v1/fake"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 	corefake "k8s.io/client-go/kubernetes/typed/core/v1/fake"
 	discoveryclient "k8s.io/client-go/kubernetes/typed/discovery/v1"
 	discoveryfake "k8s.io/client-go/kubernetes/typed/discovery/v1/fake"
+	storageclient "k8s.io/client-go/kubernetes/typed/storage/v1"
+	storagefake "k8s.io/client-go/kubernetes/typed/storage/v1/fake"
 	"k8s.io/client-go/testing"
 )
 
@@ -53,6 +59,11 @@ func (c *Clientset) Tracker() testing.ObjectTracker { return c.tracker }
 // IsWatchListSemanticsUnSupported makes reflectors list before they watch, because the tracker sends no initial events.
 func (c *Clientset) IsWatchListSemanticsUnSupported() bool { return true }
 
+// Discovery implements [kubernetes.Interface].
+func (c *Clientset) Discovery() discovery.DiscoveryInterfaces {
+	return &apidiscoveryfake.FakeDiscovery{Fake: &c.Fake}
+}
+
 // CoordinationV1 implements [kubernetes.Interface].
 func (c *Clientset) CoordinationV1() coordinationclient.CoordinationV1Interface {
 	return &coordinationfake.FakeCoordinationV1{Fake: &c.Fake}
@@ -66,4 +77,14 @@ func (c *Clientset) CoreV1() coreclient.CoreV1Interface {
 // DiscoveryV1 implements [kubernetes.Interface].
 func (c *Clientset) DiscoveryV1() discoveryclient.DiscoveryV1Interface {
 	return &discoveryfake.FakeDiscoveryV1{Fake: &c.Fake}
+}
+
+// StorageV1 implements [kubernetes.Interface].
+func (c *Clientset) StorageV1() storageclient.StorageV1Interface {
+	return &storagefake.FakeStorageV1{Fake: &c.Fake}
+}
+
+// AppsV1 implements [kubernetes.Interface].
+func (c *Clientset) AppsV1() appsclient.AppsV1Interface {
+	return &appsfake.FakeAppsV1{Fake: &c.Fake}
 }

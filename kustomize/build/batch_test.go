@@ -54,7 +54,8 @@ func assertAllMatchesBuild(t rapid.TB, files map[string][]byte, dirs []string) {
 }
 
 func TestAllMatchesIndividualBuilds(t *testing.T) {
-	for _, name := range sampling.Subset(t, 2, []string{"one", "three", "five", "members", "streams", "inside", "perzone", "perzone-members"}) {
+	names := []string{"one", "three", "five", "members", "streams", "inside", "perzone", "perzone-members"}
+	for _, name := range sampling.Subset(t, 2, names) {
 		r := renderTestdata(t, name)
 		assertAllMatchesBuild(t, r.Files, overlayDirs(r))
 	}

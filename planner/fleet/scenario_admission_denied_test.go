@@ -21,7 +21,8 @@ func (f *testSimulator) denyAfterPlanning(rule admissionRule) (allow func()) {
 func TestHintWorksAfterDeniedPVRetention(t *testing.T) {
 	t.Parallel()
 	w := fiveNodeCockroach()
-	for _, rule := range sampling.Subset(t, 1, []admissionRule{{"east", "patch", "persistentvolumes"}, {"east", "delete", "persistentvolumeclaims"}}) {
+	rules := []admissionRule{{"east", "patch", "persistentvolumes"}, {"east", "delete", "persistentvolumeclaims"}}
+	for _, rule := range sampling.Subset(t, 1, rules) {
 		t.Run("scale-down/"+rule.verb, func(t *testing.T) {
 			t.Parallel()
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {

@@ -265,7 +265,8 @@ func (f *testSimulator) hangReplicas(replicas ...string) {
 func TestRestartHungReplicasFirst(t *testing.T) {
 	t.Parallel()
 	majority := []string{"west/bank-0", "west/bank-1", "west/bank-2", "east/bank-0", "east/bank-1", "north/bank-0"}
-	for _, hang := range sampling.Subset(t, 2, [][]string{{"west/bank-1"}, {"west/bank-1", "west/bank-2"}, {"west/bank-1", "east/bank-1"}, majority}) {
+	hangs := [][]string{{"west/bank-1"}, {"west/bank-1", "west/bank-2"}, {"west/bank-1", "east/bank-1"}, majority}
+	for _, hang := range sampling.Subset(t, 2, hangs) {
 		t.Run(fmt.Sprint(len(hang), hang[len(hang)-1]), func(t *testing.T) {
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {
 				w := installCockroach(f)

@@ -21,7 +21,8 @@ import (
 
 func TestElectHasOneLeaderAndFailsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := newClusterFromConnection(&connection{name: "one", clientset: kubefake.NewClientset(), log: slog.New(slog.DiscardHandler)})
+		client := kubefake.NewClientset()
+		cluster := newClusterFromConnection(&connection{name: "one", clientset: client, log: slog.New(slog.DiscardHandler)})
 		var a, b atomic.Bool // whether each candidate is the leader
 		var notifications sync.Map
 		run := func(holder string, leads *atomic.Bool) (stop func()) {

@@ -168,7 +168,7 @@ func restrictedLibraries() []restrictedLibrary {
 		{
 			"k8s.io/client-go", []string{
 				"regions/kube", "dns/*", "cmd/internal/cli", "cmd/internal/session", "cmd/internal/dnsservers", "cmd/internal/e2e/...",
-				"cmd/devtools/bench", "cmd/internal/podlogs",
+				"cmd/devtools/bench", "cmd/internal/podlogs", "internal/kubefake",
 			}, "only adapters talk to clusters",
 		},
 		{

@@ -121,7 +121,7 @@ func (a *app) ensureBinaries(ctx context.Context, wanted *state.Spec) (binaries.
 	}
 	if wanted.PrebuiltVersion != "" { // --binaries, or an existing sandbox, whose version must not change
 		if _, err := os.Stat(wanted.BinariesDir); err != nil {
-			return binaries.Set{}, fmt.Errorf("find the binaries of sandbox %s: %w; remove it with `sandbox down --name %[1]s`", a.name, err)
+			return binaries.Set{}, fmt.Errorf("find the sandbox's binaries: %w; remove it with `sandbox down --name %s`", err, a.name)
 		}
 		return binaries.Set{Dir: wanted.BinariesDir}, nil
 	}
