@@ -204,10 +204,10 @@ test-browser: ## check HTML reports for layout and accessibility at phone and de
 test-containers: ## run the tests that need real nodes and containers, in isolated namespaces (Linux, root)
 	@.ci/test-containers containers -timeout 45m
 
-# Every end-to-end test uses the sandbox, so CI omits these tests. Run them after you change cmd/sandbox.
+# Every end-to-end test uses the sandbox, so `.ci/run --full` omits these tests. A change to cmd/sandbox selects them in .ci/run.
 test-sandbox: ## test the sandbox's own lifecycle, crash recovery and cleanup (Linux, root)
 	@. .ci/lib.sh; .ci/packages containers || skip_stage 'sandbox tests: missing dependencies'; \
-	make --no-print-directory container-binaries; cd cmd/sandbox; \
+	make --no-print-directory container-binaries QUORATE_KUBERNETES=newest; cd cmd/sandbox; \
 	QUORATE_SANDBOX_IT=1 QUORATE_CONTAINERS=1 go_test 'sandbox all' -count 1 -timeout $(SOAK_TIMEOUT) -run '^Test(Sandbox|Containers)Lifecycle' .
 
 test-cgroup-v2: needs-runc build-sandbox ## run the containers sandbox in a QEMU virtual machine that has only cgroup v2 (Debian, root)

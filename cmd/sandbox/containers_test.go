@@ -54,12 +54,12 @@ spec:
 
 // TestContainersLifecycle runs a sandbox with real nodes from up to down, and verifies that the machine is unchanged afterwards.
 func TestContainersLifecycle(t *testing.T) {
-	b := newSandboxTestbed(t, envContainers, "--containers")
+	b := newSandboxTestbed(t, envContainers, "--containers", "--kubernetes=newest") // the test expects zone labels on pods
 	tags := []string{b.sandboxTag("it"), b.sandboxTag("other")}
 	b.runSandbox("preflight") // The kernel loads modules on demand, and they add sysctls.
 	before := snapshotMachine(t, tags...)
 	b.runSandbox("up", "--runtime", "containers", "--nodes", "2", "--cluster", "use1=us-east1:us-east1-b,us-east1-c", "--cluster",
-		"euw1=europe-west1:europe-west1-b")
+		"euw1=europe-west1:europe-west1-b", "--kubernetes=newest")
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T, *sandboxTestbed)

@@ -10,6 +10,7 @@ spec:
   identity: enabled
   tls: {mode: builtin}
   survive: {failure: region, whileUpdating: none}   # a restart leaves two of three voters, the minimum for quorum
+  locality: {zone: none}                  # each sandbox cluster has a single node
   dns:
     zone: events.db.example.com
     ttl: 5s

@@ -9,6 +9,7 @@ spec:
   image: quorate.test/zookeeper:debian    # in production, zookeeper:VERSION
   identity: enabled
   survive: {failure: region, whileUpdating: none}   # a restart leaves two of three voters, the minimum for quorum
+  locality: {zone: none}                  # each sandbox cluster has a single node
   dns:
     zone: zk.db.example.com
     ttl: 5s
