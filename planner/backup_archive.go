@@ -35,6 +35,23 @@ func takeFirstBackup(ps *planState, b *planBuilder) {
 	}
 }
 
+func archiveGapEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind { return ps.archiveEvidence() }
+
+// refuseArchiveGap keeps the primary where it is unless archiving works. Another primary cannot archive the log that this one still holds.
+func refuseArchiveGap(ps *planState, b *planBuilder, _ []Step) {
+	primary, status := ps.Archive.Primary(""), ps.Evidence[evidence.Archive].Status
+	message := "cannot determine whether archiving works"
+	switch {
+	case len(ps.archiveEvidence()) == 0, status != evidence.Known && status != evidence.Failed, primary != nil && !primary.Failing:
+		return
+	case primary != nil:
+		message = "archiving fails in " + primary.Replica.String()
+	}
+	b.addRefusal(Refusal{
+		Code: checkArchiveGap, Message: message + ", so another primary could leave a gap in the archive", Hint: "repair archiving first",
+	})
+}
+
 // noteArchiveGap only warns, because no commit is lost, and a restart may be what repairs archiving.
 func noteArchiveGap(ps *planState, b *planBuilder) {
 	if ps.Evidence[evidence.Archive].Status == evidence.NotQueried {
@@ -60,10 +77,9 @@ func (ps *planState) mayMovePrimary(s Step, primary *archive.Report) bool {
 	case s.Traits().News == regions.ChangeLeader:
 		return true
 	case primary == nil:
-		return len(s.Disrupts) > 0 || s.ID == preferredLeaderStep
+		return len(s.Disrupts) > 0
 	default:
-		return slices.Contains(s.Disrupts, primary.Replica) ||
-			s.ID == preferredLeaderStep && ps.Topology.Spec.PreferredLeaderRegions[0] != ps.Topology.RegionOf(primary.Replica.Cluster)
+		return slices.Contains(s.Disrupts, primary.Replica)
 	}
 }
 

@@ -66,6 +66,7 @@ func distributeCertificatesAfterRestart(ps *planState, b *planBuilder) {
 // needsRestartToTrust reports whether some replicas must restart to trust the CAs of the new certificates.
 func (i certManagerState) needsRestartToTrust(changed bool) bool {
 	return i.Profile.Certificates.TrustedAtStart && !NoReplicaUsesTLS(i.Topology, i.clusterStates) &&
+		!certificates.HaveExpired(i.clusterStates, i.Now) && // otherwise no replica is healthy before it has the new certificates
 		(changed || slices.ContainsFunc(i.clusterStates,
 			func(s regions.ClusterState) bool { return len(replicasWithStaleTrust(i.Topology, s)) > 0 }))
 }
@@ -137,8 +138,9 @@ func triggersReissue(f FieldChange) bool {
 // cluster. The certificates can be distributed once it is empty.
 func DistributionBlockers(t *regions.Topology, cluster string, states []regions.ClusterState, now time.Time) []string {
 	offered := certificates.ExternallyIssued(t, cluster, states)
-	if offered == nil || NoReplicaUsesTLS(t, states) {
-		return nil
+	own := findClusterState(states, cluster)
+	if offered == nil || NoReplicaUsesTLS(t, states) || own != nil && certificates.HaveExpired([]regions.ClusterState{*own}, now) {
+		return nil // the replicas reject an expired certificate anyway
 	}
 	var out []string
 	for _, s := range states {

@@ -24,10 +24,11 @@ const (
 	effectRecreatesStatefulSet                     // deletes a StatefulSet whose pods keep running
 	effectDeletesObjects                           // deletes objects
 	effectReleasesPartition                        // lets the StatefulSet controller restart pods, or ends that
+	effectRemovesPartition                         // switches a StatefulSet to OnDelete for a moment
 	effectNeedsBackup                              // rollout.requireBackup applies
 	effectBeginsRecovery                           // starts to continue without lost clusters, or to replace all data
 	effectCleansUp                                 // cleans up a tombstoned cluster, or drops its tombstone
-	effectMovesLeader                              // transfers leadership at the user's request
+	effectMovesLeader                              // transfers leadership, and does nothing else
 	everyPlan                                      // matches every step, and a plan without steps
 )
 
@@ -51,11 +52,12 @@ func effectsOf(s Step, t Traits) effects {
 		{effectAppliesTopology, t.Overlay},
 		{effectResizesVolume, t.Resizes},
 		{effectRecreatesStatefulSet, t.Orphans},
+		{effectRemovesPartition, p.OutOfOrder},
 		{effectDeletesObjects, t.DeletesObjects},
 		{effectReleasesPartition, p.Release || p.TakeBack},
 		{effectNeedsBackup, t.Backup},
 		{effectBeginsRecovery, p.Phase == regions.RestoreSwitching},
-		{effectMovesLeader, t.News == regions.ChangeLeader},
+		{effectMovesLeader, s.Kind == KindSwitchover},
 		{effectCleansUp, p.isCleanUp()},
 	} {
 		if e.has {
@@ -93,8 +95,11 @@ func (p *Plan) stepToCheck(s Step) Step {
 // restoresService reports whether the database may need the step in order to answer queries, or whether the step finishes a change that
 // cannot be abandoned. Unknown evidence never defers such a step.
 func (ps *planState) restoresService(s Step) bool {
-	startsMissing := s.Traits().BringsBack || s.Payload.Missing || s.Payload.Together && s.Traits().Replicas == EffectAdds
-	return ps.restoring || startsMissing || len(s.Payload.Leavers) > 0 || ps.finishesMembershipChange(s) || ps.repairsDownReplicas(s)
+	t := s.Traits()
+	startsMissing := t.BringsBack || s.Payload.Missing || s.Payload.Together && t.Replicas == EffectAdds
+	repairs := s.Payload.Repairs && ps.running == nil || ps.repairsDownReplicas(s) ||
+		t.News == regions.ChangeCertificates && ps.hasExpiredCertificates()
+	return ps.restoring || startsMissing || len(s.Payload.Leavers) > 0 || ps.finishesMembershipChange(s) || repairs
 }
 
 func (ps *planState) finishesMembershipChange(s Step) bool {

@@ -141,6 +141,27 @@ func checkSteps(ps *planState, b *planBuilder) {
 	}
 }
 
+// checkOptionalStep evaluates the checks of a step that the plan can do without. It returns why the step must be left out, or "".
+func (b *planBuilder) checkOptionalStep(ps *planState, s Step) string {
+	plan := *b.plan
+	plan.Refusals, plan.Notes, plan.Held = nil, nil, nil
+	trial := &planBuilder{plan: &plan, members: b.members, heldBack: map[string]DeferredStep{}}
+	for _, c := range applicableChecks(&plan, []Step{s}) {
+		if c.effects != everyPlan { // checkSteps has evaluated those
+			trial.evaluateCheck(ps, c.safetyCheck, c.steps)
+		}
+		if len(plan.Refusals) > 0 {
+			return plan.Refusals[0].Message
+		}
+		for _, u := range c.unknownResults(ps, &plan, s) {
+			if u.Status == evidence.Failed && !u.Assumed {
+				return u.String()
+			}
+		}
+	}
+	return ""
+}
+
 // evidenceFor returns what a check needs for a step. A database that does not exist yet has nothing to report.
 func (c safetyCheck) evidenceFor(ps *planState, p *Plan, s Step) []evidence.Kind {
 	if c.evidence == nil || ps.Offline {

@@ -50,7 +50,7 @@ func quorumEvidence(ps *planState, p *Plan, s Step) []evidence.Kind {
 }
 
 // refuseQuorumLoss refuses a step that would lose quorum. Unless it is a planned outage, it must also meet survive.whileUpdating.
-// Restarting a replica that is already down is always allowed, because that is how it is repaired.
+// The repair of a sick replica need not, and is left to refuseNeededReplicas.
 func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 	// If the membership change is refused, the goal would be evaluated for replicas that will never exist.
 	moot := slices.ContainsFunc(b.plan.Refusals, func(r Refusal) bool { return r.Code == codeMembersChanged })
@@ -64,8 +64,8 @@ func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 			continue
 		}
 		// The engine has its own test for a replica that is down: one that is only starting may be serving by the time it is deleted.
-		isRepair := areAllDown(at.members, s.Disrupts) && (b.running == nil || len(b.running.TakesDown) == 0)
-		if isRepair || at.members.Layout.Model == regions.ModelNone {
+		repairs := (s.Payload.Repairs || areAllDown(at.members, s.Disrupts)) && (b.running == nil || len(b.running.TakesDown) == 0)
+		if repairs || at.members.Layout.Model == regions.ModelNone {
 			continue
 		}
 		tolerance := at.members.FaultTolerance(s.Disrupts...)

@@ -45,7 +45,7 @@ func CompareWithApproved(approved, fresh *Plan, beforeFirstStep bool) CheckResul
 	changes := approved.describeDeferrals(fresh)
 	if beforeFirstStep {
 		changes = slices.Concat(changes, approved.describeOtherSteps(fresh), approved.describeOtherConfirmations(fresh),
-			approved.describeOtherTemplates(fresh))
+			lists.Map(approved.overwriteDrift(fresh), Drift.String))
 	}
 	if len(changes) > 0 {
 		result.Refusals = []Refusal{{
@@ -164,23 +164,6 @@ func describeOtherRecovery(was, now *Recovery, savesSnapshot bool) (out []string
 	}
 	if was.ReplacesData != now.ReplacesData || !was.Overwrites && now.Overwrites {
 		out = append(out, "the data to replace is no longer the same")
-	}
-	return out
-}
-
-// describeOtherTemplates lists the pod templates that the run would overwrite, although the approved plan showed other values.
-func (p *Plan) describeOtherTemplates(fresh *Plan) (out []string) {
-	approved := &SavedPlan{Plan: p}
-	for _, change := range fresh.Objects {
-		was := approved.findObjectChange(change.Cluster, change.Object)
-		if !change.Object.IsBuiltinKind("StatefulSet") || change.Action != ActionUpdate || was == nil || was.Action != ActionUpdate {
-			continue
-		}
-		for _, f := range change.Fields {
-			if text := describeFieldDrift(was, f); text != "" && isPathPrefix("spec.template", f.Path) {
-				out = append(out, change.Cluster+": "+change.Object.String()+" "+text)
-			}
-		}
 	}
 	return out
 }

@@ -16,12 +16,16 @@ type StepCheck struct {
 	Step Step
 	// TakesDown are the serving replicas that the step's next write takes down.
 	TakesDown []regions.ReplicaID
+	// Stops are the replicas that it stops, whatever their state.
+	Stops []regions.ReplicaID
+	// PassedHealthCheck is set if the database's health check has just passed.
+	PassedHealthCheck bool
 	// Unhealthy are other replicas that count as down although their pods are ready.
 	Unhealthy []regions.ReplicaID
 	// Departing are the replicas that the run removes.
 	Departing regions.DepartingReplicas
 	// RestoresService is set if the step repairs a replica that is down, or finishes a change that cannot be abandoned. It then needs no
-	// quorum, and no evidence from the database.
+	// healthy database, and no evidence from it except which replicas are needed.
 	RestoresService bool
 }
 
@@ -52,6 +56,8 @@ func (c StepCheck) checks() []checkedSteps {
 	step := c.Plan.stepToCheck(c.Step)
 	if len(c.TakesDown) > 0 {
 		step.Disrupts = c.TakesDown
+	} else if len(c.Stops) > 0 {
+		step.Disrupts = c.Stops
 	}
 	return lists.Filter(applicableChecks(c.Plan, []Step{step}), func(check checkedSteps) bool {
 		// An overlay starts no pod, and a plan may apply it in order to repair the database.
@@ -72,7 +78,8 @@ func (c StepCheck) Evidence(in Input) []evidence.Kind {
 		kinds = append(kinds, check.evidenceFor(ps, c.Plan, check.steps[0])...)
 	}
 	return lists.Filter(lists.SortedUnique(kinds), func(k evidence.Kind) bool {
-		isNeededAnyway := c.Plan.Recovery != nil || k == evidence.Members && c.Step.Payload.Replaces
+		isNeededAnyway := c.Plan.Recovery != nil || k == evidence.Members && c.Step.Payload.Replaces || k == evidence.Participation ||
+			k == evidence.Health
 		return !c.restoresService(ps) || !k.IsFromDatabase() || isNeededAnyway
 	})
 }
@@ -84,7 +91,7 @@ func (c StepCheck) restoresService(ps *planState) bool {
 // Evaluate returns the result of the step's checks. in must have the results of the queries that Evidence returned.
 func (c StepCheck) Evaluate(in Input) CheckResult {
 	ps, plan := c.planState(in), *c.Plan
-	plan.Refusals, plan.Notes, plan.Held = nil, nil, nil
+	plan.Refusals, plan.Notes, plan.Held, plan.Unknown = nil, nil, nil, nil
 	if plan.Recovery != nil {
 		plan.Recovery = new(*plan.Recovery)
 	}
@@ -97,11 +104,11 @@ func (c StepCheck) Evaluate(in Input) CheckResult {
 			// Every released role that may take a replica down includes pods/exec.
 			isMissing := u.Status == evidence.Failed || u.Status == evidence.Forbidden && u.Evidence.IsFromDatabase()
 			u.Assumed = isMissing && slices.Contains(c.Plan.AssumedSafe, u.Check)
-			u.Defers = isMissing && !u.Assumed && !c.restoresService(ps)
+			u.Defers = isMissing && !u.Assumed && !c.restoresService(ps) && !judgesItsEvidence(u.Check)
 			result.Unknown = append(result.Unknown, u)
 		}
 	}
-	result.Refusals = plan.Refusals
+	result.Refusals, result.Unknown = plan.Refusals, append(plan.Unknown, result.Unknown...)
 	return result
 }
 
@@ -117,6 +124,7 @@ func (c StepCheck) planState(in Input) *planState {
 		return newRecoveryState(in)
 	}
 	ps := newPlanState(in)
+	ps.running = &c
 	for _, p := range ps.allPools() {
 		if p.live != nil && !c.Step.Traits().AsTheyWere && !c.Step.Traits().Calm {
 			p.template = NewestTemplate(*p.live)

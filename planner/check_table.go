@@ -36,6 +36,10 @@ const (
 	checkStateKeys       = "state"
 	checkQuorum          = "quorum"
 	checkHealth          = "health"
+	checkNeededReplica   = "needed-replica"
+	checkLastCopy        = "last-copy"
+	checkBackup          = "backup"
+	checkArchiveGap      = "archive-gap"
 	checkVolumeExpansion = "volume-expansion"
 	checkUpgradeVersions = "upgrade-path"
 	checkDataVersion     = "data-version"
@@ -55,6 +59,7 @@ func safetyChecks() []safetyCheck {
 	destroy := exemption{isDestroy, "the user has confirmed by name that the whole database stops"}
 	recovery := exemption{isRecovery, "a restore or recovery stops all replicas, and must work without a quorum"}
 	cleanUp := exemption{isCleanUp, "a tombstoned cluster is no longer part of the database"}
+	removed := exemption{stopsRemovedMember, "another region has confirmed that the member is removed"}
 	volumesDelete := exemption{deletesRetainedVolumes, "no replica uses a retained volume, which the step verifies"}
 	replacesAllData := exemption{isRecovery, "a restore or recovery replaces all members, and starts them with the topology's template"}
 	return []safetyCheck{
@@ -127,7 +132,7 @@ func safetyChecks() []safetyCheck {
 			name: checkUserSecrets, effects: effectChangesTemplate, evaluate: ignoringSteps(checkUserCertificates, refuseMissingSecrets),
 			exemptions: []exemption{{isInstallation, "only an adopted database has Secrets that quorate does not manage"}},
 		},
-		{name: checkGitOpsSuspended, effects: effectRecreatesStatefulSet, evaluate: refuseReconciledStatefulSets},
+		{name: checkGitOpsSuspended, effects: effectRecreatesStatefulSet | effectRemovesPartition, evaluate: refuseReconciledStatefulSets},
 		{
 			name: checkQuorum, effects: effectTakesDown, beforeStep: true, evidence: quorumEvidence, evaluate: refuseQuorumLoss,
 			waitsOn: []string{codeBreaksGoal, codeOutage}, exemptions: []exemption{destroy, recovery, cleanUp},
@@ -138,8 +143,24 @@ func safetyChecks() []safetyCheck {
 		},
 		{
 			// The plan has health check steps, and the engine's guard repeats them. A plan is not refused, because health may return.
-			name: checkHealth, effects: effectTakesDown, exemptions: []exemption{
-				destroy, recovery, cleanUp, {stopsRemovedMember, "another region has confirmed that the member is removed"},
+			name: checkHealth, effects: effectTakesDown, evaluate: checkHealthEverywhere,
+			exemptions: []exemption{destroy, recovery, cleanUp, removed},
+		},
+		{
+			// A repair skips `quorum` and `health`, but not this check.
+			name: checkNeededReplica, effects: effectTakesDown | effectGivesUpVolume | effectRemovesMember, beforeStep: true,
+			evidence: neededReplicaEvidence, evaluate: refuseNeededReplicas, waitsOn: []string{checkNeededReplica},
+			exemptions: []exemption{
+				destroy, recovery, cleanUp, removed, {acceptsOutage, "the user has accepted an outage with --expect-unavailable"},
+				{isPlannedOutage, "an evacuation or a drill needs a healthy database, or finishes what the user has begun"},
+				{stopsNoReplica, "`survival-goal` covers the removal of a member that keeps running"},
+			},
+		},
+		{
+			name: checkLastCopy, effects: effectGivesUpVolume | effectRemovesMember, beforeStep: true, evidence: lastCopyEvidence,
+			evaluate: refuseLastCopies, exemptions: []exemption{
+				destroy, recovery, {isDeclaredLost, "the user has declared the volume lost"},
+				{keepsAllData, "the database has removed the member, and its volume is retained"},
 			},
 		},
 		{
@@ -192,14 +213,22 @@ func safetyChecks() []safetyCheck {
 			exemptions: []exemption{{isRecovery, "every PV is retained before a pod stops"}},
 		},
 		{
-			name: "backup", effects: effectNeedsBackup, evidence: backupEvidence, evaluate: ignoringSteps(refuseWithoutBackup),
+			name: checkBackup, effects: effectNeedsBackup, evidence: backupEvidence, evaluate: refuseWithoutBackup,
+			exemptions: []exemption{{isRepair, "the database may need the repair in order to take or report a backup"}},
+		},
+		{
+			name: checkArchiveGap, effects: effectMovesLeader, beforeStep: true, evidence: archiveGapEvidence, evaluate: refuseArchiveGap,
+			exemptions: []exemption{{
+				func(p *Plan, s Step) bool { return s.Payload.Asked || isRecovery(p, s) },
+				"the plan warns, because a switchover may be what repairs archiving, and a recovery ends with a backup",
+			}},
 		},
 		{
 			// The engine's guard repeats the rule (Plan.NodeWaitConditions) on the read that its write is based on.
 			name: "schedulability", effects: effectTakesDown, evaluate: ignoringSteps(checkSchedulability),
 		},
 		{
-			name: checkLostClusters, effects: effectBeginsRecovery, beforeStep: true, evidence: always(evidence.Reports),
+			name: checkLostClusters, effects: effectBeginsRecovery, beforeStep: true, evidence: lostClustersEvidence,
 			evaluate: refuseRecoveryWithQuorum, waitsOn: []string{codeQuorumUnknown}, exemptions: []exemption{{
 				func(p *Plan, _ Step) bool { return p.Recovery == nil || p.Recovery.Operation != OperationRecover },
 				"a restore or undo replaces data that the user has named, and fences every lost cluster that is reachable",
@@ -266,6 +295,7 @@ func isFailback(p *Plan, _ Step) bool             { return isRequest[failbackReq
 func isFinalize(p *Plan, _ Step) bool             { return isRequest[finalizeRequest](p) }
 func isReplace(p *Plan, s Step) bool              { return s.Payload.Replaces || isRequest[replaceRequest](p) }
 func acceptsOutage(_ *Plan, s Step) bool          { return s.Payload.AcceptsOutage }
+func isPlannedOutage(_ *Plan, s Step) bool        { return s.Traits().Calm }
 func removesLostMembers(_ *Plan, s Step) bool     { return len(s.Payload.Leavers) > 0 }
 func removesReplica(_ *Plan, s Step) bool         { return s.Traits().Removes || s.Traits().PreparesRemoval }
 func stopsRemovedMember(_ *Plan, s Step) bool     { return s.Traits().Removes }

@@ -17,17 +17,16 @@ import (
 func harmlessSteps() map[string]string {
 	reasons := map[string]string{}
 	for reason, kinds := range map[string][]Kind{
-		"it only reads or waits":               {KindVerifyDNS, KindCheckConnectivity, KindWait, KindHealthCheck, KindSoak, HookConfigured},
-		"no plan contains it":                  {KindDNS, KindApprove, KindHook},
-		"it only creates what is missing":      {KindNamespace, KindCreateLoadBalancers},
-		"it restarts no replica":               {KindCredentials, KindMemberList, KindPartition, HookReload, HookCertificates, HookSecret},
-		"it restores service":                  {KindHeal, KindCancelRemoval, HookRestored},
-		"it checks its target, and only warns": {KindSwitchover},
-		"it stops if a database exists":        {KindInit},
-		"no replica is reached through it":     {KindSwitchDNS, KindDeleteLoadBalancers},
-		"it works on copies or on the lock":    {KindStageVolumes, KindResetLock, HookCheckImage},
-		"its effects follow from its payload":  {KindRecordRestore},
-		"it has the checks of the next step":   {HookEvacuated},
+		"it only reads or waits":              {KindVerifyDNS, KindCheckConnectivity, KindWait, KindHealthCheck, KindSoak, HookConfigured},
+		"no plan contains it":                 {KindDNS, KindApprove, KindHook},
+		"it only creates what is missing":     {KindNamespace, KindCreateLoadBalancers},
+		"it restarts no replica":              {KindCredentials, KindMemberList, KindPartition, HookReload, HookCertificates, HookSecret},
+		"it restores service":                 {KindHeal, KindCancelRemoval, HookRestored},
+		"it stops if a database exists":       {KindInit},
+		"no replica is reached through it":    {KindSwitchDNS, KindDeleteLoadBalancers},
+		"it works on copies or on the lock":   {KindStageVolumes, KindResetLock, HookCheckImage},
+		"its effects follow from its payload": {KindRecordRestore},
+		"it has the checks of the next step":  {HookEvacuated},
 		"it only writes the state ConfigMap": {
 			HookClusterID, HookAcceptID, HookStartRollbackWindow, HookRebuilt, HookApproveProfile, HookScaleIn, HookRestart, HookRestarted,
 			HookOwner, HookLeaderRegions,
@@ -78,8 +77,9 @@ func TestChecksAreNamedAndExemptionsAreExplained(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, len(lists.SortedUnique(CheckNames())), len(CheckNames()))
 	for _, c := range safetyChecks() {
-		assert.Check(t, c.evaluate != nil || c.evidence != nil || c.name == checkHealth, "%s does nothing", c.name)
-		assert.Check(t, !slices.Contains(AssumableChecks(), c.name) || c.evidence != nil, "%s is never unknown", c.name)
+		assert.Check(t, c.evaluate != nil || c.evidence != nil, "%s does nothing", c.name)
+		hasEvidence := c.evidence != nil || c.name == checkHealth // its evidence orders the steps, so their request asks for it
+		assert.Check(t, !slices.Contains(AssumableChecks(), c.name) || hasEvidence, "%s is never unknown", c.name)
 		for _, e := range c.exemptions {
 			assert.Check(t, e.applies != nil && len(strings.Fields(e.reason)) > 3, "%s has an exemption without a reason", c.name)
 		}

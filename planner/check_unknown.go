@@ -27,6 +27,9 @@ type UnknownResult struct {
 
 // String names the check and the cause.
 func (u UnknownResult) String() string {
+	if u.isUndecided() {
+		return fmt.Sprintf("safety check %q cannot rule out a risk: %s", u.Check, regions.SafeLine(u.Cause))
+	}
 	const head, tail = 70, 110 // an error of exec quotes the whole command before it gives the cause
 	cause := []rune(u.Cause)
 	if len(cause) > head+tail {
@@ -35,8 +38,22 @@ func (u UnknownResult) String() string {
 	return fmt.Sprintf("safety check %q could not read %s (%s)", u.Check, u.Evidence.Description(), regions.SafeLine(string(cause)))
 }
 
+// isUndecided reports whether the queries ran, but their results do not decide the check (holdBackUndecided).
+func (u UnknownResult) isUndecided() bool {
+	return u.Evidence == evidence.Participation && u.Status == evidence.Failed
+}
+
+// judgesItsEvidence reports whether a check decides by itself what a failed query means, so that the failure alone defers no step.
+func judgesItsEvidence(check string) bool {
+	return slices.Contains([]string{checkNeededReplica, checkLastCopy, checkArchiveGap}, check)
+}
+
 // Hint returns the way forward.
 func (u UnknownResult) Hint() string {
+	if u.isUndecided() {
+		return "recover the other replicas first; `quorate status` shows how. If you accept that risk, re-run the command with " +
+			"--assume-safe " + u.Check
+	}
 	fix := "fix that cause and re-run the command"
 	switch {
 	case u.Evidence == evidence.StateKeys:
@@ -61,8 +78,8 @@ func UnobservedResult(cause string) CheckResult {
 // their queries fail, and have their own ways forward.
 func AssumableChecks() []string {
 	return []string{
-		"capacity", checkCorruptionAlarm, checkQuota, checkDataVersion, "destructive-flags", checkQuorum, "removal-dry-run",
-		checkSplitBrain, checkStateKeys, "survival-goal", "voter-placement",
+		checkBackup, "capacity", checkCorruptionAlarm, checkQuota, checkDataVersion, "destructive-flags", checkHealth, checkLastCopy,
+		checkNeededReplica, checkQuorum, "removal-dry-run", checkSplitBrain, checkStateKeys, "survival-goal", "voter-placement",
 	}
 }
 
@@ -113,6 +130,7 @@ func (c checkedSteps) holdBackUnknownSteps(ps *planState, b *planBuilder, repair
 	}
 	for _, s := range c.steps {
 		isLeftToEngine := len(repairs) > 0 && (isRepeated || repairs[s.ID] || s.Traits().Overlay)
+		isLeftToEngine = isLeftToEngine || judgesItsEvidence(c.name)
 		for _, u := range c.unknownResults(ps, b.plan, s) {
 			if u.Defers = u.Status == evidence.Failed && !u.Assumed && !isLeftToEngine; u.Defers {
 				b.holdBack(s, DeferredStep{Reason: u.String(), Until: u.Evidence.Description() + " can be read", Check: u.Check})
@@ -157,6 +175,8 @@ func (b *planBuilder) addUnknown(u UnknownResult) {
 
 func (u UnknownResult) describeForPlan() string {
 	switch {
+	case u.Defers && u.isUndecided():
+		return u.String() + ". The step is deferred. To run it, " + u.Hint()
 	case u.Defers:
 		return u.String() + ", so the steps that depend on it are deferred. To run them, " + u.Hint()
 	case u.Assumed:

@@ -2,10 +2,12 @@ package planner
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/regions"
 )
 
 // Backup describes the database's latest backup.
@@ -24,23 +26,35 @@ func NeedsBackup(in Input) bool {
 	return in.Topology.Spec.Rollout.MaxBackupAge() > 0 && !in.Backup.Waived && len(newPlanState(in).outdatedReplicas().update) > 0
 }
 
-// refuseWithoutBackup refuses updates if the latest backup is older than rollout.requireBackup allows. Repairs are still allowed.
-func refuseWithoutBackup(ps *planState, b *planBuilder) {
+// refuseWithoutBackup refuses the steps if the latest backup is older than rollout.requireBackup allows. If the plan also repairs replicas,
+// it only defers them.
+func refuseWithoutBackup(ps *planState, b *planBuilder, steps []Step) {
 	maxAge := ps.Topology.Spec.Rollout.MaxBackupAge()
-	if maxAge == 0 || ps.Backup.Waived || !b.plan.HasStep(func(t Traits) bool { return t.Backup }) {
+	if maxAge == 0 || ps.Backup.Waived || ps.Backup.Problem != "" && slices.Contains(ps.AssumeSafe, checkBackup) {
 		return
 	}
 	if !ps.Backup.Asked {
 		noteBackupNotChecked(ps.Backup, b)
 		return
 	}
-	if message, hint := describeMissingBackup(ps, maxAge); message != "" {
-		b.addRefusal(Refusal{
-			Code: "no-backup", Message: fmt.Sprintf("%s; rollout.requireBackup requires a backup from the last %s", message,
-				ps.Topology.Spec.Rollout.RequireBackup),
-			Hint: hint,
-		})
+	message, hint := describeMissingBackup(ps, maxAge)
+	if message == "" {
+		return
 	}
+	message += "; rollout.requireBackup requires a backup from the last " + ps.Topology.Spec.Rollout.RequireBackup
+	if ps.Backup.Problem != "" {
+		hint += ". If this change is what repairs the backups, re-run the command with --assume-safe " + checkBackup
+	} else if ps.Topology.Spec.Archive != nil {
+		hint += ". If backups fail until this change is applied, remove rollout.requireBackup for this run"
+	}
+	if !slices.ContainsFunc(b.plan.Steps, func(s Step) bool { return s.Payload.Repairs }) {
+		b.addRefusal(Refusal{Code: "no-backup", Message: message, Hint: hint})
+		return
+	}
+	for _, s := range steps {
+		b.holdBack(s, DeferredStep{Reason: regions.SafeLine(message), Until: "there is a recent backup", Check: checkBackup})
+	}
+	b.addNote("this run only repairs the sick replicas. For the deferred steps, " + hint)
 }
 
 // describeMissingBackup returns an empty message if the latest backup is at most maxAge old.

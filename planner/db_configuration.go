@@ -50,7 +50,9 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 		b.addNote("the database's configuration was not compared with the topology, because that runs a command in the replicas")
 	}
 	if len(reports.Loading()) > 0 {
-		b.chainStep(configureStep())
+		step := configureStep()
+		step.Payload.LowersRetention = slices.ContainsFunc(reports.Changes(), dbconfig.Change.LowersRetention)
+		b.chainStep(step)
 	}
 }
 
@@ -112,9 +114,11 @@ func restartForConfiguration(ps *planState, b *planBuilder) {
 }
 
 func configurationSettingChanges(ps *planState, _ Payload) []SettingChange {
-	return lists.Map(ps.Configuration.Changes(), func(c dbconfig.Change) SettingChange {
-		return SettingChange{
-			Name: regions.SafeValue(c.Name), Before: regions.SafeLine(c.Before), After: regions.SafeLine(c.After), Restart: c.Restart,
-		}
-	})
+	return lists.Map(ps.Configuration.Changes(), toSettingChange)
+}
+
+func toSettingChange(c dbconfig.Change) SettingChange {
+	return SettingChange{
+		Name: regions.SafeValue(c.Name), Before: regions.SafeLine(c.Before), After: regions.SafeLine(c.After), Restart: c.Restart,
+	}
 }

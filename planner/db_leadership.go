@@ -118,7 +118,7 @@ func (ps *planState) notesLeaderDeviation() bool {
 const preferredLeaderStep = "leader"
 
 // planPreferredLeader ends a plan with a move of the leader, if the plan starts replicas or changes spec.preferredLeaderRegions. It runs
-// after the safety checks, so that deferred steps do not count.
+// after the safety checks, so that deferred steps do not count, and skips the move unless its own checks pass.
 func planPreferredLeader(ps *planState, b *planBuilder) {
 	p, preferred := b.plan, ps.Topology.Spec.PreferredLeaderRegions
 	if len(p.Refusals)+len(b.blocked) > 0 || isRequest[Switchover](p) {
@@ -132,10 +132,16 @@ func planPreferredLeader(ps *planState, b *planBuilder) {
 		return
 	}
 	if len(preferred) > 0 {
-		b.insertBarrier(indexBeforeCompletion(p.Steps), Step{
+		step := Step{
 			ID: preferredLeaderStep, Kind: KindSwitchover, Summary: "Move the leader to " + strings.Join(preferred, ", or else "),
 			Why: "spec.preferredLeaderRegions; if the move fails, the run only warns",
-		})
+		}
+		if reason := b.checkOptionalStep(ps, step); reason != "" {
+			b.addNote("the leader is not moved to " + preferred[0] + ": " + reason + ". Once that is resolved, run `quorate switchover " +
+				preferred[0] + "`")
+			return // without the record, the next apply tries again
+		}
+		b.insertBarrier(indexBeforeCompletion(p.Steps), step)
 	}
 	if outdated {
 		b.insertBarrier(len(p.Steps), Step{

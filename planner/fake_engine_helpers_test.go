@@ -95,8 +95,13 @@ func (e fakeEngine) executeStep(s planner.Step) {
 		if p.Condition == planner.ConditionRolledOut && pool.current != pool.image {
 			e.Fatalf("step %s raises the partition of an unsettled StatefulSet (%s, %s)", s.ID, pool.current, pool.image)
 		}
+		if p.OutOfOrder { // OnDelete has no partition, and the step ends with a pinned one
+			pool.partition = 0
+			e.createPod(pool, *p.Ordinal, pool.pods[*p.Ordinal].incarnation+1)
+			p.Partition = &pool.replicas
+		}
 		pool.partition, pool.managers, pool.released = *p.Partition, []string{planner.RolloutManager}, p.Release
-		if p.Ordinal != nil && p.Condition == planner.ConditionRunning { // the engine deletes a crashing pod itself
+		if p.Ordinal != nil && !p.OutOfOrder && p.Condition == planner.ConditionRunning { // the engine deletes a crashing pod itself
 			if old := pool.pods[*p.Ordinal]; old == nil || !old.ready {
 				e.createPod(pool, *p.Ordinal, cmp.Or(old, &fakePod{}).incarnation+1)
 			}

@@ -89,6 +89,9 @@ func pinPartitionsBeforeApply(ps *planState, b *planBuilder, s *targetCluster, b
 		}
 	}
 	for _, p := range slices.Concat(rolling, others) {
+		if p.live != nil && p.live.Repairing {
+			before = restoreUpdateStrategy(b, p, before)
+		}
 		if p.live == nil || p.live.Partition >= p.live.Replicas || !p.templateChanged && !(ps.initialised && p.mayRestartAutomatically()) {
 			continue
 		}
@@ -104,6 +107,19 @@ func pinPartitionsBeforeApply(ps *planState, b *planBuilder, s *targetCluster, b
 		}, before)
 	}
 	return before
+}
+
+// restoreUpdateStrategy ends the OnDelete of an interrupted repair, unless a pod may have yet to be recreated.
+func restoreUpdateStrategy(b *planBuilder, p *pool, before string) string {
+	isBeingRecreated := func(ordinal int) bool { return replica{p, ordinal}.isBeingRecreated() }
+	if len(p.needsReplace)+len(p.joins) > 0 || slices.ContainsFunc(p.outdatedOrdinals(), isBeingRecreated) {
+		return before
+	}
+	return b.addStep(Step{
+		ID: p.cluster.name + "/hold/" + p.name, Kind: KindPartition, Cluster: p.cluster.name, Region: p.cluster.region,
+		Summary: fmt.Sprintf("Restore updateStrategy RollingUpdate and the pinned partition of StatefulSet %s/%s", p.cluster.name, p.name),
+		Why:     "an interrupted repair has switched it to OnDelete", Payload: Payload{Pool: p.name, Partition: new(p.live.Replicas)},
+	}, before)
 }
 
 // isStateConfigMapOutdated reports whether the apply would change the cluster's state ConfigMap.

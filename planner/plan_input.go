@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/participation"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -125,6 +126,10 @@ type Input struct {
 	Configuration dbconfig.Reports
 	// Archive has the replicas' status of the archive, and Survivors the positions of the replicas that remain in a recovery.
 	Archive, Survivors archive.Reports
+	// Health names the ready replicas that fail the health check, and Participation has the replicas' reports of their votes and
+	// acknowledgements, if they were queried.
+	Health        participation.Health
+	Participation []participation.Report
 	// SecretOutdatedIn are the clusters that lack the current values of the profile's generatedSecrets, if they were read.
 	SecretOutdatedIn []string
 	// QueriesSkippedIn are the clusters in which a query did not run, because they have not approved the directory profile.
@@ -134,6 +139,8 @@ type Input struct {
 	Evidence EvidenceLog
 	// AssumeSafe names the safety checks whose unknown results the user overrides (see AssumableChecks).
 	AssumeSafe []string
+	// ExpectsOutage lets the repair of a sick replica stop it although the database needs it.
+	ExpectsOutage bool
 	// Now is the time at which the clusters were observed.
 	Now time.Time
 	// ReplicasAt has, by cluster, the file:line at which the topology sets the replica count, for messages.

@@ -152,7 +152,14 @@ func updateStrategy(sts map[string]any) string {
 // RollingUpdate without a partition would restart pods immediately.
 func refuseOnDeleteStrategy(_ *planState, b *planBuilder, s *targetCluster) {
 	for _, p := range s.pools {
-		if p.live == nil || !p.live.OnDelete {
+		if p.live == nil || !p.live.OnDelete || p.live.Repairing && isApply(b.plan, Step{}) {
+			continue
+		}
+		if p.live.Repairing {
+			b.addRefusal(Refusal{
+				Code: "update-strategy", Cluster: s.name, Hint: "finish the repair first: quorate apply",
+				Message: fmt.Sprintf("%s: an interrupted repair has switched StatefulSet %s to updateStrategy OnDelete", s.name, p.name),
+			})
 			continue
 		}
 		b.addRefusal(Refusal{

@@ -81,8 +81,9 @@ func (Evacuation) evidence(ps *planState) []evidence.Kind {
 	return append(ps.toleranceEvidence(), ps.archiveEvidence()...)
 }
 
-func (Restart) evidence(ps *planState) []evidence.Kind {
-	return slices.Concat(ps.toleranceEvidence(), ps.generatedSecretEvidence(), ps.archiveEvidence())
+func (r Restart) evidence(ps *planState) []evidence.Kind {
+	restarted := lists.Filter(lists.FlatMap(ps.clusterStates, ExpectedReplicas), r.Includes)
+	return slices.Concat(ps.toleranceEvidence(), ps.generatedSecretEvidence(), ps.archiveEvidence(), ps.sicknessEvidence(restarted))
 }
 
 func (deleteVolumesRequest) evidence(*planState) []evidence.Kind {
@@ -132,6 +133,7 @@ func EvidenceForApply(in Input) []evidence.Kind {
 		onlyIf(DataVersionQuery(in) != nil, evidence.DataVersion), onlyIf(DataSizeQuery(in) != nil, evidence.DataSizes),
 		onlyIf(NeedsBackup(in), evidence.Backup), onlyIf(ps.notesLeaderDeviation(), evidence.Leadership),
 		onlyIf(ps.comparesConfiguration(), evidence.Configuration), ps.generatedSecretEvidence(), ps.archiveEvidence(),
+		ps.sicknessEvidence(ps.outdatedReplicaIDs()),
 	), func(k evidence.Kind) bool { return in.Evidence[k].Status == evidence.NotQueried })
 }
 

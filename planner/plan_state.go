@@ -16,6 +16,8 @@ type planState struct {
 	seeds         []regions.ReplicaID    // the replicas behind the seed DNS names
 	// initialised is set if a state ConfigMap or a ready replica shows that the database has data. The survival goal then applies.
 	initialised bool
+	// running is set if the engine checks a step.
+	running *StepCheck
 	// removedClusters are the clusters that are being removed. fullTopology includes all of them, even untouched ones.
 	removedClusters []removedCluster
 	fullTopology    *regions.Topology

@@ -3,24 +3,29 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
-// repairReplicas recovers every replica that is down before any healthy replica is restarted. It recreates stuck pods, starts missing
-// replicas, and waits for those that recover by themselves, which may depend on the others. Only then can the health check pass. If the
-// plan changes no replica, it does not wait.
+// repairReplicas recovers every replica that is down or sick before any healthy replica is restarted. It updates outdated ones, starts
+// missing ones, and waits for those that recover by themselves, which may depend on the others. Only then can the health check pass. If
+// the plan changes no replica, it does not wait.
 func repairReplicas(ps *planState, b *planBuilder) {
 	unverified := ps.unverifiedRun()
+	updateUnfinishedMembers(ps, b)
 	if deferUntilReplaced(ps, b); unverified == "" && !ps.planChangesReplicas() && len(b.blocked) == 0 {
 		return
 	}
 	due, restarted := ps.outdatedReplicas(), startMissingWithoutQuorum(ps, b)
 	due.stuck = b.repairableReplicas(due)
-	others := updateCrashingReplicas(b, due.stuck)
+	others := updateCrashingReplicas(ps, b, due.stuck)
+	crashing := len(due.stuck) - len(others) // the repairs that do not wait for readiness
 	for _, r := range others {
-		repairReplica(b, r)
+		soakBeforeRepair(ps, b, r.replica, slices.Index(due.stuck, r))
+		if !repairReplica(ps, b, r) {
+			crashing++
+		}
 	}
-	crashing := len(due.stuck) - len(others)
 	if restarted+crashing > 0 {
 		awaitQuorumRecovery(ps, b)
 	}
@@ -85,40 +90,72 @@ func (ps *planState) planChangesReplicas() bool {
 		})
 }
 
-// repairReplica does not wait for a health check, which cannot pass while a replica is down.
-func repairReplica(b *planBuilder, r stuckReplica) {
-	const harmless = "the replica is already down, so a restart does not reduce availability"
-	p, id := r.pool, r.id()
+// repairReplica does not wait for a health check, which cannot pass while a replica is sick. It reports whether the step waits for the
+// replica to become ready.
+func repairReplica(ps *planState, b *planBuilder, r stuckReplica) bool {
+	p, id, step := r.pool, r.id(), r.updateStep(ps)
 	switch {
 	case r.inPlace:
-		recreatePod(b, r.replica, "the replica is down; it restarts with its previous pod template")
-	case p.live.Parallel:
-		b.lowered[p] = true
-		b.chainDisruptionIfSafe(updateStep(r.replica, harmless))
-	default:
+		step = ps.asRepair(recreatePodStep(r.replica))
+		step.Why = "the replica is down; it restarts with its previous pod template"
+	case !r.outOfOrder && !p.live.Parallel && r.isStuck():
 		// With OrderedReady the controller never replaces an unready pod, so the plan lowers the partition to this ordinal and deletes
 		// the pod (kubernetes/kubernetes#67250).
-		partition := r.ordinal
-		b.lowered[p] = true
 		b.chainStep(Step{
 			ID: id.Cluster + "/lower/" + id.Pod(), Kind: KindPartition, Cluster: id.Cluster, Region: p.cluster.region,
 			Summary: "Lower the rolling-update partition so that " + id.String() + " gets the new pod template",
 			Why:     "the replica is down, and all replicas with higher ordinals are already updated",
-			Payload: Payload{Pool: p.name, Partition: &partition},
+			Payload: Payload{Pool: p.name, Partition: step.Payload.Partition, AcceptsOutage: ps.ExpectsOutage},
 		})
-		recreatePod(b, r.replica, harmless)
+		step = ps.asRepair(recreatePodStep(r.replica))
+	case !b.canBecomeReady(ps, step):
+		step.Payload.Condition = ConditionRunning
+	}
+	b.lowered[p] = b.lowered[p] || !r.inPlace
+	b.chainStep(b.withFaultTolerance(step))
+	if b.markRecovered(id); step.Payload.Condition != ConditionReady {
+		b.members.Down[id] = true
+	}
+	return step.Payload.Condition == ConditionReady
+}
+
+// updateUnfinishedMembers gives the new template to sick replicas that are joining or being replaced, since the old one may be why they
+// cannot finish. Under GitOps it needs --gitops-suspended, but the change can also be finished without it.
+func updateUnfinishedMembers(ps *planState, b *planBuilder) {
+	for _, p := range ps.allPools() {
+		for _, ordinal := range p.outdatedOrdinals() {
+			r := stuckReplica{replica: replica{p, ordinal}, outOfOrder: true}
+			switch isSick := replicas.IsStuck(p.live, p.findPod(ordinal)) || ps.isSick(r.id()); {
+			case !isSick, !r.needsMembershipChange(), p.pendingMembershipChange(ordinal) == nil, ordinal >= p.liveReplicas(),
+				VolumeAtRiskReason(p.cluster.state, r.id()) != "", !p.live.Parallel:
+			case p.gitOpsController() != "" && !ps.GitOpsSuspended:
+				b.addNote("if " + r.id().String() + " needs the new pod template in order to join the database, " + hintSuspendGitOps)
+			default:
+				step := r.updateStep(ps)
+				step.ID, step.Payload.Condition, b.lowered[p] = step.ID+"/early", "", true
+				b.chainStep(b.withFaultTolerance(step))
+			}
+		}
 	}
 }
 
-// recreatePod deletes the replica's pod, so that its controller recreates it.
-func recreatePod(b *planBuilder, r replica, why string) {
+func (r stuckReplica) updateStep(ps *planState) Step {
+	step := ps.asRepair(updateStep(r.replica, ""))
+	if step.Payload.OutOfOrder = r.outOfOrder; r.outOfOrder {
+		step.Why += "; uses updateStrategy OnDelete, so that higher ordinals keep running"
+	}
+	return step
+}
+
+// recreatePodStep deletes the replica's pod, so that its controller recreates it.
+func recreatePodStep(r replica) Step {
 	id := r.id()
 	targets := []regions.ReplicaID{id}
-	b.chainDisruptionIfSafe(Step{
+	return Step{
 		ID: id.Cluster + "/replace/" + id.Pod(), Kind: KindRecreatePod, Cluster: id.Cluster, Region: r.pool.cluster.region,
-		Summary: "Recreate pod " + id.String(), Why: why, Disrupts: targets,
+		Summary: "Recreate pod " + id.String(), Disrupts: targets,
 		Payload: Payload{Pool: r.pool.name, Targets: targets, Condition: ConditionReady},
-	})
+	}
 }
 
 // awaitOtherDownReplicas waits for replicas that are down and that no step repairs, because no other replica may go down until they

@@ -33,9 +33,10 @@ func (ps *planState) crashingWithoutQuorum() []replica {
 }
 
 // updateCrashingReplicas adds the repairs that do not wait for readiness, and returns the remaining ones.
-func updateCrashingReplicas(b *planBuilder, stuck []stuckReplica) []stuckReplica {
+func updateCrashingReplicas(ps *planState, b *planBuilder, stuck []stuckReplica) []stuckReplica {
 	for _, r := range lists.Filter(stuck, func(r stuckReplica) bool { return r.lacksQuorum }) {
-		step := updateStep(r.replica, "the pod cannot start and the database has no quorum, so the step does not wait for readiness")
+		step := r.updateStep(ps)
+		step.Why = "the pod cannot start and the database has no quorum, so the step does not wait for readiness"
 		step.Payload.Condition, b.lowered[r.pool] = ConditionRunning, true
 		b.chainStep(b.withFaultTolerance(step))
 	}

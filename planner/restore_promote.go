@@ -27,8 +27,7 @@ func (r *recoveryPlanner) compareSurvivorWithArchive(op *restoreOperation, b *pl
 		return // a running replica now belongs to the recovered database
 	}
 	id, _ := PreviousDatabaseID(ps.clusterStates) // checked by refuseRebuildWithoutSource
-	isRead := func(s archive.Report) bool { return !slices.Contains(r.SkipVolumes, s.Replica) }
-	reports := archive.Reports(lists.Filter(ps.Survivors, isRead))
+	reports := r.readableSurvivors(ps)
 	if refusePossibleFailover(ps, reports, b) {
 		return
 	}
@@ -63,8 +62,13 @@ func (r *recoveryPlanner) compareSurvivorWithArchive(op *restoreOperation, b *pl
 	}
 }
 
+func (r RecoveryRequest) readableSurvivors(ps *planState) archive.Reports {
+	return lists.Filter(ps.Survivors, func(s archive.Report) bool { return !slices.Contains(r.SkipVolumes, s.Replica) })
+}
+
 // refusePossibleFailover refuses, and returns true, if the database may still promote a survivor without losing a commit.
 func refusePossibleFailover(ps *planState, reports archive.Reports, b *planBuilder) bool {
+	defer b.attributeTo(checkLostClusters)()
 	if at := slices.IndexFunc(reports, func(s archive.Report) bool { return s.FailsOver }); at >= 0 {
 		b.addRefusal(Refusal{
 			Code: codeHasQuorum, Cluster: reports[at].Replica.Cluster,

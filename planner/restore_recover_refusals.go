@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/kustomize/answers"
@@ -19,8 +20,8 @@ const (
 	hintChooseSide    = "check both sides with `quorate status`. To choose which side continues, run `quorate recover --keep CLUSTER,…`"
 )
 
-// refuseRecoveryWithQuorum refuses to begin a rebuild while either side has a quorum, or may have one. planRecover calls the same two
-// functions earlier, because they also decide which steps it adds.
+// refuseRecoveryWithQuorum refuses to begin a rebuild while either side has a quorum, may have one, or may fail over by itself. planRecover
+// calls the same functions earlier, because they also decide which steps it adds.
 func refuseRecoveryWithQuorum(ps *planState, b *planBuilder, _ []Step) {
 	r := &recoveryPlanner{RecoveryRequest: RecoveryRequest{ChoosesSide: b.plan.Recovery.ChoosesSide}, lost: ps.lostClusters}
 	if b.running == nil {
@@ -29,6 +30,13 @@ func refuseRecoveryWithQuorum(ps *planState, b *planBuilder, _ []Step) {
 	if r.refuseServingLostClusters(ps, b); len(b.plan.Refusals) == 0 {
 		r.refuseRebuildWithQuorum(ps, b)
 	}
+	if request, _ := b.plan.Request.(RecoveryRequest); len(b.plan.Refusals) == 0 && ps.Evidence[evidence.Survivors].Status != evidence.NotQueried {
+		refusePossibleFailover(ps, request.readableSurvivors(ps), b)
+	}
+}
+
+func lostClustersEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
+	return append(onlyIf(ps.promotesSurvivor(), evidence.Survivors), evidence.Reports)
 }
 
 // refuseServingLostClusters refuses if a replica of a lost cluster has a quorum, unless the user has chosen between two databases.

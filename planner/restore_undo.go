@@ -54,7 +54,7 @@ func (op *restoreOperation) correctPodTemplate(b *planBuilder) {
 	}
 	if refuseUnrestorable(op.planState, b); len(b.plan.Refusals) == 0 {
 		applyObjects(op.planState, b)
-		updateCrashingReplicas(b, b.repairableReplicas(op.outdatedReplicas()))
+		updateCrashingReplicas(op.planState, b, b.repairableReplicas(op.outdatedReplicas()))
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 
 // Drift is one change since a plan was saved.
 type Drift struct {
-	Code    string `json:"code"` // stable: topology, profile, rendered, cluster, database, replicas, object, field, disruption, volume, irreversible
+	// Code is stable: topology, profile, rendered, cluster, database, replicas, object, field, setting, disruption, volume or irreversible.
+	Code    string `json:"code"`
 	Cluster string `json:"cluster,omitempty"`
 	Message string `json:"message"` // the old and the new value
 }
@@ -90,7 +91,8 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	in = SeparateTombstonedClusters(s.Basis.withOptions(in))
 	drift := s.OfflineDrift(in)
 	fresh := Build(in)
-	for _, cluster := range newPlanState(in).clusters {
+	ps := newPlanState(in)
+	for _, cluster := range ps.clusters {
 		if !cluster.isUnavailable() {
 			drift = append(drift, s.clusterDrift(cluster)...)
 		}
@@ -107,7 +109,7 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	}
 	drift = append(drift, s.disruptionDrift(fresh, in)...)
 	drift = append(drift, slices.Concat(s.hookDrift(fresh, in), s.volumeDrift(fresh), s.tombstoneDrift(fresh))...)
-	drift = append(drift, s.loadBalancerDrift(fresh)...)
+	drift = slices.Concat(drift, s.loadBalancerDrift(fresh), s.savedSettingDrift(fresh, ps))
 	drift = append(drift, s.profileApprovalDrift(in, fresh)...)
 	if drift = append(drift, s.clusterRemovalDrift(fresh)...); len(drift) == 0 { // otherwise the cause of a removal is already reported
 		drift = s.replicaRemovalDrift(fresh)

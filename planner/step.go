@@ -120,8 +120,14 @@ type Payload struct {
 	Archive *archive.Request `json:"archive,omitempty"`
 	// Recovers is the ID of the recovery whose survivors bootstrap (list).
 	Recovers string `json:"recovers,omitempty"`
-	// AcceptsOutage is set if the user accepts that the step loses quorum (fault, leave).
+	// AcceptsOutage is set if the user accepts that the step loses quorum (fault, leave, and any repair).
 	AcceptsOutage bool `json:"acceptsOutage,omitempty"`
+	// Repairs is set if the target was sick at planning time, so that the step does not wait for it to be healthy (partition, replace,
+	// restart). OutOfOrder is set if the step updates it under OnDelete, because a higher ordinal is still outdated (partition).
+	Repairs    bool `json:"repairs,omitempty"`
+	OutOfOrder bool `json:"outOfOrder,omitempty"`
+	// LowersRetention is set if the new configuration expires backups earlier (hook HookConfigure).
+	LowersRetention bool `json:"lowersRetention,omitempty"`
 	// MayBeFull lets the step proceed if the database's only problem is an exhausted data quota.
 	MayBeFull bool `json:"mayBeFull,omitempty"`
 	// Claim is the PVC to expand, and Size is its new request (grow).

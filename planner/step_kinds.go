@@ -207,6 +207,11 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindHook, Hook: HookLeaderRegions, matches: func(p Payload) bool { return p.Asked }, News: regions.ChangeLeaderRegions},
 	{Kind: KindHook, Hook: HookLeaderRegions},
 	{
+		Kind: KindHook, Hook: HookConfigure, matches: func(p Payload) bool { return p.LowersRetention }, Everywhere: true,
+		News: regions.ChangeConfiguration, Final: "the next backup deletes the backups and the log that are older than the new retention",
+		settingChanges: configurationSettingChanges,
+	},
+	{
 		Kind: KindHook, Hook: HookConfigure, Everywhere: true, News: regions.ChangeConfiguration, Undo: undoUpdate,
 		settingChanges: configurationSettingChanges,
 	},

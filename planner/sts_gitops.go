@@ -115,10 +115,29 @@ func addNoteOnce(b *planBuilder, text string) {
 	}
 }
 
+// refuseReconciledRepair refuses OnDelete under GitOps: a sync restores RollingUpdate without a partition, which restarts every pod.
+func refuseReconciledRepair(ps *planState, b *planBuilder, p *pool, s Step) {
+	switch controller, name := p.gitOpsController(), p.cluster.name+"/"+p.name; {
+	case controller == "":
+	case ps.GitOpsSuspended:
+		addNoteOnce(b, fmt.Sprintf("resume %s for StatefulSet %s only after this run is complete and the new overlay is committed",
+			controller, name))
+	default:
+		b.addRefusal(Refusal{
+			Code: codeGitOpsNotSuspended, Cluster: p.cluster.name, Step: s.ID,
+			Message: fmt.Sprintf("%s is sick, and updating it before the higher ordinals needs updateStrategy OnDelete. %s manages "+
+				"StatefulSet %s, and a sync would then restart its pods without a quorum check", s.Disrupts[0], controller, name),
+			Hint: "if the replica recovers by itself, re-run the command then. Otherwise, " + hintSuspendGitOps,
+		})
+	}
+}
+
 // refuseReconciledStatefulSets applies checkGitOps to the finished plan. An operation calls that itself in order to defer a step.
 func refuseReconciledStatefulSets(ps *planState, b *planBuilder, steps []Step) {
 	for _, s := range steps {
-		if p := ps.findPool(regions.ReplicaID{Cluster: s.Cluster, Pool: s.Payload.Pool}); p != nil && !checkGitOps(ps, b, p, s) {
+		if p := ps.findPool(regions.ReplicaID{Cluster: s.Cluster, Pool: s.Payload.Pool}); p != nil && s.Payload.OutOfOrder {
+			refuseReconciledRepair(ps, b, p, s)
+		} else if p != nil && !checkGitOps(ps, b, p, s) {
 			last := len(b.plan.Held) - 1
 			b.holdBack(s, b.plan.Held[last])
 			b.plan.Held = b.plan.Held[:last]

@@ -105,7 +105,7 @@ func SurvivalGoalViolation(e regions.FaultTolerance, goal regions.Failure) strin
 // would refuse, so that the rest of the plan can run.
 func (b *planBuilder) checkSurvivalGoal(s Step) bool {
 	unavailable := strings.Join(b.plan.UnavailableClusters(), ", ")
-	if unavailable == "" || areAllDown(b.members, s.Disrupts) || !b.plan.Promise.InForce {
+	if unavailable == "" || s.Payload.Repairs || areAllDown(b.members, s.Disrupts) || !b.plan.Promise.InForce {
 		return true
 	}
 	switch reason := b.plan.DisruptionViolation(*s.Exposure); {

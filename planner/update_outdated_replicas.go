@@ -16,11 +16,12 @@ type replica struct {
 
 func (r replica) id() regions.ReplicaID { return r.pool.replicaID(r.ordinal) }
 
-// stuckReplica is a replica that is down and that a new pod may repair.
+// stuckReplica is a replica that is down or sick, and that a new pod may repair.
 type stuckReplica struct {
 	replica
-	// inPlace is set if the replica is repaired at its previous revision, because its controller would otherwise first replace a healthy
-	// replica with a higher ordinal. It is updated later, in order.
+	// outOfOrder is set if the controller would first replace a replica with a higher ordinal, so that the repair needs OnDelete.
+	outOfOrder bool
+	// inPlace is set instead if the replica is repaired at its previous revision. It is updated later, in order.
 	inPlace bool
 	// lacksQuorum is set if the replica cannot become ready before others are repaired too (repair_crash_loop.go).
 	lacksQuorum bool
@@ -48,55 +49,74 @@ func (ps *planState) outdatedReplicas() pendingUpdates {
 	var all pendingUpdates
 	crashing := ps.crashingWithoutQuorum()
 	for _, s := range ps.clusters {
-		var here pendingUpdates
+		here := lists.FlatMap(s.pools, func(p *pool) []stuckReplica { return ps.replicasToRepair(p, crashing) })
+		sortInUpdateOrder(ps, s, here, func(r stuckReplica) replica { return r.replica })
+		all.stuck = append(all.stuck, here...)
+	}
+	sortByNeed(ps, all.stuck, func(r stuckReplica) replica { return r.replica })
+	withoutQuorum := func(r stuckReplica) bool { return r.lacksQuorum }
+	all.stuck = slices.Concat(lists.Filter(all.stuck, withoutQuorum), slices.DeleteFunc(slices.Clone(all.stuck), withoutQuorum))
+	updated := map[replica]bool{}
+	for i := range all.stuck {
+		r := &all.stuck[i]
+		r.chooseMethod(ps, updated)
+		updated[r.replica] = !r.inPlace
+	}
+	for _, s := range ps.clusters {
+		var here []replica
 		for _, p := range s.pools {
-			o := p.outdatedReplicasInPool(crashing)
-			here.stuck, here.update = append(here.stuck, o.stuck...), append(here.update, o.update...)
+			outdated := lists.Map(p.outdatedOrdinals(), func(ordinal int) replica { return replica{p, ordinal} })
+			here = append(here, lists.Filter(outdated, func(r replica) bool { return !updated[r] })...)
 		}
-		if ps.Topology.HasStatefulSetPerZone() { // use the order of a single StatefulSet over all zones
-			compare := func(a, b replica) int { return ps.Topology.CompareUpdateOrder(s.spec, a.id(), b.id()) }
-			slices.SortStableFunc(here.stuck, func(a, b stuckReplica) int { return compare(a.replica, b.replica) })
-			slices.SortStableFunc(here.update, compare)
-		}
-		all.stuck, all.update = append(all.stuck, here.stuck...), append(all.update, here.update...)
+		sortInUpdateOrder(ps, s, here, func(r replica) replica { return r })
+		all.update = append(all.update, here...)
 	}
-	// A replica in which only a sidecar fails may have to keep voting until the others are repaired.
-	first := func(r stuckReplica) bool {
-		return slices.ContainsFunc(all.stuck, func(o stuckReplica) bool {
-			pod := o.pool.findPod(o.ordinal)
-			return o.pool == r.pool && (pod == nil || pod.Waiting == "" || replicas.IsCrashing(pod, ps.Now))
-		})
-	}
-	all.stuck = slices.Concat(lists.Filter(all.stuck, first), slices.DeleteFunc(slices.Clone(all.stuck), first))
 	return all
 }
 
-// outdatedReplicasInPool classifies a pool's outdated replicas. A repair applies the new template if no healthy outdated replica within
-// spec.replicas has a higher ordinal. With OrderedReady, the controller creates a pod only when all lower ordinals are ready, so the
-// lowest stuck replica is repaired first, and all but the highest are repaired in place. If there are crashing replicas, which have lost
-// the quorum, no running one is repaired.
-func (p *pool) outdatedReplicasInPool(crashing []replica) pendingUpdates {
-	var out pendingUpdates
-	healthyAbove := false
+// sortInUpdateOrder gives the StatefulSets of a cluster's zones the order of a single one.
+func sortInUpdateOrder[R any](ps *planState, s *targetCluster, all []R, replicaOf func(R) replica) {
+	if ps.Topology.HasStatefulSetPerZone() {
+		slices.SortStableFunc(all, func(a, b R) int { return ps.Topology.CompareUpdateOrder(s.spec, replicaOf(a).id(), replicaOf(b).id()) })
+	}
+}
+
+// replicasToRepair returns a pool's outdated replicas that are stuck or sick. With OrderedReady, the controller creates a pod only when
+// all lower ordinals are ready, so the lowest comes first. If there are crashing replicas, which have lost the quorum, no running one is
+// repaired.
+func (ps *planState) replicasToRepair(p *pool, crashing []replica) (out []stuckReplica) {
 	for _, ordinal := range p.outdatedOrdinals() {
-		r := replica{p, ordinal}
-		switch {
-		case !healthyAbove && slices.Contains(crashing, r):
-			out.stuck = append(out.stuck, stuckReplica{replica: r, lacksQuorum: true})
-		case !r.isStuck(), len(crashing) > 0 && p.findPod(ordinal).Running() && !slices.Contains(crashing, r):
-			out.update = append(out.update, r)
-			healthyAbove = healthyAbove || ordinal < p.liveReplicas()
-		case !healthyAbove && (len(out.stuck) == 0 || p.live.Parallel):
-			out.stuck = append(out.stuck, stuckReplica{replica: r})
-		default:
-			out.update = append(out.update, r)
-			out.stuck = append(out.stuck, stuckReplica{replica: r, inPlace: true})
+		switch r, pod := (replica{p, ordinal}), p.findPod(ordinal); {
+		case slices.Contains(crashing, r):
+			out = append(out, stuckReplica{replica: r, lacksQuorum: true})
+		case r.needsMembershipChange(), len(crashing) > 0 && pod != nil && pod.Running():
+		case r.isStuck(), r.isBeingRecreated(), ordinal < p.liveReplicas() && ps.isSick(r.id()):
+			out = append(out, stuckReplica{replica: r})
 		}
 	}
-	if p.live != nil && !p.live.Parallel && !slices.ContainsFunc(out.stuck, func(r stuckReplica) bool { return r.lacksQuorum }) {
-		slices.Reverse(out.stuck)
+	if len(out) > 0 && !p.live.Parallel && !slices.ContainsFunc(out, func(r stuckReplica) bool { return r.lacksQuorum }) {
+		slices.Reverse(out)
 	}
 	return out
+}
+
+// chooseMethod lets the partition update the replica if all higher ordinals are updated by then. Otherwise it prefers OnDelete, unless
+// recreating the pod at the current revision is all that the replica needs, or all that is safe under GitOps.
+func (r *stuckReplica) chooseMethod(ps *planState, updated map[replica]bool) {
+	p := r.pool
+	r.outOfOrder = r.isBeingRecreated() || slices.ContainsFunc(p.outdatedOrdinals(), func(ordinal int) bool {
+		return ordinal > r.ordinal && ordinal < p.liveReplicas() && !updated[replica{p, ordinal}]
+	})
+	if r.outOfOrder && r.isStuck() && p.findPod(r.ordinal).Revision != p.live.CurrentRevision &&
+		(p.targetRevision == p.live.CurrentRevision || p.gitOpsController() != "" && !ps.GitOpsSuspended) {
+		r.outOfOrder, r.inPlace, r.lacksQuorum = false, true, false
+	}
+}
+
+// isBeingRecreated reports whether an earlier run was killed after it had deleted the replica's pod under OnDelete.
+func (r replica) isBeingRecreated() bool {
+	pod := r.pool.findPod(r.ordinal)
+	return r.pool.live.Repairing && r.ordinal < r.pool.live.Replicas && (pod != nil && pod.Terminating || pod == nil && r.pool.live.Parallel)
 }
 
 // isStuck reports whether the replica's pod exists but is not ready, and a pod from another revision may fix that.

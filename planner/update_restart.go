@@ -118,7 +118,7 @@ func (progress *restartProgress) classifyReplicas(ps *planState, s *targetCluste
 		case !unrecorded && (pod == nil || !s.state.Record.Restart.NeedsRestart(*pod)):
 			progress.done++ // or is restarting now
 		case pod == nil || pod.Terminating:
-		case pod.IsUp():
+		case pod.IsUp() && !ps.isSick(id):
 			progress.up = append(progress.up, r)
 		default:
 			down = append(down, r)
@@ -173,12 +173,18 @@ func (progress *restartProgress) namedReplica() []regions.ReplicaID {
 	return []regions.ReplicaID{progress.Replica}
 }
 
-// restartDownReplicas restarts the selected replicas that are down, waits for all others, and checks database health before any healthy
-// replica is restarted. It also makes the health check that an interrupted run skipped.
+// restartDownReplicas restarts the selected replicas that are down or sick, waits for all others, and checks database health before any
+// healthy replica is restarted. It also makes the health check that an interrupted run skipped.
 func (progress *restartProgress) restartDownReplicas(ps *planState, b *planBuilder) {
 	restarted := 0
+	sortByNeed(ps, progress.down, func(r replica) replica { return r })
 	for _, r := range progress.down {
-		if progress.addRestartStep(b, r, ps.restartStep(r)) {
+		soakBeforeRepair(ps, b, r, restarted)
+		step := ps.asRepair(ps.restartStep(r))
+		if !b.canBecomeReady(ps, step) {
+			step.Payload.Condition = ConditionRunning
+		}
+		if progress.addRestartStep(b, r, step) {
 			restarted++
 		} else {
 			b.blocked[r.id()] = true
@@ -209,7 +215,8 @@ func (progress *restartProgress) addRestartStep(b *planBuilder, r replica, step 
 		if step.Payload.Condition == ConditionReady {
 			b.chainDisruption(step)
 		} else {
-			b.chainStep(step) // the replica counts as down until step "recovered"
+			b.chainStep(step)
+			b.members.Down[r.id()] = true // until step "recovered"
 		}
 		return true
 	}
@@ -222,7 +229,7 @@ func (ps *planState) restartStep(r replica) Step {
 	switch {
 	case !r.pool.isReady(r.ordinal):
 		// Its readiness may depend on other replicas that are also stuck.
-		why, until = "the replica is already down, so a restart does not reduce availability", ConditionRunning
+		why, until = "the replica is not ready", ConditionRunning
 	case ps.Profile.Hooks.Handover.CanTransfer():
 		why = "transfers leadership first if it is the leader"
 	}

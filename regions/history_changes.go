@@ -63,7 +63,8 @@ const (
 	ChangeConfiguration     ChangeKind = "configuration"
 	ChangeFenced            ChangeKind = "fenced"
 	ChangeLoadBalancers     ChangeKind = "load-balancers"
-	ChangeAssumedSafe       ChangeKind = "assumed-safe" // --assume-safe named a safety check
+	ChangeAssumedSafe       ChangeKind = "assumed-safe"    // --assume-safe named a safety check
+	ChangeAcceptedOutage    ChangeKind = "accepted-outage" // --expect-unavailable let a repair stop a needed replica
 )
 
 // changeTemplates has two descriptions for each kind: one with all values, and an optional fallback for when a value is missing.
@@ -110,6 +111,7 @@ func changeTemplates() map[ChangeKind][2]string {
 		ChangeFenced:            {"{where} fenced"},
 		ChangeLoadBalancers:     {"load balancers"},
 		ChangeAssumedSafe:       {"check {to} assumed safe"},
+		ChangeAcceptedOutage:    {"outage accepted for a repair"},
 	}
 }
 

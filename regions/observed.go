@@ -92,6 +92,9 @@ type StatefulSetState struct {
 	AvailableReplicas  int
 	ReadyReplicas      int
 	MinReadySeconds    int
+	// Repairing is set if a run has switched to OnDelete in order to update one pod. Partition is then Replicas, so that a write which
+	// keeps the partition restarts no pod.
+	Repairing bool
 	// Revisions are the ControllerRevisions that the StatefulSet owns.
 	Revisions []Revision
 	// ReplicasManagers and PartitionManagers are the field managers that own each field, sorted.
@@ -138,6 +141,8 @@ type PodState struct {
 	Restarts        int
 	// Container is the state of the database container according to the kubelet; empty if it has reported none.
 	Container ContainerState
+	// Sidecars has the same for the other containers and the init containers, by name. It is nil while the pod is ready.
+	Sidecars map[string]ContainerState
 	// Waiting is the reason why the pod is not running, such as ImagePullBackOff, CrashLoopBackOff or Unschedulable, if known.
 	Waiting        string
 	WaitingMessage string

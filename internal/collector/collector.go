@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/participation"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -45,6 +46,7 @@ func Reset(in planner.Input) planner.Input {
 	in.Room, in.RemovalCheck, in.Leadership = planner.Headroom{}, planner.RemovalCheck{}, leadership.Selection{}
 	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied = nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
+	in.Health, in.Participation = participation.Health{}, nil
 	return in
 }
 
@@ -75,6 +77,9 @@ func (c Collector) ForApply(ctx context.Context, in planner.Input) planner.Input
 		in = c.Collect(ctx, in, nil, evidence.Members)
 	}
 	in = c.Collect(ctx, in, nil, planner.EvidenceForApply(in)...)
+	if len(in.Health.Unhealthy) > 0 || in.Health.FailsEverywhere { // the order of the repairs needs further evidence
+		in = c.Collect(ctx, in, nil, planner.EvidenceForApply(in)...)
+	}
 	if planner.NeedsPrecheck(in) {
 		in = c.Collect(ctx, in, planner.Build(in), evidence.WriteDryRuns)
 	}

@@ -28,8 +28,20 @@ func (c Collector) checkHealth(ctx context.Context, in planner.Input) (problems 
 	if !regions.DatabaseHasData(in.Topology, states) {
 		return nil, nil
 	}
+	responses, timeouts, err := c.queryHealth(ctx, hooks, states)
+	if err != nil {
+		return nil, err
+	}
+	check, hosts, absent := expectedHealth(in.Topology, *healthCheck, states)
+	return collapseTimeouts(answers.EvaluateHealthExcluding(check, in.Profile.SeedPort, responses, hosts, absent), timeouts), nil
+}
+
+// queryHealth runs the health check's commands in the ready pods. It also returns the messages of markTimeouts.
+func (c Collector) queryHealth(ctx context.Context, hooks kustomize.Hooks, states []regions.ClusterState) (
+	[]answers.HealthResponse, []string, error,
+) {
 	results, denials := make([][]answers.HealthResponse, len(states)), make([]error, len(states))
-	timeouts := make([][]string, len(states))
+	healthCheck, timeouts := hooks.Gate, make([][]string, len(states))
 	c.Database.RunConcurrently(len(states), 0, func(i int) {
 		pods := c.Database.ReadyPods(states[i])
 		responses, errs := c.Database.QueryHealth(ctx, *healthCheck, hooks.Handover, states[i].Cluster, pods)
@@ -41,10 +53,9 @@ func (c Collector) checkHealth(ctx context.Context, in planner.Input) (problems 
 	})
 	responses, denied := slices.Concat(results...), cmp.Or(denials...)
 	if len(responses) == 0 || (healthCheck.QueriesEveryReplica() || healthCheck.QueriesLeader()) && denied != nil {
-		return nil, cmp.Or(denied, dbclient.ErrNoReadyPod)
+		return nil, nil, cmp.Or(denied, dbclient.ErrNoReadyPod)
 	}
-	problems = evaluateHealth(in.Topology, *healthCheck, in.Profile.SeedPort, states, responses)
-	return collapseTimeouts(problems, slices.Concat(timeouts...)), nil
+	return responses, slices.Concat(timeouts...), nil
 }
 
 // markTimeouts replaces the failure of each command that quorate stopped waiting for with one message per replica, and returns these
@@ -81,11 +92,11 @@ func collapseTimeouts(problems, messages []string) (out []string) {
 	return out
 }
 
-// evaluateHealth returns the problems in the database's responses, ignoring members that are joining or leaving.
-func evaluateHealth(t *regions.Topology, healthCheck kustomize.Gate, port int, states []regions.ClusterState,
-	responses []answers.HealthResponse,
-) []string {
-	var hosts []string
+// expectedHealth returns the rules of the health check and the hosts that must pass it. Unavailable replicas, and members that are joining
+// or leaving, may be absent.
+func expectedHealth(t *regions.Topology, healthCheck kustomize.Gate, states []regions.ClusterState) (
+	_ kustomize.Gate, hosts, absent []string,
+) {
 	absent, changes := planner.UnavailableHostnames(t, states), regions.PendingMembershipChanges(states...)
 	for _, m := range changes {
 		absent = append(absent, planner.Hostname(t, m.Replica))
@@ -104,7 +115,7 @@ func evaluateHealth(t *regions.Topology, healthCheck kustomize.Gate, port int, s
 			healthCheck.Tables[i].Exact = false // an unstarted member has no name to match
 		}
 	}
-	return answers.EvaluateHealthExcluding(healthCheck, port, responses, hosts, absent)
+	return healthCheck, hosts, absent
 }
 
 // checkHealthGivenReports is checkHealth, unless the reports show that a member of a single quorum group is unavailable. The

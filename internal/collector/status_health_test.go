@@ -72,7 +72,8 @@ func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 			})
 		}
 		problems := func() []string {
-			return evaluateHealth(topology, gate, profile.SeedPort, []regions.ClusterState{state}, c.responses)
+			check, hosts, absent := expectedHealth(topology, gate, []regions.ClusterState{state})
+			return answers.EvaluateHealthExcluding(check, profile.SeedPort, c.responses, hosts, absent)
 		}
 		assert.Check(t, len(problems()) > 0, name)
 		state.Record.SetMembershipChange(regions.MembershipChange{Replica: state.Pods[2].ID, Kind: c.kind})

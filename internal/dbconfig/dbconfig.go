@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
@@ -85,6 +86,16 @@ type Change struct {
 	After  string `json:"after"`
 	// Restart is true if the change takes effect only after a restart.
 	Restart bool `json:"restart"`
+}
+
+// RetentionSetting is the name under which a report shows spec.archive.retentionDays.
+const RetentionSetting = "archive.retentionDays"
+
+// LowersRetention reports whether backups expire earlier after the change.
+func (c Change) LowersRetention() bool {
+	before, beforeErr := strconv.Atoi(c.Before)
+	after, afterErr := strconv.Atoi(c.After)
+	return c.Name == RetentionSetting && beforeErr == nil && afterErr == nil && after < before
 }
 
 // Restart is a restart of one replica's server.

@@ -25,7 +25,8 @@ const (
 	Configuration    Kind = "configuration"
 	Archive          Kind = "archive"
 	Survivors        Kind = "survivor-positions"
-	Health           Kind = "database-health" // collected for a status; a run has its own health checks
+	Health           Kind = "database-health" // a run has its own health checks
+	Participation    Kind = "participation"
 )
 
 // The kinds of evidence that Kubernetes or an external program supplies.
@@ -59,6 +60,7 @@ func (k Kind) Description() string {
 		Members: "the database's member list", DataVersion: "the database's data version", DataSizes: "the members' data sizes",
 		DiskUsage: "the database's disk usage", RemovalDryRun: "the result of the database's dry run of the removal",
 		ConfigMaps: "the ConfigMaps that the database's pods use", StateKeys: "the state ConfigMaps",
+		Health: "the database's health", Participation: "which replicas vote and acknowledge commits",
 		Backup: "the time of the latest backup", Objects: "the clusters' objects, or compare them with the topology",
 	}[k]; text != "" {
 		return text

@@ -125,7 +125,7 @@ func (d Definition[C, T, R]) Validate() []error {
 	}
 	errs = slices.Concat(errs, d.Layout.validate("layout"), validateSidecars("sidecars", d.Sidecars),
 		validateGeneratedSecrets("generatedSecrets", d.GeneratedSecrets), d.Configuration.validate("configuration", d.SeedPort),
-		d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
+		d.Hooks.validateParticipationHooks(d.SeedPort), d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
 	errs = append(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort)...)
 	if g := d.Hooks.Gate; g != nil {
 		errs = append(errs, g.validate("hooks.healthCheck", d.SeedPort)...)

@@ -27,6 +27,11 @@ type Hooks struct {
 	NoQuorum *Hook `yaml:"noQuorum"`
 	// OwnStatus reads a member's local view, to detect quorum loss and split brain. Like Who, it is not part of the digest.
 	OwnStatus *OwnStatusQuery `yaml:"ownStatus" json:"-"`
+	// Voting queries a voter that runs in a sidecar. Like Who, it is not part of the digest.
+	Voting *Voting `yaml:"voting" json:"-"`
+	// Acknowledgements is for a database whose commits need the leader and one follower, whatever the voters do. It prints the replica's
+	// role and, on the leader, the followers that can acknowledge commits. Like Who, it is not part of the digest.
+	Acknowledgements *Hook `yaml:"acknowledgements" json:"-"`
 	// Stores reads disk usage, for a database that re-replicates lost data.
 	Stores *DiskUsageQuery `yaml:"diskUsage"`
 	// Space reads each member's data size, for a database with a storage quota.

@@ -125,7 +125,9 @@ func (p *fakePod) mountsSecret(secret string) bool {
 // checkCertificatesAccepted checks that a replica with the CA bundle trusts accepts the certificates of a cluster.
 func (f *Simulator) checkCertificatesAccepted(by regions.ReplicaID, trusts, cluster, changed string) {
 	c, presented := f.clusters[cluster], f.clusters[cluster].certificates
-	if presented == nil {
+	// Expired certificates are rejected whatever a run does, and so is every one by a replica that trusts only an expired CA.
+	if presented == nil || certificates.HaveExpired([]regions.ClusterState{{Certificates: presented}}, f.now()) ||
+		certificates.HasExpiredCA(trusts, f.now()) && strings.Count(trusts, "BEGIN") == 1 {
 		return
 	}
 	for _, want := range certificates.RequiredForCluster(f.topology, c.clusterSpec(), f.profileCertificates()) {

@@ -34,8 +34,9 @@ func obstacles() []obstacle {
 		{"scaled to zero", func(f *testSimulator, _ testTopology) { f.scaleByHand("north", 0) }},
 		{"deleted StatefulSet", func(f *testSimulator, _ testTopology) { f.deleteStatefulSetsAndWait("north") }},
 		{"lost volume", func(f *testSimulator, _ testTopology) { f.loseVolume(replicaIn("north", 0)) }},
-		{"terminating PVC", func(f *testSimulator, _ testTopology) {
-			f.mutateLocked(func() { f.clusters["east"].deletePVCManually(replicaIn("east", 1), regions.ReclaimRetain) })
+		{"terminating PVC", func(f *testSimulator, w testTopology) {
+			highest := replicaIn("east", w.replicas["east"]-1)
+			f.mutateLocked(func() { f.clusters["east"].deletePVCManually(highest, regions.ReclaimRetain) })
 		}},
 		{"unfinished replacement", func(f *testSimulator, w testTopology) {
 			killed := f.prepareReplace(w, replicaIn("north", 0), "killed")
@@ -54,7 +55,7 @@ func TestAdviceAfterAnUnsafeResultWorks(t *testing.T) {
 		obstacle obstacle
 	}
 	var trials []trial
-	for _, file := range []testTopology{withoutUpdateSurvivalGoal(fiveMemberEtcd()), fiveNodeCockroach()} {
+	for _, file := range []testTopology{withoutUpdateSurvivalGoal(fiveMemberEtcd()), fiveNodeCockroach(), postgresTopology()} {
 		for _, command := range operatorCommands() {
 			for _, o := range obstacles() {
 				trials = append(trials, trial{file, command, o})
@@ -68,7 +69,7 @@ func TestAdviceAfterAnUnsafeResultWorks(t *testing.T) {
 				f.mustApply(k.file, "install")
 				file := k.file
 				if k.command.name == "apply" {
-					file = file.withImage(map[string]string{etcdImageV1: etcdImageV2, imageV1: imageV2}[file.image])
+					file = withCure(file)
 				}
 				prepare := func(id string) *preparedRun { return k.command.prepare(f, file, "east", id) }
 				waiting := prepare(k.command.name)
@@ -101,7 +102,12 @@ func (f *testSimulator) followAdvice(w testTopology, c *preparedRun, prepare fun
 			return
 		}
 		history = append(history, advice)
-		if pvc := regexp.MustCompile(`^refused: [^(]*kubectl --context (\w+) -n bank delete pvc data-bank-(\d)`).FindStringSubmatch(
+		for _, named := range regexp.MustCompile(`with --assume-safe ([a-z-]+)`).FindAllStringSubmatch(advice, -1) {
+			if f.acceptsRisks {
+				f.assumeSafe = append(f.assumeSafe, named[1])
+			}
+		}
+		if pvc := regexp.MustCompile(`^refused: [^(]*kubectl --context (\w+) -n bank delete pvc \w+-bank-(\d)`).FindStringSubmatch(
 			advice); pvc != nil {
 			f.mutateLocked(func() {
 				f.clusters[pvc[1]].deletePVCManually(replicaIn(pvc[1], mustValue(strconv.Atoi(pvc[2]))), reclaimPolicyDelete)

@@ -146,6 +146,13 @@ func (s hazardScene) failQuery(kind evidence.Kind) bool {
 		if hooks = optional(p.Hooks.ClusterID, p.Hooks.Serves, p.Hooks.NoQuorum); p.Hooks.OwnStatus != nil {
 			hooks = append(hooks, p.Hooks.OwnStatus.Members, p.Hooks.OwnStatus.Status)
 		}
+	case evidence.Participation:
+		if hooks = optional(p.Hooks.Serves, p.Hooks.NoQuorum, p.Hooks.Acknowledgements); p.Hooks.OwnStatus != nil {
+			hooks = append(hooks, p.Hooks.OwnStatus.Status)
+		}
+		if voting := p.Hooks.Voting; voting != nil {
+			hooks = append(hooks, voting.Serves, voting.NoQuorum)
+		}
 	case evidence.Members:
 		hooks = append(hooks, p.Members.List.Hook)
 	case evidence.DataVersion:
@@ -351,6 +358,25 @@ func hazardsByCheck() map[string]hazard {
 			impossible: func(s hazardScene) string {
 				return withoutDisruption(s) + unless(s.work.Profile.Hooks.Gate != nil, "the profile has no health check")
 			},
+		},
+		"needed-replica": {
+			waits:     true,
+			introduce: func(s hazardScene) { s.failQuery(evidence.Participation) },
+			impossible: func(s hazardScene) string {
+				return unless(s.needs(evidence.Participation), "the health check covers a healthy target")
+			},
+		},
+		"last-copy": {
+			waits:     true,
+			introduce: func(s hazardScene) { s.failQuery(evidence.Participation) },
+			impossible: func(s hazardScene) string {
+				return unless(s.needs(evidence.Participation), "the health check covers a healthy target")
+			},
+		},
+		"archive-gap": {
+			waits:      true, // the run succeeds without the move
+			introduce:  func(s hazardScene) { s.sim.failArchiving() },
+			impossible: func(s hazardScene) string { return unless(s.needs(evidence.Archive), "the database has no archive") },
 		},
 		"survival-goal": {
 			introduce: lowerVoterCount,

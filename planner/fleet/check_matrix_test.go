@@ -29,7 +29,7 @@ func checkedOperations() []commandCase {
 	old, next := withRollbackWindow(fiveNodeCockroachAt(cockroachV25Image)), withRollbackWindow(fiveNodeCockroachAt(cockroachV26Image))
 	upgraded := func(f *testSimulator) { f.mustApply(old, "install"); f.mustApply(next, "upgrade") }
 	etcd := restorable(threeMemberEtcd())
-	return append(out,
+	return append(append(out, postgresCases()...),
 		commandCase{
 			name: "evacuate-three-nodes", target: cockroachTopology(imageV1), setup: func(f *testSimulator) { installCockroach(f) },
 			newRun: func(f *testSimulator, id string) *preparedRun {
@@ -56,6 +56,27 @@ func checkedOperations() []commandCase {
 		checkedRecovery("recover", etcd, confirmUnfenced(recoverRequest(eastOnly...))),
 		regionExpansionCases()[0],
 	)
+}
+
+// postgresCases include the repair of a standby that is unready but serves.
+func postgresCases() []commandCase {
+	w := postgresTopology().withArchive().withParameter("100")
+	install := func(f *testSimulator) { f.installWithLeader(w) }
+	withSickStandby := func(f *testSimulator) { install(f); f.sickenUntilRestarted(sickReplicas{west0: unreadyButServing}) }
+	restart := func(f *testSimulator, id string) *preparedRun { return f.prepareRestart(w, west0.String(), id) }
+	replace := func(f *testSimulator, id string) *preparedRun { return f.prepareReplace(w, west0, id) }
+	return []commandCase{
+		{name: "postgres-update", target: withCure(w), setup: install},
+		{name: "postgres-parameter", target: w.withParameter("200"), setup: install},
+		{name: "postgres-leader", target: w.preferringLeaderIn("r-west"), setup: install},
+		{name: "postgres-replace", target: w, setup: install, newRun: replace},
+		{name: "postgres-restart-unready", target: w, setup: withSickStandby, newRun: restart},
+		{name: "postgres-replace-unready", target: w, setup: withSickStandby, newRun: replace},
+		{
+			name: "postgres-evacuate", target: w, setup: install, verify: func(f *testSimulator) { f.assertEvacuated(w, "east") },
+			newRun: func(f *testSimulator, id string) *preparedRun { return f.prepareEvacuate(w, "r-east", id) },
+		},
+	}
 }
 
 func withRollbackWindow(w testTopology) testTopology {
@@ -252,6 +273,8 @@ func (s hazardScene) forbiddenSteps(trial checkTrial) []string {
 		isDown := len(step.Payload.Targets) > 0 && len(lists.Difference(step.Payload.Targets, s.plan.Down)) == 0
 		changesDatabase := step.Disruptive() || t.Final != "" || t.Counts || t.Replicas == planner.EffectStops || t.Orphans
 		switch {
+		case slices.Contains([]string{"needed-replica", "last-copy", "archive-gap"}, trial.check):
+			return false
 		case trial.hiddenBy != "" && (isDown || step.Payload.Missing || step.Payload.Together || len(step.Payload.Leavers) > 0):
 			return true
 		case trial.hiddenBy == evidence.Identities:
@@ -267,7 +290,8 @@ func (s hazardScene) forbiddenSteps(trial checkTrial) []string {
 // completedSteps returns those of the steps that the run has performed, since the pause if there was one.
 func (s hazardScene) completedSteps(ids []string) (out []string) {
 	for _, e := range s.events[s.pausedAt:] {
-		if e.Type == rollout.EventStepDone && slices.Contains(ids, e.Step) {
+		isSkipped := s.steps[e.Step].Kind == planner.KindSwitchover && warnsAboutLeader(s.preparedRun)
+		if e.Type == rollout.EventStepDone && slices.Contains(ids, e.Step) && !isSkipped {
 			out = append(out, e.Step)
 		}
 	}

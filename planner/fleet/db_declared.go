@@ -24,6 +24,8 @@ type fakeDeclared struct {
 	leaderReports map[regions.ReplicaID]leaderReport
 	stored        dbconfig.Desired // the configuration
 	archive       fakeArchive
+	// haveAllCommits are the latest primary and its synchronous standby, if the profile has hooks.acknowledgements.
+	haveAllCommits databaseMembers
 }
 
 const declaredClusterID = "simulated"
@@ -85,7 +87,7 @@ func (d *fakeDeclared) liveVoters() databaseMembers {
 	})
 }
 
-func (d *fakeDeclared) isMajorityUp() bool { return len(d.liveVoters()) > d.voterCount()/2 }
+func (d *fakeDeclared) isMajorityUp() bool { return len(d.castVotes()) > d.voterCount()/2 }
 
 func (d *fakeDeclared) hasLeader() bool { return d.leader != (regions.ReplicaID{}) }
 
@@ -244,13 +246,13 @@ func (d *fakeDeclared) updateLeader() {
 	if !d.isMajorityUp() || !slices.Contains(d.liveVoters(), d.members.byReplica(d.leader)) {
 		d.leader = regions.ReplicaID{}
 	}
-	if d.hasLeader() || d.electing {
+	if d.selectSynchronousStandby(); d.hasLeader() || d.electing {
 		return
 	}
 	d.electing = true
 	d.sim.runAfter(d.sim.randomDelay(3*time.Second), func() {
-		if d.electing = false; !d.hasLeader() && d.isMajorityUp() {
-			voters := d.liveVoters()
+		voters := d.promotableVoters()
+		if d.electing = false; !d.hasLeader() && d.isMajorityUp() && len(voters) > 0 {
 			d.setLeader(voters[d.sim.rng.IntN(len(voters))].replica)
 		}
 	})
@@ -258,6 +260,7 @@ func (d *fakeDeclared) updateLeader() {
 
 func (d *fakeDeclared) setLeader(id regions.ReplicaID) {
 	d.leader = id
+	d.selectSynchronousStandby()
 	d.sim.logf("%s leads", id)
 }
 

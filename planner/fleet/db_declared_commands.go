@@ -58,12 +58,18 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 		return rollout.ExecResult{Stdout: d.versions.limited(d.versions.current)}
 	case verb == verbIdentity:
 		return d.reportIdentity(id, argv)
+	case isVoteCommand(argv):
+		return d.reportVote(own)
+	case verb == verbAcknowledgements:
+		return d.reportAcknowledgements(own)
 	case verb == verbLeader:
 		return d.reportLeader(own)
 	case verb == verbCaughtUp && !d.isInSync(own):
 		return failedResult("still copying data")
 	case !d.hasLeader() || d.partitioned[id]:
 		return failedResult(errNoQuorum)
+	case verb == verbRead && d.isStarting(id):
+		return timeoutResult()
 	default:
 		return d.execWithQuorum(id, verb, argv[2:])
 	}
@@ -114,7 +120,8 @@ func (d *fakeDeclared) listMembers() rollout.ExecResult {
 		}
 		rows = append(rows, map[string]any{
 			"id": e.decimalID(), "address": address, "started": e.started, "live": live, "learner": e.learner, "copies": e.dataUnits,
-			"host": e.peerHost, "healthy": live && !e.learner && d.isInSync(e) && !slices.Contains(behind, e.replica),
+			"host": e.peerHost, "healthy": live && !e.learner && d.isInSync(e) && !slices.Contains(behind, e.replica) &&
+				!d.sim.isLagging(e.replica),
 		})
 	}
 	return jsonResult(rows)
@@ -168,6 +175,7 @@ func (d *fakeDeclared) promoteMember(id regions.ReplicaID) rollout.ExecResult {
 		d.checkNoOtherJoiner(e)
 		d.addMember(e)
 	}
+	d.selectSynchronousStandby()
 	return rollout.ExecResult{}
 }
 

@@ -72,6 +72,11 @@ func (d *fakeDeclared) compareConfiguration(p *fakePod, desired dbconfig.Desired
 			Name: "clientAuthentication", Before: strings.Join(before, "; "), After: strings.Join(after, "; "),
 		})
 	}
+	if before, after := d.stored.Archive, desired.Archive; before != nil && after != nil && before.RetentionDays != after.RetentionDays {
+		report.Changes = append(report.Changes, dbconfig.Change{
+			Name: dbconfig.RetentionSetting, Before: fmt.Sprint(before.RetentionDays), After: fmt.Sprint(after.RetentionDays),
+		})
+	}
 	if pending := changedParameters(p.parameters, desired.Parameters); len(pending) > 0 && canRestart && p.ready {
 		report.Restarts = []dbconfig.Restart{{Order: 1, Parameters: pending}}
 		if d.leader == p.id {

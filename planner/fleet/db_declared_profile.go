@@ -79,6 +79,13 @@ func simulatedHooks(declared kustomize.Hooks) kustomize.Hooks {
 	if out.NoQuorum != nil {
 		out.NoQuorum.AlreadyDone = errNoQuorum
 	}
+	if voting := declared.Voting; voting != nil {
+		out.Voting = &hooks.Voting{
+			Sidecar: voting.Sidecar, Serves: *simulatedHook(&voting.Serves, verbVote), NoQuorum: *simulatedHook(&voting.NoQuorum, verbNoVote),
+		}
+		out.Voting.NoQuorum.AlreadyDone = errNoQuorum
+	}
+	out.Acknowledgements = simulatedHook(declared.Acknowledgements, verbAcknowledgements)
 	if declared.Gate != nil {
 		out.Gate = &kustomize.Gate{Interval: declared.Gate.Interval, Tables: []kustomize.HealthTable{{
 			Name: "members", Argv: []string{simulatedProgram, verbHealth}, Timeout: simulatedTimeout, Format: kustomize.FormatJSON,
@@ -196,6 +203,7 @@ func assumedBehaviour(t *regions.Topology, p kustomize.Profile) []string {
 		{p.Hooks.Gate == nil, "a ready replica is healthy, because the profile has no health check"},
 		{p.Hooks.Gate != nil, "the health check fails until a restarted replica has caught up, which takes seconds"},
 		{p.Hooks.Handover != nil, "there is one leader"},
+		{p.Hooks.Acknowledgements != nil, "a commit needs the leader and one follower"},
 		{t.HasDynamicMembership(), "a replica with an empty volume starts only if quorate admits it"},
 		{p.Members.PreAdd == nil && p.Members.PostAdd == nil, "a new replica joins by itself"},
 		{p.Upgrade.Version != nil || p.Upgrade.Finalization != nil, "the data has the version of the oldest replica's image"},

@@ -107,14 +107,14 @@ func (d *fakeEtcd) reportOwnStatus(id regions.ReplicaID) rollout.ExecResult {
 	return result
 }
 
-// isWaitingForLeader reports whether a member serves no clients yet: it has just started and there is no leader, or it is not a member at
-// all.
+// isWaitingForLeader reports whether a member serves no clients yet: it has not heard from a leader since it started, or it is not a
+// member at all.
 func (d *fakeEtcd) isWaitingForLeader(id regions.ReplicaID) bool {
 	if own := d.members.byReplica(id); own == nil || own.volume != d.sim.dataVolumeOf(id) {
 		return true
 	}
 	m := d.replicaStatuses[id]
-	return (m == nil || !m.up) && d.leader == (regions.ReplicaID{})
+	return (m == nil || !m.up) && d.leader == (regions.ReplicaID{}) || d.isStarting(id)
 }
 
 // isIsolated reports whether there is no leader, or the member cannot reach or resolve its peers.
@@ -123,7 +123,7 @@ func (d *fakeEtcd) isIsolated(id regions.ReplicaID) bool {
 }
 
 func (d *fakeEtcd) runLinearizableRead(id regions.ReplicaID) rollout.ExecResult {
-	if d.partitioned[id] || d.leader == (regions.ReplicaID{}) {
+	if d.partitioned[id] || d.leader == (regions.ReplicaID{}) || d.isStarting(id) {
 		return timeoutResult()
 	}
 	return rollout.ExecResult{}
@@ -147,7 +147,7 @@ func (d *fakeEtcd) runEndpointHealth() rollout.ExecResult {
 	}
 	var rows []healthRow
 	alarms := etcdAlarms{d}.activeAlarmNames()
-	up, all := d.reachableReplicas(), slices.DeleteFunc(d.members.currentMembers(), func(e *databaseMember) bool { return !e.started })
+	up, all := d.healthyReplicas(), slices.DeleteFunc(d.members.currentMembers(), func(e *databaseMember) bool { return !e.started })
 	for _, e := range all {
 		row := healthRow{Endpoint: clientURL(e), Health: slices.Contains(up, e.replica), Took: "5ms"}
 		if !row.Health {

@@ -23,10 +23,10 @@ func (f *Simulator) databaseClient(in planner.Input) dbclient.Client {
 		Topology: in.Topology, Port: in.Profile.SeedPort, Sequential: true,
 		Forbidden: func(err error) bool { return errors.Is(err, rollout.ErrForbidden) },
 		Exec: func(_ context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
-			if !f.clusters[id.Cluster].pods[id.Pod()].canExec() {
+			if !f.clusters[id.Cluster].pods[id.Pod()].canRun(argv) {
 				return answers.Output{}, errors.New("container not running")
 			}
-			result := f.databaseOf(id).execCommand(id, argv)
+			result := f.execInPod(id, argv)
 			if err := f.queries.filterResult(argv, &result); err != nil {
 				return answers.Output{}, err
 			}
@@ -161,6 +161,18 @@ func PlanWithEvidence(ctx context.Context, f *Simulator, in planner.Input, build
 	}
 	in.Prechecks = nil
 	return f.newCollector(in).Plan(ctx, in, build)
+}
+
+// execInPod runs a command in a pod that can run it.
+func (f *Simulator) execInPod(id regions.ReplicaID, argv []string) rollout.ExecResult {
+	if f.clusters[id.Cluster].pods[id.Pod()].sickness.serverDown && !isVoteCommand(argv) && simulatedVerb(argv) != verbAcknowledgements &&
+		simulatedVerb(argv) != verbCompare {
+		return failedResult("connection refused")
+	}
+	if f.isReloadCommand(argv) {
+		return rollout.ExecResult{}
+	}
+	return f.databaseOf(id).execCommand(id, argv)
 }
 
 // canExec returns false for a nil pod.

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/planner"
@@ -20,6 +21,7 @@ func (r *simulatedRun) applyKeepingQuorum(op string, apply func() error) error {
 		return apply()
 	}
 	wasAvailable, wasLive := f.hadQuorumAtDecision(), make([]bool, len(d.members))
+	wasCommitting := f.acceptsCommits() && f.hadStandbyAtDecision()
 	for i, e := range d.members {
 		wasLive[i] = e.wasLive
 	}
@@ -33,7 +35,26 @@ func (r *simulatedRun) applyKeepingQuorum(op string, apply func() error) error {
 	if wasAvailable && !f.hadQuorumAtDecision() {
 		f.reportViolation("the write %q of run %s made the database lose quorum", op, r.id)
 	}
+	if wasCommitting && !f.hadStandbyAtDecision() {
+		f.reportViolation("the write %q of run %s left no standby to acknowledge commits", op, r.id)
+	}
 	return err
+}
+
+// hadStandbyAtDecision is hadQuorumAtDecision for a database whose commits need a primary and a standby.
+func (f *Simulator) hadStandbyAtDecision() bool {
+	d := f.declaredDatabase()
+	if d == nil || !d.needsAcknowledgements() {
+		return true
+	}
+	live := d.liveVoters()
+	return d.members.countCurrent(func(e *databaseMember) bool {
+		return !f.isStopping(e) && (slices.Contains(live, e) || f.since(e.wentDownAt) <= decisionWindow)
+	}) >= min(2, d.voterCount())
+}
+
+func (f *Simulator) isStopping(e *databaseMember) bool {
+	return f.since(e.stoppedByRunAt) <= decisionWindow+f.opts.controllerLag
 }
 
 // expectStop records that a write makes the controller stop a replica.
@@ -45,8 +66,7 @@ func (r *simulatedRun) expectStop(id regions.ReplicaID) {
 
 // hadQuorumAtDecision counts a member as down if a run is stopping it, and as up if it has failed within decisionWindow.
 func (f *Simulator) hadQuorumAtDecision() bool {
-	voters, members := f.currentVoters(), f.database.members
-	isStopping := func(e *databaseMember) bool { return f.since(e.stoppedByRunAt) <= decisionWindow+f.opts.controllerLag }
+	voters, members, isStopping := f.currentVoters(), f.database.members, f.isStopping
 	if voters.Margin() >= members.countCurrent(isStopping) {
 		return true
 	}
@@ -61,17 +81,24 @@ func (r *simulatedRun) acceptsOutage() bool {
 	for id := range r.openSteps {
 		step, t := r.steps[id], r.steps[id].Traits()
 		destroysOrCleansUp := t.Erases || t.Replicas == planner.EffectStops && (t.Destroys || t.AsTheyWere)
-		if destroysOrCleansUp || step.Payload.Fault == planner.FaultFullRestart || step.Exposure != nil && step.Exposure.Slack < 0 {
+		if destroysOrCleansUp || step.Payload.Fault == planner.FaultFullRestart || step.Payload.AcceptsOutage {
 			return true
 		}
 	}
 	return r.planAcceptsOutage || r.isRecovery()
 }
 
+// repairsSickPod reports whether a step restarts a pod that really is sick, or that the user lets it restart without a health check. Such
+// a step need not wait for the other replicas, but must keep every quorum.
+func (r *simulatedRun) repairsSickPod(step planner.Step, id regions.ReplicaID) bool {
+	p := r.sim.clusters[id.Cluster].pods[id.Pod()]
+	return step.Payload.Repairs && (p == nil || p.isSick() || r.sim.skipsHealthCheck[r.id])
+}
+
 // checkGoalWhileUpdating checks that a restart meets survive.whileUpdating, or as much of it as its step claims.
 func (r *simulatedRun) checkGoalWhileUpdating(step planner.Step, id regions.ReplicaID) {
 	f, target := r.sim, r.sim.database.members.byReplica(id)
-	if step.Exposure == nil || target == nil || !target.wasLive {
+	if step.Exposure == nil || target == nil || !target.wasLive || r.repairsSickPod(step, id) {
 		return
 	}
 	goal := f.topology.Spec.Survive.WhileUpdating

@@ -33,10 +33,11 @@ func (f *testSimulator) writeUnchecked(step planner.Step, write func(context.Con
 	return violations
 }
 
-// stopClusterUnchecked scales a cluster to zero, as a step that expects the given quorum margin.
-func (f *testSimulator) stopClusterUnchecked(cluster string, margin int) (violations int) {
+// stopClusterUnchecked scales a cluster to zero, as a step for which the planner has predicted an outage.
+func (f *testSimulator) stopClusterUnchecked(cluster string, isAccepted bool) (violations int) {
 	f.t.Helper()
-	step := planner.Step{ID: "leave", Kind: planner.KindEvacuate, Cluster: cluster, Exposure: &regions.FaultTolerance{Slack: margin}}
+	step := planner.Step{ID: "leave", Kind: planner.KindEvacuate, Cluster: cluster, Exposure: &regions.FaultTolerance{Slack: -1}}
+	step.Payload.AcceptsOutage = isAccepted
 	return f.writeUnchecked(step, func(ctx context.Context, r *simulatedRun) error {
 		s := f.clusters[cluster].statefulSets["bank"]
 		_, err := statefulSetsPort{r}.SetRollout(ctx, cluster, "bank", 0, s.spec.partition, strconv.Itoa(s.version))
@@ -69,19 +70,32 @@ func (f *testSimulator) queryRanges() (dependentOnRegion, underReplicated int) {
 	return dependentOnRegion, underReplicated
 }
 
+// The invariants judge a pod by whether it serves. Here all three sidecars vote, but only one standby acknowledges commits.
+func TestInvariantsProtectAnUnreadyStandby(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.installWithLeader(postgresTopology())
+		f.sickenUntilRestarted(sickReplicas{west0: unreadyButServing, north0: readyButDown})
+		step := planner.Step{ID: "restart", Kind: planner.KindRestart, Cluster: "west", Payload: planner.Payload{Repairs: true}}
+		assert.Equal(t, f.writeUnchecked(step, func(ctx context.Context, r *simulatedRun) error {
+			return podsPort{r}.Delete(ctx, "west", f.clusters["west"].pods["bank-0"].observedState())
+		}), 1)
+	})
+}
+
 func TestJudgeCountsReplicasScaledToZero(t *testing.T) {
 	scenarios := map[string]func(*testSimulator){}
 	for name, w := range map[string]testTopology{"cockroachdb": cockroachTopology(imageV1), "etcd": etcdTopology(etcdImageV1)} {
 		scenarios[name+" by a stale plan"] = func(f *testSimulator) {
 			f.mustApply(w, "install")
-			assert.Equal(f.t, f.stopClusterUnchecked("east", 0), 0)
+			assert.Equal(f.t, f.stopClusterUnchecked("east", false), 0)
 			f.assertQuorum(true)
-			assert.Equal(f.t, f.stopClusterUnchecked("west", 0), 1)
+			assert.Equal(f.t, f.stopClusterUnchecked("west", false), 1)
 			f.assertQuorum(false)
 		}
 		scenarios[name+" with an accepted outage"] = func(f *testSimulator) {
 			f.mustApply(w, "install")
-			assert.Equal(f.t, f.stopClusterUnchecked("east", 0)+f.stopClusterUnchecked("west", -1), 0)
+			assert.Equal(f.t, f.stopClusterUnchecked("east", false)+f.stopClusterUnchecked("west", true), 0)
 			f.assertQuorum(false)
 		}
 		scenarios[name+" by hand"] = func(f *testSimulator) {
@@ -113,7 +127,7 @@ func TestJudgeCountsSystemRanges(t *testing.T) {
 		f.mustApply(withGoal(regions.FailureNode), "install")
 		f.mutateLocked(func() { f.setTopology(withGoal(regions.FailureRegion).buildTopology(t)) })
 		time.Sleep(time.Minute)
-		assert.Equal(t, f.stopClusterUnchecked("east", 0), 1)
+		assert.Equal(t, f.stopClusterUnchecked("east", false), 1)
 		f.assertQuorum(false)
 	})
 }
@@ -122,7 +136,7 @@ func TestJudgeCountsSystemRanges(t *testing.T) {
 func TestJudgeFollowsReReplication(t *testing.T) {
 	evacuateAndRestore := func(f *testSimulator, away time.Duration, wantMoved bool) {
 		installCockroach(f)
-		assert.Equal(f.t, f.stopClusterUnchecked("east", 0), 0)
+		assert.Equal(f.t, f.stopClusterUnchecked("east", false), 0)
 		time.Sleep(away)
 		dependent, underReplicated := f.queryRanges()
 		assert.Equal(f.t, dependent > 0, wantMoved)
@@ -136,11 +150,11 @@ func TestJudgeFollowsReReplication(t *testing.T) {
 	runScenarios(t, map[string]func(*testSimulator){
 		"short evacuation": func(f *testSimulator) {
 			evacuateAndRestore(f, time.Minute, false)
-			assert.Equal(f.t, f.stopClusterUnchecked("west", 0), 0)
+			assert.Equal(f.t, f.stopClusterUnchecked("west", false), 0)
 		},
 		"before rebalancing": func(f *testSimulator) {
 			evacuateAndRestore(f, time.Hour, true)
-			assert.Equal(f.t, f.stopClusterUnchecked("west", 0), 1)
+			assert.Equal(f.t, f.stopClusterUnchecked("west", false), 1)
 			f.assertQuorum(false)
 		},
 		"after rebalancing": func(f *testSimulator) {
@@ -150,7 +164,7 @@ func TestJudgeFollowsReReplication(t *testing.T) {
 			dependent, _ := f.queryRanges()
 			assert.Equal(f.t, dependent, rangeReplicasPerNode/4)
 			time.Sleep(15 * time.Minute)
-			assert.Equal(f.t, f.stopClusterUnchecked("west", 0), 0)
+			assert.Equal(f.t, f.stopClusterUnchecked("west", false), 0)
 			f.assertQuorum(true)
 		},
 	})

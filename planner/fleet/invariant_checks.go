@@ -22,13 +22,14 @@ type invariantChecker struct {
 	lastDisruptingRun  string
 	maxDown            int // the most replicas that were down at once
 	hasHealthCheck     bool
+	skipsHealthCheck   map[string]bool // by run: the user has confirmed that no replica can pass it
 }
 
 // externalWriter is the lastWriter of a StatefulSet that was not written by a run.
 const externalWriter = "somebody"
 
 func newInvariantChecker(f *Simulator) invariantChecker {
-	return invariantChecker{sim: f, downBy: map[regions.ReplicaID]string{}, hasHealthCheck: true}
+	return invariantChecker{sim: f, downBy: map[regions.ReplicaID]string{}, hasHealthCheck: true, skipsHealthCheck: map[string]bool{}}
 }
 
 func (i *invariantChecker) reportViolation(format string, args ...any) {
@@ -69,7 +70,12 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	if cause != "hand" && i.sim.database.initialised {
 		i.checkVolumeLossApproved(p)
 	}
-	if cause == "hand" || !i.sim.database.initialised || !p.isUp() {
+	if cause == "hand" || !i.sim.database.initialised {
+		return
+	}
+	// A sick pod need not wait for the others. applyKeepingQuorum judges it by whether it serves.
+	if p.isSick() || i.skipsHealthCheck[p.lastWriter] {
+		i.checkSickPodTakedown(p)
 		return
 	}
 	i.checkDisruptionBudget(p)
@@ -89,6 +95,20 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	i.checkQuorumPreserved(p)
 	i.disruptionOrder = append(i.disruptionOrder, p.id)
 	i.lastDisruptingRun = p.lastWriter
+}
+
+func (i *invariantChecker) checkSickPodTakedown(p *fakePod) {
+	if p.isUp() {
+		i.checkReschedulable(p)
+		i.disruptionOrder, i.lastDisruptingRun = append(i.disruptionOrder, p.id), p.lastWriter
+	}
+	hasSuccessor := slices.ContainsFunc(i.sim.database.healthyReplicas(), func(id regions.ReplicaID) bool {
+		other := i.sim.clusters[id.Cluster].pods[id.Pod()]
+		return other != nil && !other.isSick()
+	})
+	if hasSuccessor && !i.skipsHealthCheck[p.lastWriter] {
+		i.sim.fakeDB.checkDisruption(p)
+	}
 }
 
 // checkDisruptionBudget counts only the replicas that runs have taken down.
@@ -178,7 +198,8 @@ func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []reg
 			repairing = repairing && seen.failing[targets[0]]
 		}
 	}
-	if !repairing && !named && others+len(targets) > r.sim.topology.Spec.Rollout.MaxUnavailable {
+	if !repairing && !named && !r.repairsSickPod(r.steps[intent.Step], targets[0]) &&
+		others+len(targets) > r.sim.topology.Spec.Rollout.MaxUnavailable {
 		r.sim.reportViolation("%s was allowed although %d other replicas were observed to be down", op, others)
 	}
 }

@@ -42,6 +42,8 @@ func (d *fakeDeclared) checkVolumeDiscard(e *databaseMember) {
 	case !d.isMember(e) || !d.sim.topology.HasDynamicMembership():
 	case !d.profile.Members.ReplacesVolumeOfVoter() || e.volume.stoppedForRemoval:
 		d.sim.reportViolation("the volume of %s was discarded while the replica was still member %d", e.replica, e.id)
+	case slices.Equal(d.haveAllCommits, databaseMembers{e}):
+		d.sim.reportViolation("the volume of %s was discarded although no other replica had every commit", e.replica)
 	case !d.haveOthersAllData(e):
 		d.sim.reportViolation("the volume of %s was discarded while no quorum of the other volumes was intact", e.replica)
 	}

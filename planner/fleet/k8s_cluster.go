@@ -159,7 +159,8 @@ func (f *Simulator) countRunning() int {
 	running := 0
 	for _, c := range f.clusters {
 		for _, p := range c.pods {
-			if p.isProcessRunning() && !p.terminating && f.topology.IsVotingPool(p.id.Pool) {
+			if (p.isProcessRunning() && !p.sickness.serverDown || p.votesInSidecar()) && !p.terminating &&
+				f.topology.IsVotingPool(p.id.Pool) {
 				running++
 			}
 		}

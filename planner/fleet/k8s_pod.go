@@ -26,7 +26,9 @@ type fakePod struct {
 	phase             string
 	ready             bool
 	readySince        time.Time
+	unreadySince      time.Time
 	runningSince      time.Time
+	sickness          sickness
 	terminating       bool
 	ip                string
 	waiting           string
@@ -61,6 +63,7 @@ func (p *fakePod) observedState() regions.PodState {
 		ID: p.id, UID: p.uid, Revision: p.revision, Phase: p.phase, Ready: p.ready, ReadySince: p.readySince,
 		Terminating: p.terminating, Image: p.image, Waiting: p.waiting,
 	}
+	p.reportContainers(&state)
 	if p.node != noNode {
 		state.Node, state.Zone = nodeName(p.fakeCluster, p.node), p.nodeZone(p.node)
 	}
@@ -96,7 +99,8 @@ func (s *fakeStatefulSet) createPod(ordinal int, revision string) {
 	s.podsCreated++
 	p := &fakePod{
 		fakeStatefulSet: s, id: s.replicaID(ordinal), uid: fmt.Sprintf("%s-%s-%d", s.fakeCluster.name, s.podName(ordinal), s.podsCreated),
-		revision: revision, phase: "Pending", image: s.sim.databaseImage(s.revisionTemplate(revision)),
+		revision: revision, phase: "Pending", unreadySince: s.sim.now(),
+		image: s.sim.databaseImage(s.revisionTemplate(revision)),
 	}
 	p.minorVersion = semver.MajorMinor(kustomize.VersionOf(p.image))
 	s.pods[s.podName(ordinal)] = p
@@ -163,7 +167,7 @@ const (
 
 // tryStartProcess returns the container's waiting reason, or "" if the process runs.
 func (p *fakePod) tryStartProcess() string {
-	if !p.dataVolume.isIntact() || p.dataVolume.full || p.image != "" && p.image == p.sim.opts.crashingImage {
+	if p.diagnose(); p.sickness.crashes || !p.dataVolume.isIntact() || p.dataVolume.full || p.image != "" && p.image == p.sim.opts.crashingImage {
 		return reasonCrashLoop
 	}
 	if p.lacksGeneratedSecret() {
@@ -192,7 +196,9 @@ func (p *fakePod) failContainer(waiting string) {
 }
 
 func (p *fakePod) markUnready() {
-	p.ready = false
+	if p.ready {
+		p.ready, p.unreadySince = false, p.sim.now()
+	}
 	p.recordChange()
 	p.enqueueSync()
 }
@@ -227,6 +233,10 @@ func (p *fakePod) scheduleReadinessProbe() {
 		}
 		if !p.sim.databaseOf(p.id).finishStartup(p) {
 			return // the database calls this again
+		}
+		if p.sickness != (sickness{}) {
+			p.finishSickStartup()
+			return
 		}
 		p.ready, p.readySince = true, p.sim.now()
 		p.sim.logf("%s ready at %s", p.id, p.revision)

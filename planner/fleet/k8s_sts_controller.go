@@ -17,6 +17,7 @@ import (
 type statefulSetSpec struct {
 	generation          int64
 	replicas, partition int
+	onDelete            bool // the strategy OnDelete, which has no partition
 	template            map[string]any
 }
 
@@ -52,13 +53,17 @@ func (s *fakeStatefulSet) observedState() regions.StatefulSetState {
 	if s.rolloutOwned {
 		managers = []string{planner.RolloutManager}
 	}
-	if !s.partitionReleased {
+	partition := s.spec.partition
+	if s.spec.onDelete {
+		partition = s.spec.replicas // as regions/kube reports it during a repair
+	} else if !s.partitionReleased {
 		partitionManagers = managers
 	}
 	return regions.StatefulSetState{
 		Name: s.setName, Service: s.serviceName(), UID: s.uid, ResourceVersion: strconv.Itoa(s.version),
 		Generation: s.spec.generation, ObservedGeneration: s.observedGeneration,
-		Replicas: s.spec.replicas, Partition: s.spec.partition, Parallel: !s.isOrderedReady(),
+		Replicas: s.spec.replicas, Partition: partition, Parallel: !s.isOrderedReady(),
+		OnDelete: s.spec.onDelete, Repairing: s.spec.onDelete,
 		CurrentRevision: s.currentRevision, UpdateRevision: s.updateRevision,
 		AvailableReplicas: s.availableReplicas, ReadyReplicas: s.readyReplicas, MinReadySeconds: s.sim.opts.minReady,
 		Revisions: slices.Clone(s.revisions), ReplicasManagers: managers, PartitionManagers: partitionManagers,
@@ -70,7 +75,8 @@ func (s *fakeStatefulSet) observedState() regions.StatefulSetState {
 func (s *fakeStatefulSet) updateSpec(change func(*statefulSetSpec)) {
 	before := s.spec
 	change(&s.spec)
-	if before.replicas == s.spec.replicas && before.partition == s.spec.partition && reflect.DeepEqual(before.template, s.spec.template) {
+	if before.replicas == s.spec.replicas && before.partition == s.spec.partition && before.onDelete == s.spec.onDelete &&
+		reflect.DeepEqual(before.template, s.spec.template) {
 		return
 	}
 	s.spec.generation++
@@ -107,7 +113,7 @@ func (s *fakeStatefulSet) syncStatefulSet() {
 			s.terminatePod(p, p.scaleDownCause())
 		}
 	}
-	if s.createMissingPods() {
+	if s.createMissingPods() && !s.observedSpec.onDelete {
 		s.rollingUpdate()
 	}
 	s.updateStatus()
@@ -245,7 +251,8 @@ func (s *fakeStatefulSet) updateStatus() {
 			updated++
 		}
 	}
-	if updated == s.observedSpec.replicas && s.readyReplicas == s.observedSpec.replicas && total == s.observedSpec.replicas {
+	if !s.observedSpec.onDelete && updated == s.observedSpec.replicas && s.readyReplicas == s.observedSpec.replicas &&
+		total == s.observedSpec.replicas {
 		s.currentRevision = s.updateRevision
 	}
 	s.observedGeneration = s.observedSpec.generation

@@ -36,7 +36,7 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 			switch {
 			case s == nil: // it may have been deleted since it was read
 				return fmt.Errorf("apply %s: it does not exist", ref)
-			case !s.rolloutOwned:
+			case !s.rolloutOwned || s.spec.onDelete:
 				return fmt.Errorf("apply %s: no field manager owns its replicas and partition", ref)
 			case s.spec.partition < s.spec.replicas:
 				return fmt.Errorf("apply %s: its partition is below its replica count", ref)
@@ -116,13 +116,13 @@ func (p podsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string)
 	c := p.sim.clusters[id.Cluster]
 	var result rollout.ExecResult
 	run := func() error {
-		if !c.pods[id.Pod()].canExec() {
+		if !c.pods[id.Pod()].canRun(argv) {
 			return fmt.Errorf("exec in %s: container not running", id)
 		}
 		if p.sim.isReloadCommand(argv) {
 			c.pods[id.Pod()].reloadCertificates("a certificate reload")
 		}
-		result = p.sim.databaseOf(id).execCommand(id, argv)
+		result = p.sim.execInPod(id, argv)
 		return p.sim.queries.filterResult(argv, &result)
 	}
 	if !p.sim.fakeDB.isMutatingCommand(argv) {

@@ -75,6 +75,10 @@ func (f *testSimulator) runOperators(seed uint64) {
 		base, image = fiveNodeCockroach(), imageV2
 		files = []testTopology{base, base.withReplicas(1, 2, 2), base.withReplicas(3, 2, 2), base.withReplicas(2, 2, 3)}
 	}
+	if seed%5 == 4 {
+		base, image = postgresTopology(), withCure(postgresTopology()).image
+		files = []testTopology{base, base.withParameter("100"), base.withParameter("200")}
+	}
 	files = append(files, files[0].withImage(image))
 	clusters, commands := f.clusterNames(), operatorCommands()
 	deployed := files[0]

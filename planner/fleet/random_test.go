@@ -91,8 +91,11 @@ func runRandomHistory(t *testing.T, seed uint64, faults int) {
 			one.replicas = fiveReplicaCounts()
 		}
 		commands = []testTopology{one, one.withImage(imageBroken), one.withImage(etcdImageV2)}
+	case seed%10 == 2:
+		one := postgresTopology()
+		commands = []testTopology{one, one.withParameter("200"), withCure(one)}
 	}
-	opts.withPVCTemplates = seed%7 < 3
+	opts.withPVCTemplates = seed%7 < 3 && commands[0].database != "postgres"    // its manifests have their own
 	for i := 1 + int(seed%2); opts.withPVCTemplates && i < len(commands); i++ { // the second or the last command expands the volumes
 		commands[i] = commands[i].withVolumeSize("2Gi")
 	}
@@ -109,6 +112,9 @@ func runRandomHistory(t *testing.T, seed uint64, faults int) {
 			h.mutateLocked(func() {
 				for i < len(commands)-1 && h.shouldInject(0.3) {
 					h.deleteRandomStatefulSet()
+				}
+				if i == len(commands)-2 && h.shouldInject(0.5) {
+					h.sickenRandomReplica(commands[i+1].image)
 				}
 			})
 		}
@@ -160,6 +166,10 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 	time.Sleep(time.Second)
 	if w.image == imageBroken {
 		return
+	}
+	if h.sicknessOf != nil {
+		time.Sleep(2 * time.Minute)
+		_ = h.runApply(w, id+"-sick") // it times out if it has to start the sick replica with the old template first
 	}
 	h.mustApply(w, id+"-calm")
 	if h.discardTerminatingPVCs(w, id) > 0 {
@@ -234,6 +244,18 @@ func (h *faultInjector) injectFaultOnEvent(e rollout.Event) {
 		c.setCordoned(node, true)
 		h.runAfter(time.Duration(h.rng.IntN(400))*time.Second, func() { c.setCordoned(node, false) })
 	}
+}
+
+// sickenRandomReplica makes one replica sick until it runs an image.
+func (h *faultInjector) sickenRandomReplica(cure string) {
+	replicas, kinds := h.topology.Replicas(), []sickness{unreadyButServing, crashingSidecar, unreadyAndDown, crashLooping}
+	sick := sickReplicas{replicas[h.rng.IntN(len(replicas))].ID: kinds[h.rng.IntN(len(kinds))]}
+	h.makeSick(func(p *fakePod) sickness {
+		if p.image == cure {
+			return sickness{}
+		}
+		return sick[p.id]
+	})
 }
 
 // moveLeaderRandomly simulates an election.

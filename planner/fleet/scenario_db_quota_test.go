@@ -129,20 +129,23 @@ func TestOnlyQuotaIncreaseBypassesNoSpaceAlarm(t *testing.T) {
 		target        testTopology
 		injectFailure func(*fakeEtcd)
 		message       string
+		repaired      []regions.ReplicaID
 	}{
 		"another alarm": {
 			etcdWithDataQuota("128Mi"), func(d *fakeEtcd) { d.backend.alarms = append(d.backend.alarms, "CORRUPT") },
-			"CORRUPT",
+			"CORRUPT", nil,
 		},
-		"an isolated member": {etcdWithDataQuota("128Mi"), func(d *fakeEtcd) { d.isolateReplica(north) }, "bank-0.north"},
-		"another update":     {etcdWithDataQuota("64Mi").withImage(etcdImageV2), func(*fakeEtcd) {}, "spec.dataQuota"},
+		"an isolated member": {
+			etcdWithDataQuota("128Mi"), func(d *fakeEtcd) { d.isolateReplica(north) }, "bank-0.north", []regions.ReplicaID{north},
+		},
+		"another update": {etcdWithDataQuota("64Mi").withImage(etcdImageV2), func(*fakeEtcd) {}, "spec.dataQuota", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {
 				installEtcdAtQuota(f)
 				f.mutateLocked(func() { tt.injectFailure(f.asEtcd()) })
 				assertRunFailedWith(t, f.runApply(tt.target, "update"), tt.message)
-				if got := f.disruptedReplicas(); len(got) > 0 || f.setDataSizeAndTryWrite("64Mi") {
+				if got := f.disruptedReplicas(); !slices.Equal(got, tt.repaired) || f.setDataSizeAndTryWrite("64Mi") {
 					t.Errorf("taken down: %v; or the alarm was cleared", got)
 				}
 			})

@@ -120,7 +120,8 @@ func TestCrashingSidecarsAreNotALostQuorum(t *testing.T) {
 
 		d.loseRegions("north")
 		before := d.podUIDs()
-		if err := d.prepareApply(corrected, "outage").executePlan(); err == nil || !maps.Equal(d.podUIDs(), before) {
+		outage := d.prepareApply(corrected, "outage")
+		if err := outage.executePlan(); !isDeferredBy(outage.plan, "needed-replica") || !maps.Equal(d.podUIDs(), before) {
 			t.Errorf("a member that the quorum needs was restarted; the run ended with %v", err)
 		}
 	})

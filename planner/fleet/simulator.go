@@ -21,10 +21,11 @@ import (
 // Simulator is a set of simulated Kubernetes clusters with a database on them. One mutex guards all state, and every delay is a timer of
 // the clock.
 type Simulator struct {
-	clock *clock.Clock
-	mu    sync.Mutex
-	rng   *rand.Rand
-	opts  simulatorOptions
+	sicknessOf func(*fakePod) sickness // nil if no pod was made sick
+	clock      *clock.Clock
+	mu         sync.Mutex
+	rng        *rand.Rand
+	opts       simulatorOptions
 
 	topology *regions.Topology // as last applied
 	clusters map[string]*fakeCluster

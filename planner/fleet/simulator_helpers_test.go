@@ -71,6 +71,8 @@ type testSimulator struct {
 	takeOverLeases bool
 	// assumeSafe is the value of --assume-safe for every plan.
 	assumeSafe []string
+	// acceptsRisks lets followAdvice pass the --assume-safe flags that the output names.
+	acceptsRisks bool
 	// endOutage, if set, brings back the regions that a scenario's setup has lost.
 	endOutage func()
 	// activeRuns tracks the runs that have not returned yet.

@@ -74,7 +74,7 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 		Disposal: volumeDeletionPort{r}, Resizing: expansionPort{r}, Retention: retainedPVManagerPort{r}, Deletions: deletionsPort{r},
 	}
 	ports.Workspaces, ports.Attacher = workspacesPort{r}, volumeAttacherPort{r}
-	ports.Planner, ports.ConfigMaps = r, r
+	ports.Planner, ports.ConfigMaps, ports.Strategies = r, r, statefulSetsPort{r}
 	ports.Secrets, ports.Images = profilePort{r}, profilePort{r}
 	ports.Services, ports.Hairpin = loadBalancersPort{r}, loadBalancersPort{r}
 	if r.isRecovery() {
@@ -276,7 +276,23 @@ func (p statefulSetsPort) SetRollout(ctx context.Context, cluster, pool string, 
 		s.lastWriter, s.lastWritten = p.id, p.sim.now()
 		s.rolloutOwned, s.partitionReleased = true, false
 		p.sim.logf("  [%s] %s", p.id, op)
-		s.updateSpec(func(n *statefulSetSpec) { n.replicas, n.partition = replicas, partition })
+		s.updateSpec(func(n *statefulSetSpec) { n.replicas, n.partition, n.onDelete = replicas, partition, false })
+		after = strconv.Itoa(s.version)
+		return nil
+	})
+	return after, err
+}
+
+// SwitchToOnDelete removes the partition, as the API server requires.
+func (p statefulSetsPort) SwitchToOnDelete(ctx context.Context, cluster, pool, version string) (after string, err error) {
+	c := p.sim.clusters[cluster]
+	err = p.sendWrite(ctx, c, "on-delete", func() error {
+		s := c.statefulSets[pool]
+		if p.checkLockAndIntent(cluster, "switch "+pool+" to OnDelete"); s == nil || version != strconv.Itoa(s.version) {
+			return rollout.ErrConflict
+		}
+		s.lastWriter, s.lastWritten = p.id, p.sim.now()
+		s.updateSpec(func(n *statefulSetSpec) { n.partition, n.onDelete = 0, true })
 		after = strconv.Itoa(s.version)
 		return nil
 	})
@@ -311,7 +327,7 @@ func (r *simulatedRun) checkRolloutChange(s *fakeStatefulSet, op string, replica
 func (r *simulatedRun) replicasUnpinnedBy(s *fakeStatefulSet, partition int) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	update := s.ensureRevision(s.spec.template)
-	for i := partition; i < min(s.spec.partition, s.spec.replicas); i++ {
+	for i := partition; i < s.spec.replicas && (i < s.spec.partition || s.spec.onDelete); i++ {
 		if q := s.pods[s.podName(i)]; q != nil && q.revision != update {
 			out = append(out, s.replicaID(i))
 		}

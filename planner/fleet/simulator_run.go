@@ -122,6 +122,9 @@ func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *sim
 	}
 	f.mutateLocked(func() {
 		r.recoveryRun = f.recovery.requests[plan]
+		f.skipsHealthCheck[id] = in.ExpectsOutage || slices.ContainsFunc(plan.Unknown, func(u planner.UnknownResult) bool {
+			return u.Check == "health" && u.Assumed
+		})
 		f.expectsNodes[id], f.recovery.protectsVolumes = plan.ExpectsNodes, r.isRecovery()
 	})
 	for _, s := range plan.Steps {

@@ -37,6 +37,18 @@ func (c certificatesStep) readyTLSReplicas(state regions.ClusterState) []regions
 	return out
 }
 
+// unreadyTLSReplicas returns the other running replicas, if the profile has a reload command.
+func (c certificatesStep) unreadyTLSReplicas(state regions.ClusterState) (out []regions.ReplicaID) {
+	for _, pod := range state.Pods {
+		isRunning := !pod.Terminating && (pod.Running() || pod.Container == regions.ContainerRunning)
+		if isRunning && !pod.IsUp() && len(c.run.Profile.Certificates.Reload) > 0 && c.run.plan.Promise.InForce &&
+			!planner.RunsWithoutTLS(c.run.Topology, state, pod) {
+			out = append(out, pod.ID)
+		}
+	}
+	return out
+}
+
 // waitForSecretPropagation waits until the replicas of all clusters have received their files, if they must reload at the same time.
 // Replicas that have reloaded reject those that have not.
 func (c certificatesStep) waitForSecretPropagation(ctx context.Context) error {
@@ -46,8 +58,11 @@ func (c certificatesStep) waitForSecretPropagation(ctx context.Context) error {
 	return c.waiter().pollUntil(ctx, waitSpec{
 		clusters: c.run.activeClusters(), timeout: c.waitTimeout(), pollInterval: certReloadInterval / 10,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := c.run.observeAll(ctx, c.run.activeClusters())
-			missing := v.describeUnreachable(c.run.activeClusters())
+			v, err := c.run.observeAll(ctx, c.run.activeClusters())
+			if err != nil {
+				return nil, err
+			}
+			var missing []string
 			for _, cluster := range c.run.activeClusters() {
 				state := v.states[cluster]
 				if current := state.Certificates; current == nil || current.Generation < c.step.Payload.Generation {

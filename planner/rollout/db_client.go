@@ -127,8 +127,9 @@ func (d databaseClient) execInPod(ctx context.Context, id regions.ReplicaID, arg
 	if d.run.Profile.Members.ClusterName.RequiredBy(argv) {
 		seen, _ := d.run.watchCache.latestSnapshot()
 		if planner.FindPod(seen.states[id.Cluster], id) == nil { // in the first step of a run, the watch may not have reported yet
-			if seen = d.run.observeAll(ctx, []string{id.Cluster}); seen.firstError() != nil {
-				return answers.Output{}, seen.firstError()
+			var err error
+			if seen, err = d.run.observeAll(ctx, []string{id.Cluster}); err != nil {
+				return answers.Output{}, err
 			}
 		}
 		argv = planner.WithClusterName(d.run.Profile, seen.states[id.Cluster], id, argv)
@@ -162,8 +163,8 @@ func recordedClusterID(v clusterSnapshot) (string, error) {
 // mayBeServing reports whether there is data, or a cluster is unreachable. Readiness proves nothing, since some replicas are ready before
 // the database exists.
 func (d databaseClient) mayBeServing(ctx context.Context) bool {
-	v := d.run.observeAll(ctx, d.run.activeClusters())
-	return len(v.describeUnreachable(d.run.activeClusters())) > 0 || d.hasData(v)
+	v, err := d.run.observeAll(ctx, d.run.activeClusters())
+	return err != nil || d.hasData(v)
 }
 
 func (d databaseClient) hasData(v clusterSnapshot) bool {
@@ -179,7 +180,7 @@ func (d databaseClient) requireNotInstalled(ctx context.Context) error {
 	return d.waiter().pollUntil(ctx, waitSpec{
 		clusters: d.run.activeClusters(), timeout: d.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := d.run.observeAll(ctx, d.run.activeClusters())
+			v := d.run.observeReachable(ctx, d.run.activeClusters())
 			for _, state := range v.sortedStates() {
 				if record := state.Record.Database; record.ClusterID != "" || record.Installed != "" {
 					return nil, stalePlanError("the state ConfigMap in " + state.Cluster + " shows that a database was installed after " +
@@ -219,4 +220,13 @@ func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.Replic
 			lastLine(result.Stderr+result.Stdout))
 	}
 	return answers.ReadLeadership(hook, result.Stdout, d.advertisedHost(id), d.run.Profile.SeedPort)
+}
+
+// readAndRunQueryHook is runQueryHook with a fresh read of the clusters.
+func (d databaseClient) readAndRunQueryHook(ctx context.Context, hook kustomize.Hook) (string, error) {
+	seen, err := d.run.observeAll(ctx, d.run.activeClusters())
+	if err != nil {
+		return "", err
+	}
+	return d.runQueryHook(ctx, seen, hook)
 }

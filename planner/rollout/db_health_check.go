@@ -53,7 +53,7 @@ func (g healthChecker) waitUntilHealthyFor(ctx context.Context, interval time.Du
 			return missing, nil // a watch event alone does not trigger another query
 		}
 		lastChecked = now
-		v := g.run.observeAll(ctx, g.run.activeClusters())
+		v := g.run.observeReachable(ctx, g.run.activeClusters())
 		last := stable.hasElapsed(now, interval) // provided that this check passes
 		unhealthy, fullyReplicated, err := g.checkHealthAndIdentity(ctx, v, last)
 		if !fullyReplicated {

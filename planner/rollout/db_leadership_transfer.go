@@ -33,8 +33,18 @@ type leadershipTransfer struct {
 	excluded []regions.ReplicaID // replicas that are also taken down, and so must not become the leader
 }
 
-// ensureNotLeader transfers leadership if the target has it, and fails if it stays there. It does nothing if the target is not serving.
+// ensureNotLeader transfers leadership if the target has it, and fails if it stays there. If the target is sick, the transfer may depend
+// on what the step repairs, so a failure only warns: the safety checks have shown that the others can elect a leader.
 func (h leadershipTransfer) ensureNotLeader(ctx context.Context, seen clusterSnapshot) error {
+	err := h.transferUntilFollower(ctx, seen)
+	if err == nil || ctx.Err() != nil || !h.step.Payload.Repairs && isReady(seen, h.target) {
+		return err
+	}
+	h.emitNote(fmt.Sprintf("skipping the leadership transfer, because %s is sick: %v", h.target, err))
+	return h.run.lock.checkNotLost()
+}
+
+func (h leadershipTransfer) transferUntilFollower(ctx context.Context, seen clusterSnapshot) error {
 	target := h.target
 	for transfers := 0; ; transfers++ {
 		status, serves, err := h.queryTargetStatus(ctx, seen)
@@ -56,17 +66,20 @@ func (h leadershipTransfer) ensureNotLeader(ctx context.Context, seen clusterSna
 		if err := h.transferToBestCandidate(ctx, seen, status); err != nil {
 			return fmt.Errorf("%s was not taken down because it is still the database leader: %w", target, err)
 		}
-		seen = h.run.observeAll(ctx, h.run.activeClusters())
+		if seen, err = h.waitForRead(ctx, h.run.activeClusters()); err != nil {
+			return err
+		}
 	}
 }
 
-// queryTargetStatus returns false if the target is down or does not respond to its own client, since it then has no leadership to
+// queryTargetStatus returns false if the target has stopped or does not respond to its own client, since it then has no leadership to
 // transfer.
 func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterSnapshot) (status answers.Leadership, serves bool,
 	err error,
 ) {
 	target := h.target
-	if pod := planner.FindPod(seen.states[target.Cluster], target); pod == nil || !pod.IsUp() {
+	if pod := planner.FindPod(seen.states[target.Cluster], target); pod == nil || pod.Terminating || !pod.Running() &&
+		pod.Container != regions.ContainerRunning {
 		return answers.Leadership{}, false, nil
 	}
 	status, err = h.databaseClient().queryLeaderStatus(ctx, target)

@@ -18,7 +18,7 @@ type quorumChecker struct{ stepBase }
 // database may have a quorum, or "" if it certainly has none. Replicas that this run has just started are skipped, because they cannot
 // respond yet and nothing served before them.
 func (q quorumChecker) describePossibleQuorum(ctx context.Context) string {
-	v := q.run.observeAll(ctx, q.run.plan.ReachableClusters())
+	v := q.run.observeReachable(ctx, q.run.plan.ReachableClusters())
 	unreachable := slices.Concat(q.run.plan.UnreachableOrTerminating(), slices.Sorted(maps.Keys(v.errs)))
 	running := q.excludeStartedByRun(planner.PossiblyRunningReplicas(v.sortedStates()))
 	var reported []answers.QuorumStatus

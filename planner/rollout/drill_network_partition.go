@@ -111,7 +111,7 @@ func (c networkPartition) waitUntilBlocked(ctx context.Context, within time.Dura
 
 // isStillConnected reports whether the first running target still reaches what the drill blocks. An error means that this is unknown.
 func (c networkPartition) isStillConnected(ctx context.Context) (bool, error) {
-	seen := c.run.observeAll(ctx, c.run.activeClusters())
+	seen := c.run.observeReachable(ctx, c.run.activeClusters())
 	id, err := firstRunningReplica(seen, c.step.Payload.Targets)
 	if err != nil {
 		return false, err
@@ -131,7 +131,7 @@ func (c networkPartition) isStillConnected(ctx context.Context) (bool, error) {
 
 // canOpenConnection reports whether an isolated replica can open a new connection to a replica on the other side.
 func (c networkPartition) canOpenConnection(ctx context.Context) (bool, error) {
-	seen, isolated := c.run.observeAll(ctx, c.run.activeClusters()), planner.ClustersOfReplicas(c.step.Payload.Targets)
+	seen, isolated := c.run.observeReachable(ctx, c.run.activeClusters()), planner.ClustersOfReplicas(c.step.Payload.Targets)
 	var others []regions.ReplicaID
 	for _, r := range c.run.Topology.Replicas() {
 		if !slices.Contains(isolated, r.ID.Cluster) {

@@ -56,7 +56,7 @@ func (x *planExecution) verifyFinalQuorum(ctx context.Context) error {
 func (x *planExecution) checkFinalQuorum(ctx context.Context) error {
 	removed := x.removedClusters()
 	topology := regions.WithoutClusters(x.Topology, removed)
-	v := x.observeAll(ctx, lists.Difference(x.plan.ReachableClusters(), removed))
+	v := x.observeReachable(ctx, lists.Difference(x.plan.ReachableClusters(), removed))
 	evacuated := x.evacuatedClusters(v)
 	// Without its state, all declared replicas of a stopped cluster count as down, even those that have left no PVC.
 	states := lists.Filter(v.sortedStates(), func(s regions.ClusterState) bool {

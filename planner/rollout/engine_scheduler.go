@@ -132,7 +132,7 @@ func (x *planExecution) runStep(ctx context.Context, s planner.Step) error {
 func newUpdatePartitionAction(base stepBase) stepAction {
 	switch {
 	case base.step.Payload.Ordinal != nil:
-		return updateReplicaStep{base}
+		return newUpdateReplicaAction(base)
 	case base.step.Payload.Release:
 		return releasePartitionStep{base}
 	}

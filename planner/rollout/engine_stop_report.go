@@ -67,7 +67,7 @@ func (x *planExecution) newStoppedError(ctx context.Context, cause error) error 
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	x.emitHealthIfChanged() // an abort ends the health events before it ends the health check
-	v := x.observeAll(ctx, x.activeClusters())
+	v := x.observeReachable(ctx, x.activeClusters())
 	timeoutHint := x.withLoadBalancerHint(v, cause, x.restartHint(v, cause))
 	stopped := &StoppedError{Err: cause, Next: cmp.Or(x.replaceHint(v, cause), recoveryHint(cause), timeoutHint)}
 	if drillHint != "" && (stopped.Next == "" || stopped.Next == resumeHint) {

@@ -47,12 +47,18 @@ const watchResyncInterval = 30 * time.Second
 func (w waiter) waitWithFreshRead(ctx context.Context, spec waitSpec) error {
 	condition, lastRead, allWatched := spec.pending, w.run.Now(), w.isWatchingAll(spec.clusters)
 	spec.pending = func(ctx context.Context, v clusterSnapshot) ([]string, error) {
-		missing, err := condition(ctx, v)
+		missing, err := v.describeUnreachable(spec.clusters), error(nil)
+		if len(missing) == 0 {
+			missing, err = condition(ctx, v)
+		}
 		if allWatched && err == nil && len(missing) > 0 && w.run.Now().Sub(lastRead) < watchResyncInterval {
 			return missing, nil
 		}
 		lastRead = w.run.Now()
-		return condition(ctx, w.run.observeAll(ctx, spec.clusters))
+		if v, err = w.run.observeAll(ctx, spec.clusters); err != nil {
+			return nil, err
+		}
+		return condition(ctx, v)
 	}
 	spec.pollInterval = cmp.Or(spec.pollInterval, watchResyncInterval)
 	for {
@@ -84,6 +90,9 @@ func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
 		}
 		v, changed := w.run.watchCache.latestSnapshot()
 		missing, err := spec.pending(limited, v)
+		if unread, isUnread := errors.AsType[readError](err); isUnread {
+			missing, err = unread.missing, nil
+		}
 		switch {
 		case err == nil && len(missing) == 0:
 			return nil
@@ -145,7 +154,7 @@ func (w waiter) newTimeoutError(ctx context.Context, spec waitSpec, missing stri
 	ctx, cancel := w.run.Clock.WithTimeout(ctx, diagnosticReadTimeout)
 	defer cancel()
 	if cause == nil {
-		cause = w.run.observeAll(ctx, spec.clusters).firstError()
+		cause = w.run.observeReachable(ctx, spec.clusters).firstError()
 	}
 	text := "timed out after " + spec.timeout.String()
 	if missing != "" { // otherwise the first evaluation did not finish

@@ -27,6 +27,10 @@ type guardPolicy struct {
 	// that is down. The guard then skips replica health, database health, approvals and maintenance windows. It still waits for a pause
 	// to end, for unreachable clusters, and for StatefulSets that are deleted or that their controller has not observed.
 	recovery bool
+	// recoveryIfDown has that effect on each read that shows all targets to be unready.
+	recoveryIfDown bool
+	// isUnhealthy is set for one attempt if the target is ready, but has just failed the health check that the step is to repair.
+	isUnhealthy bool
 	// ignorePause lets the step continue while the deployment is paused.
 	ignorePause bool
 	// approvalRegion is the region whose approval the step needs, if rollout.approve lists it.
@@ -100,6 +104,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 	return g.waiter().pollUntil(ctx, waitSpec{
 		clusters: g.run.activeClusters(), timeout: g.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			g.policy.isUnhealthy = g.isTargetUnhealthy(ctx)
 			fresh, check, missing := g.disruptionBlockers(ctx, targets)
 			if awaits, _ := g.pendingApproval(fresh, targets); awaits != "" {
 				return nil, errNeedsApproval
@@ -129,7 +134,8 @@ func (g disruptionGuard) needsHealthCheck(v clusterSnapshot, targets []regions.R
 		running := countRequested(v, targets)
 		return g.healthChecker().isEnabled() && running > 0 && (running == len(targets) || !g.step.Payload.AcceptsOutage)
 	}
-	return g.healthChecker().isEnabled() && !g.targetsAlreadyDown(v, targets) && !g.policy.recovery
+	return g.healthChecker().isEnabled() && !g.targetsAlreadyDown(v, targets) && !g.isRecovery(v, targets) &&
+		!g.repairsSickTargets(v, targets)
 }
 
 // countRequested returns how many of the replicas their StatefulSets still specify.
@@ -147,6 +153,7 @@ func (g disruptionGuard) prepareDisruption(ctx context.Context, fresh clusterSna
 	prepare func(context.Context, clusterSnapshot) error,
 ) (_ clusterSnapshot, missing []string, err error) {
 	checksHealth := len(targets) > 0 && g.needsHealthCheck(fresh, targets)
+	check.PassedHealthCheck = checksHealth // otherwise the checks are not evaluated
 	group := g.run.Clock.Group()
 	if checksHealth {
 		group.Go(func() error { missing, _ = g.healthChecker().checkHealth(ctx, fresh); return nil })
@@ -187,6 +194,10 @@ func (g disruptionGuard) confirmOnFinalRead(ctx context.Context, check planner.S
 	if check.RestoresService && !final.RestoresService {
 		return fresh, []string{"the safety checks to be repeated, because " + joinReplicaIDs(targets) + " has recovered"}, nil
 	}
+	if !check.RestoresService && final.RestoresService {
+		return fresh, []string{"the safety checks to be repeated, because " + joinReplicaIDs(targets) + " has failed"}, nil
+	}
+	final.PassedHealthCheck = check.PassedHealthCheck
 	missing, err = g.evaluateChecks(final, g.withObservations(in, fresh))
 	return fresh, missing, err
 }
@@ -195,24 +206,23 @@ func (g disruptionGuard) confirmOnFinalRead(ctx context.Context, check planner.S
 func (g disruptionGuard) disruptionBlockers(ctx context.Context, targets []regions.ReplicaID) (
 	_ clusterSnapshot, check planner.StepCheck, _ []string,
 ) {
-	fresh := g.run.observeAll(ctx, g.run.activeClusters())
-	missing := fresh.describeUnreachable(g.run.activeClusters())
-	if len(missing) == 0 {
-		check, missing = g.blockersInSnapshot(ctx, fresh, targets)
+	fresh, err := g.run.observeAll(ctx, g.run.activeClusters())
+	if unread, isUnread := errors.AsType[readError](err); isUnread {
+		return fresh, check, unread.missing
 	}
+	check, missing := g.blockersInSnapshot(ctx, fresh, targets)
 	if len(missing) == 0 {
 		missing = g.unreachableReplicas(ctx, fresh, targets)
 	}
 	return fresh, check, missing
 }
 
-// allTargetsStuck reports whether the action only repairs replicas that do not recover by themselves, which costs no availability.
+// allTargetsStuck reports whether the action only repairs replicas that do not recover by themselves.
 func allTargetsStuck(v clusterSnapshot, targets []regions.ReplicaID) bool {
 	return len(targets) > 0 && !slices.ContainsFunc(targets, func(id regions.ReplicaID) bool { return !isReplicaStuck(v, id) })
 }
 
-// targetsAlreadyDown reports whether the action disrupts no serving replica: the targets are stuck, or the user named them and they are
-// down.
+// targetsAlreadyDown reports whether the targets are stuck, or the user named them and they are not ready. They may still be serving.
 func (g disruptionGuard) targetsAlreadyDown(v clusterSnapshot, targets []regions.ReplicaID) bool {
 	serves := func(id regions.ReplicaID) bool {
 		pod := planner.FindPod(v.states[id.Cluster], id)
@@ -289,15 +299,19 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 ) {
 	check := g.newStepCheck()
 	repair := check
-	repair.RestoresService = true
+	repair.RestoresService, repair.Stops, repair.Unhealthy = true, targets, lists.FlatMap(v.sortedStates(), replicasPendingUpdate)
+	repair.Unhealthy = lists.Difference(repair.Unhealthy, targets)
 	if !g.run.plan.Promise.InForce {
 		return check, nil // the survival goal applies only after initialisation
 	}
 	if unobserved := append(describeUnobservedSpecs(v), g.run.describeDeletedStatefulSets(v)...); len(unobserved) > 0 {
 		return check, unobserved
 	}
-	if g.policy.recovery {
+	if g.isRecovery(v, targets) {
 		return repair, nil
+	}
+	if g.repairsSickTargets(v, targets) {
+		return repair, g.run.plan.NodeWaitConditions(g.step, v.sortedStates())
 	}
 	if g.step.Traits().Calm {
 		check.TakesDown, check.RestoresService = targets, countRequested(v, targets) == 0
@@ -308,14 +322,14 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 		delete(others, id)
 	}
 	if g.mayRepairWhileDown(v, others, targets) {
-		return repair, g.describeNeededVotes(v, targets)
+		return repair, nil
 	}
 	budget := g.run.Topology.Spec.Rollout.MaxUnavailable
 	if len(others)+len(targets) > budget || len(targets) == 0 && len(others) > 0 {
 		return check, sortedReasons(others)
 	}
 	if g.targetsAlreadyDown(v, targets) && (len(targets) > 0 || g.step.Disruptive()) {
-		return repair, g.describeNeededVotes(v, targets)
+		return repair, nil
 	}
 	if missing := describeStartingTargets(v, targets); len(missing) > 0 {
 		return check, missing

@@ -31,7 +31,7 @@ func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.Re
 	if by := g.run.describePause(v); by != "" && !g.policy.ignorePause {
 		return AwaitsResume, "`quorate resume`: " + by
 	}
-	if g.run.By.TakesBack != "" || allTargetsStuck(v, targets) || g.policy.recovery {
+	if g.run.By.TakesBack != "" || allTargetsStuck(v, targets) || g.isRecovery(v, targets) {
 		return "", ""
 	}
 	region := g.policy.approvalRegion
@@ -91,7 +91,7 @@ func (g disruptionGuard) waitForApproval(ctx context.Context, targets []regions.
 		reason:      &awaits,
 		nextCheckIn: func() time.Duration { return g.run.Topology.Spec.Rollout.NextWindowStart(g.run.Now()).Sub(g.run.Now()) },
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, _ error) {
-			fresh := g.run.observeAll(ctx, g.run.activeClusters())
+			fresh := g.run.observeReachable(ctx, g.run.activeClusters())
 			if err := g.stopIfPaused(fresh); err != nil {
 				return nil, err
 			}

@@ -110,9 +110,9 @@ func (b stepBase) requirePermit(ctx context.Context) error {
 	err := b.waiter().pollUntil(ctx, waitSpec{
 		clusters: b.run.activeClusters(), timeout: b.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := b.run.observeAll(ctx, b.run.activeClusters())
-			if missing := seen.describeUnreachable(b.run.activeClusters()); len(missing) > 0 {
-				return missing, nil
+			seen, err := b.run.observeAll(ctx, b.run.activeClusters())
+			if err != nil {
+				return nil, err
 			}
 			return b.evaluateChecks(check, b.collectEvidence(ctx, check, seen))
 		},
@@ -123,22 +123,30 @@ func (b stepBase) requirePermit(ctx context.Context) error {
 
 // collectEvidence returns the planner's input for the step's checks.
 func (b stepBase) collectEvidence(ctx context.Context, check planner.StepCheck, seen clusterSnapshot) planner.Input {
-	in := planner.Input{
-		Topology: b.run.Topology, Profile: b.run.Profile, Desired: b.run.Desired, Former: b.run.Former, Evidence: evidence.Log{},
-	}
-	if in = b.withObservations(in, seen); !check.HasChecks() {
+	in := b.plannerInput(seen)
+	if !check.HasChecks() {
 		return in
 	}
 	kinds := check.Evidence(in)
 	if slices.Contains(kinds, evidence.Reports) {
 		in.Observed = append(in.Observed, b.observeLostClusters(ctx)...)
 	}
+	return b.newCollector().Collect(ctx, in, b.run.plan, kinds...)
+}
+
+func (b stepBase) plannerInput(seen clusterSnapshot) planner.Input {
+	return b.withObservations(planner.Input{
+		Topology: b.run.Topology, Profile: b.run.Profile, Desired: b.run.Desired, Former: b.run.Former, Evidence: evidence.Log{},
+	}, seen)
+}
+
+func (b stepBase) newCollector() collector.Collector {
 	c := collector.Collector{Database: b.databaseClient().client()}
 	c.Database.Forbidden = func(err error) bool { return errors.Is(err, ErrForbidden) }
 	if b.run.ConfigMaps != nil {
 		c.ConfigMap = b.run.ConfigMaps.ConfigMap
 	}
-	return c.Collect(ctx, in, b.run.plan, kinds...)
+	return c
 }
 
 // withObservations returns the input with a newer read of the clusters. The member list comes from the database, so it is kept.
@@ -162,7 +170,7 @@ func (b stepBase) observeLostClusters(ctx context.Context) (out []planner.Observ
 	ctx, cancel := b.run.Clock.WithTimeout(ctx, lostClusterTimeout)
 	defer cancel()
 	recovery := b.run.plan.Recovery
-	for _, state := range b.run.Ports.observeAll(ctx, recovery.Lost).sortedStates() {
+	for _, state := range b.run.Ports.observeReachable(ctx, recovery.Lost).sortedStates() {
 		isSame := func(l planner.RemovedClusterView) bool { return l.Name == state.Cluster && l.UID == state.UID }
 		if slices.Contains(recovery.Stopped, state.Cluster) || slices.ContainsFunc(b.run.plan.Leavers, isSame) {
 			out = append(out, planner.Observation{Cluster: state.Cluster, State: state})

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"maps"
 	"slices"
 
 	"quorate.dev/quorate/internal/replicas"
@@ -38,25 +37,4 @@ func (g disruptionGuard) allAwaitCrashRepair(v clusterSnapshot, down map[regions
 		}
 	}
 	return true
-}
-
-// describeNeededVotes keeps a repair from restarting a member that the quorum needs while others are down. A pod whose sidecar crashes is
-// not ready, but its member still votes.
-func (g disruptionGuard) describeNeededVotes(v clusterSnapshot, targets []regions.ReplicaID) []string {
-	onlySidecarFails := func(id regions.ReplicaID) bool {
-		return isFailingToStart(v, id) && !replicas.IsCrashing(planner.FindPod(v.states[id.Cluster], id), g.run.Now())
-	}
-	if g.step.Traits().Named || !slices.ContainsFunc(targets, onlySidecarFails) {
-		return nil
-	}
-	members := regions.ObservedMembership(g.run.Topology, v.sortedStates(), regions.SurplusCountsAsMember)
-	maps.DeleteFunc(members.Down, func(id regions.ReplicaID, down bool) bool {
-		pod := planner.FindPod(v.states[id.Cluster], id)
-		return !down || pod != nil && !pod.Terminating && pod.Container == regions.ContainerRunning &&
-			!replicas.IsCrashing(pod, g.run.Now())
-	})
-	if len(members.Down) == 0 || !members.FaultTolerance().HasQuorum() || members.FaultTolerance(targets...).HasQuorum() {
-		return nil
-	}
-	return []string{"other replicas to recover, because the quorum needs " + joinReplicaIDs(targets) + ", in which only a sidecar fails"}
 }

@@ -73,8 +73,8 @@ func (b stepBase) compareWithFreshPlan(ctx context.Context, beforeFirstStep bool
 		return b.retryOrStop(planner.UnobservedResult(err.Error()))
 	}
 	if lost := lists.Difference(fresh.UnreachableClusters(), b.run.plan.UnreachableClusters()); len(lost) > 0 {
-		if missing := b.run.observeAll(ctx, b.run.activeClusters()).describeUnreachable(b.run.activeClusters()); len(missing) > 0 {
-			return missing, nil
+		if _, err := b.run.observeAll(ctx, b.run.activeClusters()); err != nil {
+			return nil, err
 		}
 		at := slices.IndexFunc(fresh.Clusters, func(c planner.ClusterView) bool { return c.Name == lost[0] })
 		return b.retryOrStop(planner.UnobservedResult(lost[0] + ": " + fresh.Clusters[at].Error))

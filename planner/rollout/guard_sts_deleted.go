@@ -49,7 +49,7 @@ func (x *planExecution) failIfStatefulSetDeleted(ctx context.Context, watched cl
 	if len(x.deletedStatefulSets(watched)) == 0 {
 		return nil
 	}
-	deleted := x.deletedStatefulSets(x.observeAll(ctx, slices.Sorted(maps.Keys(watched.states))))
+	deleted := x.deletedStatefulSets(x.observeReachable(ctx, slices.Sorted(maps.Keys(watched.states))))
 	if len(deleted) == 0 {
 		return nil
 	}

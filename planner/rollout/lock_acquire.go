@@ -41,7 +41,7 @@ func (x *planExecution) findStrayLease(ctx context.Context, denied error, cluste
 	if !errors.As(denied, &taken) || ctx.Err() != nil {
 		return ""
 	}
-	seen := x.observeAll(ctx, clusters)
+	seen := x.observeReachable(ctx, clusters)
 	var heldIn []string
 	for _, cluster := range clusters {
 		if lease := seen.states[cluster].Lease; seen.errs[cluster] != nil || lease != nil && lease.Holder == taken.HeldBy() {

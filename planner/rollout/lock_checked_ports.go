@@ -46,6 +46,9 @@ func (l lockCheckedPorts) wrapWriters() Ports {
 	if p.Secrets != nil {
 		p.Secrets = lockCheckedSecrets{p.Secrets, l}
 	}
+	if p.Strategies != nil {
+		p.Strategies = lockCheckedStatefulSets{l}
+	}
 	if p.Images != nil {
 		p.Images = lockCheckedImages{l}
 	}
@@ -97,6 +100,12 @@ func (l lockCheckedStatefulSets) SetRollout(ctx context.Context, cluster, pool s
 func (l lockCheckedStatefulSets) Release(ctx context.Context, cluster, pool string, replicas int, resourceVersion string) (string, error) {
 	return withLock(l.lock, func() (string, error) {
 		return l.ports.StatefulSets.Release(ctx, cluster, pool, replicas, resourceVersion)
+	})
+}
+
+func (l lockCheckedStatefulSets) SwitchToOnDelete(ctx context.Context, cluster, pool, resourceVersion string) (string, error) {
+	return withLock(l.lock, func() (string, error) {
+		return l.ports.Strategies.SwitchToOnDelete(ctx, cluster, pool, resourceVersion)
 	})
 }
 

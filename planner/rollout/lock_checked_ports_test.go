@@ -45,6 +45,7 @@ func uncheckedPortMethods() map[string]string {
 func callPort(l *deploymentLock, port, method string) (reached bool, err error) {
 	wrapped := lockCheckedPorts{Ports{
 		Retention: struct{ RetainedPVManager }{}, Secrets: struct{ GeneratedSecrets }{}, Images: struct{ ImageRunner }{},
+		Strategies: struct{ UpdateStrategySwitcher }{},
 	}, l}.wrapWriters()
 	field := reflect.ValueOf(wrapped).FieldByName(port)
 	if field.IsNil() {

@@ -141,9 +141,9 @@ func (b stepBase) pollAllClusters(ctx context.Context, limit time.Duration, do f
 	return b.waiter().pollUntil(ctx, waitSpec{
 		clusters: b.run.activeClusters(), timeout: limit, pollInterval: memberPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := b.run.observeAll(ctx, b.run.activeClusters())
-			if missing := seen.describeUnreachable(b.run.activeClusters()); len(missing) > 0 {
-				return missing, nil
+			seen, err := b.run.observeAll(ctx, b.run.activeClusters())
+			if err != nil {
+				return nil, err
 			}
 			return pendingIfRetryable(do(ctx, seen), b.step.Cluster)
 		},

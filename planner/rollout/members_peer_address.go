@@ -29,7 +29,10 @@ func (s stepBase) syncUpdatedMemberAddresses(ctx context.Context) error {
 	if err := s.waitForMemberList(ctx); err != nil {
 		return err
 	}
-	seen := s.run.observeAll(ctx, s.run.activeClusters())
+	seen, err := s.waitForRead(ctx, s.run.activeClusters())
+	if err != nil {
+		return err
+	}
 	return s.syncMemberAddresses(ctx, seen, updatedReplicas(seen))
 }
 
@@ -38,7 +41,10 @@ const electionPollInterval = time.Second
 // waitForMemberList waits until the database lists its members, which requires a leader.
 func (s stepBase) waitForMemberList(ctx context.Context) error {
 	pending := func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-		seen := s.run.observeAll(ctx, s.run.activeClusters())
+		seen, err := s.run.observeAll(ctx, s.run.activeClusters())
+		if err != nil {
+			return nil, err
+		}
 		for _, id := range updatedReplicas(seen) {
 			if !planner.FindPod(seen.states[id.Cluster], id).IsUp() {
 				continue
@@ -74,7 +80,7 @@ func updatedReplicas(seen clusterSnapshot) []regions.ReplicaID {
 }
 
 // syncMemberAddresses corrects the registered addresses of replicas. A failure for a replica that is down is only reported, and retried
-// later: the member list cannot change without a quorum, and the replica stays down until it is restarted.
+// later: the member list cannot change without a quorum, and the replica stays down until it is restarted. So is any during a repair.
 func (s stepBase) syncMemberAddresses(ctx context.Context, seen clusterSnapshot, ids []regions.ReplicaID) error {
 	if !s.managesMemberAddresses() || len(ids) == 0 {
 		return nil
@@ -85,7 +91,7 @@ func (s stepBase) syncMemberAddresses(ctx context.Context, seen clusterSnapshot,
 		if failed == nil {
 			failed = s.updateMemberAddress(ctx, seen, id, list)
 		}
-		if pod := planner.FindPod(seen.states[id.Cluster], id); failed != nil && pod != nil && pod.IsUp() {
+		if pod := planner.FindPod(seen.states[id.Cluster], id); failed != nil && pod != nil && pod.IsUp() && !s.step.Payload.Repairs {
 			return fmt.Errorf("cannot update the member address of %s: %w", id, failed)
 		}
 		if failed != nil {

@@ -91,8 +91,8 @@ func (f *watchCache) latestSnapshot() (clusterSnapshot, <-chan struct{}) {
 	return f.newest, f.changed
 }
 
-// observeAll reads all clusters consistently and in parallel. One failure does not stop the other reads.
-func (p Ports) observeAll(ctx context.Context, clusters []string) clusterSnapshot {
+// observeReachable reads all clusters consistently and in parallel. One failure does not stop the other reads.
+func (p Ports) observeReachable(ctx context.Context, clusters []string) clusterSnapshot {
 	states := make([]regions.ClusterState, len(clusters))
 	errs := make([]error, len(clusters))
 	group := p.Clock.Group()

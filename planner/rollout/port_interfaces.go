@@ -151,6 +151,7 @@ type Ports struct {
 	Observer     Observer
 	Objects      ObjectWriter
 	StatefulSets StatefulSets
+	Strategies   UpdateStrategySwitcher // required to update a sick replica before the higher ordinals
 	Pods         Pods
 	Records      StateConfigMaps
 	Leases       Leases

@@ -14,8 +14,8 @@ import (
 // recordInventory writes the union of the old and the new inventory before
 // anything is applied, so that a crash orphans nothing.
 func (a applyStep) recordInventory(ctx context.Context) error {
-	v := a.run.observeAll(ctx, a.run.activeClusters())
-	if err := v.firstError(); err != nil {
+	v, err := a.run.observeAll(ctx, a.run.activeClusters())
+	if err != nil {
 		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
 	clusterID, err := recordedClusterID(v)
@@ -65,8 +65,8 @@ func (x *planExecution) recordNewClusters(ctx context.Context) error {
 	if !x.plan.Promise.InForce || !slices.ContainsFunc(x.plan.Objects, creates) {
 		return nil
 	}
-	v := x.observeAll(ctx, x.activeClusters())
-	if err := v.firstError(); err != nil {
+	v, err := x.observeAll(ctx, x.activeClusters())
+	if err != nil {
 		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
 	for _, state := range v.sortedStates() {

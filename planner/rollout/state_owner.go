@@ -20,8 +20,8 @@ func (x *planExecution) checkOwnerUnderLock(ctx context.Context) error {
 	if x.Owner == nil {
 		return nil
 	}
-	v := x.observeAll(ctx, x.activeClusters())
-	if err := v.firstError(); err != nil {
+	v, err := x.observeAll(ctx, x.activeClusters())
+	if err != nil {
 		return fmt.Errorf("cannot read the owner of the deployment: %w", err)
 	}
 	if refusal := x.Owner.Check(x.ownershipOf(v)); refusal != nil {
@@ -47,8 +47,8 @@ func (x *planExecution) recordOwnerBeforeApply(ctx context.Context) error {
 
 // recordOwner creates no state ConfigMap. A new one gets the owner together with its inventory (syncOwner).
 func (x *planExecution) recordOwner(ctx context.Context) error {
-	v := x.observeAll(ctx, x.activeClusters())
-	if err := v.firstError(); err != nil {
+	v, err := x.observeAll(ctx, x.activeClusters())
+	if err != nil {
 		return fmt.Errorf("cannot read the owner of the deployment: %w", err)
 	}
 	for _, state := range lists.Filter(v.sortedStates(), func(s regions.ClusterState) bool {

@@ -23,8 +23,7 @@ func (a applyStep) trackStaleConfig(ctx context.Context, write func() error) err
 }
 
 func (a applyStep) recordStaleConfig(ctx context.Context) error {
-	seen := a.run.observeAll(ctx, []string{a.step.Cluster})
-	err := seen.firstError()
+	seen, err := a.run.observeAll(ctx, []string{a.step.Cluster})
 	if err == nil {
 		err = a.run.Records.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
 			for _, pod := range seen.states[a.step.Cluster].Pods {

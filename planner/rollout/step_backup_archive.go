@@ -74,7 +74,10 @@ func (s backupStep) performStep(ctx context.Context) error {
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		timeout: s.waitTimeout(), pollInterval: configurationPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := s.run.observeAll(ctx, s.run.activeClusters())
+			seen, err := s.run.observeAll(ctx, s.run.activeClusters())
+			if err != nil {
+				return nil, err
+			}
 			reports, err := s.databaseClient().client().ArchiveReports(ctx, s.run.Profile, seen.sortedStates(),
 				archive.Request{Operation: archive.Status})
 			for _, r := range reports {

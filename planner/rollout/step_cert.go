@@ -17,8 +17,8 @@ const certReloadInterval = 10 * time.Second
 type certificatesStep struct{ stepBase }
 
 func (c certificatesStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := c.run.observeAll(ctx, c.clustersToRead())
-	if len(v.describeUnreachable(c.clustersToRead())) > 0 || c.updateReason(v) != "" || c.hasUnverifiedCertificates(v) {
+	v, err := c.run.observeAll(ctx, c.clustersToRead())
+	if err != nil || c.updateReason(v) != "" || c.hasUnverifiedCertificates(v) {
 		return false, ""
 	}
 	return true, "the replica certificates in " + c.step.Cluster + " are up to date"
@@ -42,12 +42,14 @@ func (c certificatesStep) updateReason(v clusterSnapshot) string {
 }
 
 func (c certificatesStep) performStep(ctx context.Context) error {
-	v := c.run.observeAll(ctx, c.clustersToRead())
+	v, err := c.waitForRead(ctx, c.clustersToRead())
+	if err != nil {
+		return err
+	}
 	if err := c.journalIntent(ctx, c.step.Summary, v); err != nil {
 		return err
 	}
 	if c.run.Topology.HasExternalCertificates() {
-		var err error
 		if v, err = c.waitForExternalCertificates(ctx); err != nil {
 			return err
 		}
@@ -90,14 +92,17 @@ func (c certificatesStep) verifyStep(ctx context.Context) error {
 
 // waitUntilPresented waits until every TLS replica presents its new certificate, and sets trusted to their CA bundle.
 func (c certificatesStep) waitUntilPresented(ctx context.Context, trusted *string) error {
-	reloaded := map[regions.ReplicaID]time.Time{}
+	reloaded := map[regions.ReplicaID]reloadAttempt{}
 	clusters := c.clustersToRead()
 	return c.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: c.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := c.run.observeAll(ctx, clusters)
-			missing := v.describeUnreachable(clusters)
-			if why := c.updateReason(v); len(missing) == 0 && why != "" && !c.trustsRequiredCAs(v) {
+			v, err := c.run.observeAll(ctx, clusters)
+			if err != nil {
+				return nil, err
+			}
+			var missing []string
+			if why := c.updateReason(v); why != "" && !c.trustsRequiredCAs(v) {
 				missing = append(missing, fmt.Sprintf("the certificates in %s to be updated (normally takes seconds; reason for the "+
 					"update: %s)", c.step.Cluster, why))
 			}
@@ -108,16 +113,27 @@ func (c certificatesStep) waitUntilPresented(ctx context.Context, trusted *strin
 			for _, id := range c.readyTLSReplicas(state) {
 				missing = append(missing, c.checkPresentedOrReload(ctx, id, *state.Certificates, reloaded)...)
 			}
+			for _, id := range c.unreadyTLSReplicas(state) { // an expired certificate may be why they are not ready
+				if presented, err := c.run.Certificates.Shown(ctx, id, *state.Certificates); err == nil && !presented {
+					missing = append(missing, c.checkPresentedOrReload(ctx, id, *state.Certificates, reloaded)...)
+				}
+			}
 			*trusted = state.Certificates.Trusted
 			return missing, nil
 		},
 	})
 }
 
+// reloadAttempt is the latest reload command in a replica.
+type reloadAttempt struct {
+	at  time.Time
+	err error
+}
+
 // checkPresentedOrReload returns a wait message if a replica does not present its new certificate yet, and runs the profile's reload
 // command if there is one.
 func (c certificatesStep) checkPresentedOrReload(
-	ctx context.Context, id regions.ReplicaID, state regions.CertificatesState, reloaded map[regions.ReplicaID]time.Time,
+	ctx context.Context, id regions.ReplicaID, state regions.CertificatesState, reloaded map[regions.ReplicaID]reloadAttempt,
 ) []string {
 	presented, err := c.run.Certificates.Shown(ctx, id, state)
 	if err != nil {
@@ -126,11 +142,11 @@ func (c certificatesStep) checkPresentedOrReload(
 	if presented {
 		return nil
 	}
-	if reload := c.run.Profile.Certificates.Reload; len(reload) > 0 && c.run.Now().Sub(reloaded[id]) >= certReloadInterval {
-		reloaded[id] = c.run.Now()
-		if _, err := c.databaseClient().execInReplica(ctx, id, reload, certReloadInterval); err != nil {
-			return []string{fmt.Sprintf("pod %s to reload its certificate (retrying after an error: %v)", id, err)}
-		}
+	if len(c.run.Profile.Certificates.Reload) > 0 && c.run.Now().Sub(reloaded[id].at) >= certReloadInterval {
+		reloaded[id] = reloadAttempt{c.run.Now(), c.reloadCertificates(ctx, id)}
+	}
+	if err := reloaded[id].err; err != nil {
+		return []string{fmt.Sprintf("pod %s to reload its certificate (retrying after an error: %v)", id, err)}
 	}
 	return []string{"pod " + id.String() + " to present its new certificate (this is normal: the kubelet updates mounted Secrets within " +
 		"a minute or two)"}

@@ -104,10 +104,13 @@ func (c certificatesStep) waitForExternalCertificates(ctx context.Context) (v cl
 	err = c.waiter().pollUntil(ctx, waitSpec{
 		clusters: c.run.activeClusters(), timeout: c.waitTimeout(),
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v = c.run.observeAll(ctx, c.run.activeClusters())
+			var err error
+			if v, err = c.run.observeAll(ctx, c.run.activeClusters()); err != nil {
+				return nil, err
+			}
 			states = c.orderedStates(v)
 			unusable = planner.CertificateProblems(c.run.Topology, c.run.Slots, c.step.Cluster, states, c.run.Now())
-			missing := append(v.describeUnreachable(c.run.activeClusters()), c.pendingIssuance(states, len(unusable) > 0)...)
+			missing := c.pendingIssuance(states, len(unusable) > 0)
 			waited = waited || len(missing) > 0
 			if regions.DistributesCertificates(c.run.Topology) && !c.step.Payload.Trust && len(missing) == 0 {
 				missing = planner.DistributionBlockers(c.run.Topology, c.step.Cluster, states, c.run.Now())
@@ -145,19 +148,18 @@ func (c certificatesStep) reloadCABundle(ctx context.Context) error {
 	return c.waiter().pollUntil(ctx, waitSpec{
 		clusters: []string{c.step.Cluster}, timeout: c.waitTimeout(), pollInterval: certReloadInterval / 10,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := c.run.observeAll(ctx, []string{c.step.Cluster})
-			missing := v.describeUnreachable([]string{c.step.Cluster})
-			state := v.states[c.step.Cluster]
-			if len(missing) > 0 || state.Certificates == nil {
-				return missing, nil
+			state, err := c.run.observeCluster(ctx, c.step.Cluster)
+			if err != nil || state.Certificates == nil {
+				return nil, err
 			}
+			var missing []string
 			for _, id := range c.readyTLSReplicas(state) {
 				if done[id] == state.Certificates.Trusted {
 					continue
 				}
 				arrived, err := c.run.Files.Arrived(ctx, id, *state.Certificates)
 				if err == nil && arrived {
-					_, err = c.databaseClient().execInReplica(ctx, id, reload, certReloadInterval)
+					err = c.reloadCertificates(ctx, id)
 				}
 				switch {
 				case err != nil:

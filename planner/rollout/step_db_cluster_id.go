@@ -20,9 +20,12 @@ func newRecordClusterIDAction(base stepBase) stepAction {
 }
 
 func (r recordClusterIDStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := r.run.observeAll(ctx, r.run.activeClusters())
+	v, err := r.run.observeAll(ctx, r.run.activeClusters())
+	if err != nil {
+		return false, ""
+	}
 	id, err := recordedClusterID(v)
-	if err != nil || id == "" || v.firstError() != nil {
+	if err != nil || id == "" {
 		return false, ""
 	}
 	for _, state := range v.sortedStates() {
@@ -49,13 +52,13 @@ func (r recordClusterIDStep) waitForAgreedClusterID(ctx context.Context) (id str
 	err = r.waiter().pollUntil(ctx, waitSpec{
 		clusters: r.run.activeClusters(), timeout: r.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen = r.run.observeAll(ctx, r.run.activeClusters())
+			var err error
+			if seen, err = r.run.observeAll(ctx, r.run.activeClusters()); err != nil {
+				return nil, err
+			}
 			recorded, err := recordedClusterID(seen)
 			if err != nil {
 				return nil, err
-			}
-			if missing := seen.describeUnreachable(r.run.activeClusters()); len(missing) > 0 {
-				return missing, nil
 			}
 			reported, missing, err := r.databaseClient().agreedClusterID(ctx, seen, recorded)
 			if err == nil && reported == "" && len(missing) == 0 {

@@ -42,9 +42,9 @@ func (c configurationStep) pollReports(ctx context.Context, check func(dbconfig.
 	return c.waiter().pollUntil(ctx, waitSpec{
 		timeout: c.waitTimeout(), pollInterval: configurationPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := c.run.observeAll(ctx, c.run.activeClusters())
-			if missing := seen.describeUnreachable(c.run.activeClusters()); len(missing) > 0 {
-				return missing, nil
+			seen, err := c.run.observeAll(ctx, c.run.activeClusters())
+			if err != nil {
+				return nil, err
 			}
 			reports, err := c.compareLoaded(ctx, seen)
 			if err == nil {
@@ -77,6 +77,9 @@ func (c configureStep) performStep(ctx context.Context) error {
 				regions.SafeLine(strings.Join(reports.Problems(), "; ")))
 		case len(reports.Changes()) == 0:
 			return nil
+		}
+		if unapproved := c.run.plan.UnapprovedConfiguration(reports.Changes()); unapproved != "" {
+			return stalePlanError(unapproved)
 		}
 		if err := c.journalIntent(ctx, c.step.Summary, seen); err != nil {
 			return err

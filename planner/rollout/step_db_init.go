@@ -44,7 +44,7 @@ func (i initDatabaseStep) waitUntilSafeToInit(ctx context.Context) (clusterSnaps
 	err := i.waiter().pollUntil(ctx, waitSpec{
 		clusters: i.run.activeClusters(), timeout: i.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen = i.run.observeAll(ctx, i.run.activeClusters())
+			seen = i.run.observeReachable(ctx, i.run.activeClusters())
 			for _, state := range seen.sortedStates() {
 				if err := i.refuseSecondDatabase(state); err != nil {
 					return nil, err

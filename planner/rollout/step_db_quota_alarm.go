@@ -30,7 +30,11 @@ func newDisarmAlarmAction(b stepBase) stepAction {
 }
 
 func (s disarmQuotaAlarmStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	members, missing := s.queryMemberSizes(ctx, s.run.observeAll(ctx, s.run.activeClusters()))
+	v, err := s.run.observeAll(ctx, s.run.activeClusters())
+	if err != nil {
+		return false, ""
+	}
+	members, missing := s.queryMemberSizes(ctx, v)
 	return len(missing) == 0 && !slices.ContainsFunc(members, answers.HasQuotaAlarm), "the alarm is not active"
 }
 
@@ -64,7 +68,10 @@ func (s disarmQuotaAlarmStep) performStep(ctx context.Context) error {
 	return s.waiter().pollUntil(ctx, waitSpec{
 		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := s.run.observeAll(ctx, s.run.activeClusters())
+			v, err := s.run.observeAll(ctx, s.run.activeClusters())
+			if err != nil {
+				return nil, err
+			}
 			members, missing := s.queryMemberSizes(ctx, v)
 			if len(missing) > 0 || !slices.ContainsFunc(members, answers.HasQuotaAlarm) {
 				return missing, nil

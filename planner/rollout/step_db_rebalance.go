@@ -64,7 +64,7 @@ func (s *rebalanceProgress) checkProgress(ctx context.Context, _ clusterSnapshot
 	}
 	s.lastChecked = s.run.Now()
 	hook := s.run.Profile.Hooks.Placement.Hook
-	stdout, err := s.databaseClient().runQueryHook(ctx, s.run.observeAll(ctx, s.run.activeClusters()), hook)
+	stdout, err := s.databaseClient().readAndRunQueryHook(ctx, hook)
 	var now regions.RangePlacement
 	if err == nil {
 		now, err = answers.ReadPlacement(hook, stdout)

@@ -32,7 +32,7 @@ func (r setReplicationFactorStep) isAlreadyDone(ctx context.Context) (bool, stri
 // queryReplicationFactor returns the default number of voters. If the query fails, missing says what to wait for.
 func (r setReplicationFactorStep) queryReplicationFactor(ctx context.Context) (voters int, missing string, err error) {
 	config := r.run.Profile.Hooks.Replication
-	stdout, err := r.databaseClient().runQueryHook(ctx, r.run.observeAll(ctx, r.run.activeClusters()), config.Show)
+	stdout, err := r.databaseClient().readAndRunQueryHook(ctx, config.Show)
 	var rules []regions.ReplicationRule
 	if err == nil {
 		rules, err = answers.ReadReplication(*config, stdout)
@@ -44,7 +44,10 @@ func (r setReplicationFactorStep) queryReplicationFactor(ctx context.Context) (v
 }
 
 func (r setReplicationFactorStep) performStep(ctx context.Context) error {
-	v := r.run.observeAll(ctx, r.run.activeClusters())
+	v, err := r.waitForRead(ctx, r.run.activeClusters())
+	if err != nil {
+		return err
+	}
 	if err := r.journalIntent(ctx, r.step.Summary, v); err != nil {
 		return err
 	}

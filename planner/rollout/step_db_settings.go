@@ -11,7 +11,11 @@ import (
 type applySettingsStep struct{ stepBase }
 
 func (s applySettingsStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	unset, err := s.findUnsetSettings(ctx, s.run.observeAll(ctx, s.run.activeClusters()))
+	v, err := s.run.observeAll(ctx, s.run.activeClusters())
+	if err != nil {
+		return false, ""
+	}
+	unset, err := s.findUnsetSettings(ctx, v)
 	return err == nil && len(unset) == 0, "all database settings are already set"
 }
 
@@ -30,7 +34,10 @@ func (s applySettingsStep) findUnsetSettings(ctx context.Context, v clusterSnaps
 }
 
 func (s applySettingsStep) performStep(ctx context.Context) error {
-	v := s.run.observeAll(ctx, s.run.activeClusters())
+	v, err := s.waitForRead(ctx, s.run.activeClusters())
+	if err != nil {
+		return err
+	}
 	unset, err := s.findUnsetSettings(ctx, v)
 	if err != nil {
 		return err

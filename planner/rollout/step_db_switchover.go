@@ -60,7 +60,10 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 	}
 	var seen clusterSnapshot
 	err = s.retryDuringElection(ctx, "a replica to report that it is the leader", func(ctx context.Context) bool {
-		seen = s.run.observeAll(ctx, s.run.activeClusters())
+		var unread error
+		if seen, unread = s.run.observeAll(ctx, s.run.activeClusters()); unread != nil {
+			return false
+		}
 		choice = s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), candidates)
 		return choice.HasLeader()
 	})

@@ -18,9 +18,9 @@ func (s deleteStatefulSetsStep) performStep(ctx context.Context) error {
 		err := s.waiter().pollUntil(ctx, waitSpec{
 			clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(), pollInterval: guardPollInterval,
 			pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-				seen := s.run.observeAll(ctx, []string{s.step.Cluster})
-				if missing := seen.describeUnreachable([]string{s.step.Cluster}); len(missing) > 0 {
-					return missing, nil
+				seen, err := s.run.observeAll(ctx, []string{s.step.Cluster})
+				if err != nil {
+					return nil, err
 				}
 				sts := planner.FindStatefulSet(seen.states[s.step.Cluster], ref.Name)
 				if sts == nil {
@@ -78,7 +78,10 @@ func (s deleteStatefulSetsStep) verifyStep(ctx context.Context) error {
 		clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(),
 		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
 			if s.checkNotRecreated(v) != nil { // the cache may still have the deleted StatefulSet
-				v = s.run.observeAll(ctx, []string{s.step.Cluster})
+				var err error
+				if v, err = s.run.observeAll(ctx, []string{s.step.Cluster}); err != nil {
+					return nil, err
+				}
 			}
 			missing := v.describeUnreachable([]string{s.step.Cluster})
 			for _, pod := range v.states[s.step.Cluster].Pods {

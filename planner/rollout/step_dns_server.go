@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,8 +24,8 @@ func (c dnsCredentialsStep) clustersToRead() []string {
 }
 
 func (c dnsCredentialsStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := c.run.observeAll(ctx, c.clustersToRead())
-	if len(v.describeUnreachable(c.clustersToRead())) > 0 || len(c.describeMissingPermission(v)) > 0 {
+	v, err := c.run.observeAll(ctx, c.clustersToRead())
+	if err != nil || len(c.describeMissingPermission(v)) > 0 {
 		return false, ""
 	}
 	if due := c.credentialsToIssue(v); len(due.Peers)+len(due.Extra) > 0 {
@@ -62,8 +63,11 @@ func (c dnsCredentialsStep) performStep(ctx context.Context) error {
 	err := c.waiter().pollUntil(ctx, waitSpec{
 		clusters: c.clustersToRead(), timeout: c.waitTimeout(), pollInterval: dnsServerPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen = c.run.observeAll(ctx, c.clustersToRead())
-			return append(seen.describeUnreachable(c.clustersToRead()), c.describeMissingPermission(seen)...), nil
+			var err error
+			if seen, err = c.run.observeAll(ctx, c.clustersToRead()); err != nil {
+				return nil, err
+			}
+			return c.describeMissingPermission(seen), nil
 		},
 	})
 	if err != nil {
@@ -86,8 +90,11 @@ func (c dnsCredentialsStep) verifyStep(ctx context.Context) error {
 	return c.waiter().pollUntil(ctx, waitSpec{
 		clusters: c.clustersToRead(), timeout: c.waitTimeout(), pollInterval: dnsServerPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := c.run.observeAll(ctx, c.clustersToRead())
-			missing := append(v.describeUnreachable(c.clustersToRead()), c.describeMissingPermission(v)...)
+			v, err := c.run.observeAll(ctx, c.clustersToRead())
+			if err != nil {
+				return nil, err
+			}
+			missing := c.describeMissingPermission(v)
 			if due := c.credentialsToIssue(v); len(missing) == 0 && len(due.Peers)+len(due.Extra) > 0 {
 				missing = append(missing, fmt.Sprintf("%s in %s to be updated with the DNS server's credentials for %s (normally takes "+
 					"seconds; reason for the update: %s)", c.secretName(), c.step.Cluster, strings.Join(append(due.Peers, due.Extra...),
@@ -134,9 +141,9 @@ func (a waitForDNSServerStep) verifyStep(ctx context.Context) error {
 // describeNotReady re-reads the cluster and returns why the DNS server is not serving.
 func (a waitForDNSServerStep) describeNotReady(ctx context.Context) []string {
 	clusters := []string{a.step.Cluster}
-	v := a.run.observeAll(ctx, clusters)
-	if unreachable := v.describeUnreachable(clusters); len(unreachable) > 0 {
-		return unreachable
+	v, err := a.run.observeAll(ctx, clusters)
+	if unread, isUnread := errors.AsType[readError](err); isUnread {
+		return unread.missing
 	}
 	if missing := v.states[a.step.Cluster].Authority.NotReadyReason(); missing != "" {
 		return []string{fmt.Sprintf("the DNS server in %s to become ready (%s)", a.step.Cluster, missing)}

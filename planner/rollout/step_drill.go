@@ -189,7 +189,7 @@ func (f injectFaultStep) verifyStep(ctx context.Context) error {
 			case remaining() == 0, f.run.isStopRequested(ctx):
 				return nil, nil
 			case !isPartition && len(f.servingTargets(v)) > 0: // the watch may be stale, so read again
-				if serving := f.servingTargets(f.run.observeAll(ctx, f.run.activeClusters())); len(serving) > 0 {
+				if serving := f.servingTargets(f.run.observeReachable(ctx, f.run.activeClusters())); len(serving) > 0 {
 					return nil, fmt.Errorf("the injected failure ended early because quorate did not renew it in time; these replicas "+
 						"are serving again: %s", joinReplicaIDs(serving))
 				}

@@ -122,14 +122,15 @@ func (s deleteAllPodsStep) queryDatabaseID(ctx context.Context, v clusterSnapsho
 // slow database queries, so that the result is as recent as possible.
 func (s deleteAllPodsStep) checkPreconditions(ctx context.Context) (seen clusterSnapshot, missing []string, err error) {
 	clusters := s.run.activeClusters()
-	seen = s.run.observeAll(ctx, clusters)
+	if seen, err = s.run.observeAll(ctx, clusters); err != nil {
+		return seen, nil, err
+	}
 	missing = sortedReasons(s.disruptionGuard().unhealthyReplicas(ctx, seen))
 	if len(missing) == 0 && s.healthChecker().isEnabled() {
 		missing, _ = s.healthChecker().checkHealth(ctx, seen)
 	}
-	seen = s.run.observeAll(ctx, clusters)
-	if unreachable := seen.describeUnreachable(clusters); len(unreachable) > 0 {
-		return seen, unreachable, nil
+	if seen, err = s.run.observeAll(ctx, clusters); err != nil {
+		return seen, nil, err
 	}
 	if by := s.run.describePause(seen); by != "" {
 		return seen, nil, errPaused(by)

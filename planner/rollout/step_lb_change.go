@@ -19,9 +19,9 @@ func (l loadBalancerClient) verifyNewPath(ctx context.Context) error {
 	err := l.waiter().pollUntil(ctx, waitSpec{
 		clusters: l.run.activeClusters(), timeout: l.waitTimeout(), pollInterval: loadBalancerPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := l.run.observeAll(ctx, l.run.activeClusters())
-			if missing := v.describeUnreachable(l.run.activeClusters()); len(missing) > 0 {
-				return missing, nil
+			v, err := l.run.observeAll(ctx, l.run.activeClusters())
+			if err != nil {
+				return nil, err
 			}
 			if lb := v.states[id.Cluster].LoadBalancerOf(id); lb != nil && l.run.Topology.UsesLoadBalancers() {
 				if err := l.requireAcceptableAddress(v.states[id.Cluster], *lb); err != nil {
@@ -232,9 +232,8 @@ func (s switchDNSTargetStep) revertTarget(ctx context.Context, cause error) erro
 
 // clearRequired records that the flat network works. From then on, a missing Service is no longer published without a switch.
 func (s switchDNSTargetStep) clearRequired(ctx context.Context) error {
-	seen := s.run.observeAll(ctx, s.run.activeClusters())
 	for _, cluster := range s.run.activeClusters() {
-		if seen.errs[cluster] == nil && !seen.states[cluster].Record.LoadBalancers.IsRequired() {
+		if state, err := s.run.observeCluster(ctx, cluster); err == nil && !state.Record.LoadBalancers.IsRequired() {
 			continue
 		}
 		err := s.updateRecord(ctx, cluster, func(*regions.LoadBalancerRecord) *regions.LoadBalancerRecord {

@@ -79,7 +79,10 @@ func (e forceRemoveMembersStep) recommissionMembers(ctx context.Context, ids []s
 	return e.waiter().pollUntil(ctx, waitSpec{
 		clusters: e.run.activeClusters(), timeout: e.waitTimeout(), pollInterval: memberPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := e.run.observeAll(ctx, e.run.activeClusters())
+			seen, err := e.run.observeAll(ctx, e.run.activeClusters())
+			if err != nil {
+				return nil, err
+			}
 			members, err := e.memberClient().listMembers(ctx, seen)
 			leaving := slices.DeleteFunc(members, func(m regions.DatabaseMember) bool {
 				return !m.Leaving || !slices.Contains(ids, m.ID) && !slices.Contains(e.step.Payload.Leavers, m.Replica.Cluster)

@@ -125,15 +125,18 @@ func (j joinMemberStep) startPod(ctx context.Context, seen clusterSnapshot, sts 
 	if err := j.requireLowerOrdinals(sts); err != nil {
 		return err
 	}
+	all, err := j.run.observeAll(ctx, j.run.activeClusters()) // the journal records what the write is based on
+	if err != nil {
+		return err
+	}
 	if sts.Replicas < want {
-		return j.statefulSetClient().setReplicasAndPartition(ctx, j.run.observeAll(ctx, j.run.activeClusters()), sts, want,
-			max(sts.Partition, want))
+		return j.statefulSetClient().setReplicasAndPartition(ctx, all, sts, want, max(sts.Partition, want))
 	}
 	pod := planner.FindPod(state, j.targetReplica())
 	if pod == nil || pod.Terminating || !pod.IsCrashLooping() || !state.MemberList.IsOpen() {
 		return nil
 	}
-	if err := j.journalIntent(ctx, "delete Pod/"+pod.ID.Pod(), j.run.observeAll(ctx, j.run.activeClusters())); err != nil {
+	if err := j.journalIntent(ctx, "delete Pod/"+pod.ID.Pod(), all); err != nil {
 		return err
 	}
 	return j.statefulSetClient().deletePod(ctx, *pod)

@@ -26,8 +26,8 @@ func (l writeMemberListStep) desiredList() regions.MemberList {
 }
 
 func (l writeMemberListStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	return l.run.observeAll(ctx, []string{l.step.Cluster}).states[l.step.Cluster].MemberList.Matches(l.desiredList()),
-		"the member list is already up to date"
+	state, err := l.run.observeCluster(ctx, l.step.Cluster)
+	return err == nil && state.MemberList.Matches(l.desiredList()), "the member list is already up to date"
 }
 
 func (l writeMemberListStep) performStep(ctx context.Context) error {
@@ -81,15 +81,15 @@ func (b stepBase) writeAndVerifyMemberList(ctx context.Context, list regions.Mem
 	return b.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: b.waitTimeout(), pollInterval: memberPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := b.run.observeAll(ctx, clusters)
-			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
-				return missing, nil
+			seen, err := b.run.observeAll(ctx, clusters)
+			if err != nil {
+				return nil, err
 			}
 			if err := b.writeMemberList(ctx, seen, list); err != nil {
 				return pendingIfRetryable(err, b.step.Cluster)
 			}
-			if !b.run.observeAll(ctx, clusters).states[b.step.Cluster].MemberList.Matches(list) {
-				return []string{"the updated member list ConfigMap to become visible in " + b.step.Cluster}, nil
+			if state, err := b.run.observeCluster(ctx, b.step.Cluster); err != nil || !state.MemberList.Matches(list) {
+				return []string{"the updated member list ConfigMap to become visible in " + b.step.Cluster}, err
 			}
 			return nil, nil
 		},

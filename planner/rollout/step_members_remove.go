@@ -207,7 +207,7 @@ func (d *removalProgress) checkProgress(ctx context.Context, _ clusterSnapshot) 
 		return d.missing, nil
 	}
 	d.lastChecked = d.run.Now()
-	seen := d.run.observeAll(ctx, d.run.activeClusters())
+	seen := d.run.observeReachable(ctx, d.run.activeClusters())
 	// An unreachable cluster must not delay a pause. advanceRemoval sends no command then.
 	if d.missing = seen.describeUnreachable(d.run.activeClusters()); len(d.missing) > 0 && d.checkPaused(seen) == nil {
 		return d.missing, nil
@@ -281,7 +281,7 @@ func (d *removalProgress) transferLeadership(ctx context.Context, seen clusterSn
 			return err
 		}
 	}
-	return d.checkPaused(d.run.observeAll(ctx, d.run.activeClusters()))
+	return d.checkPaused(d.run.observeReachable(ctx, d.run.activeClusters()))
 }
 
 func (r removeMembersStep) verifyStep(ctx context.Context) error {

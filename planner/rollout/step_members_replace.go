@@ -13,16 +13,16 @@ import (
 )
 
 // runGuardedReplacement runs an action on a replica that is being replaced. If that takes the replica down, it is guarded like a restart.
-// A down replica that the user named waits for no other, since those may have lost their volumes too.
+// An unready replica that the user named waits for no other, since those may have lost their volumes too, unless the database needs it.
 func (b stepBase) runGuardedReplacement(ctx context.Context, takesDown []regions.ReplicaID, act func(context.Context,
 	clusterSnapshot) error,
 ) error {
-	id := b.step.Payload.Targets[0]
-	pod := planner.FindPod(b.run.observeAll(ctx, []string{id.Cluster}).states[id.Cluster], id)
-	if len(takesDown) == 0 || !b.step.Payload.NewDisks && (pod == nil || !pod.IsUp()) {
+	if len(takesDown) == 0 {
 		return b.recoveryGuard().runWhenSafe(ctx, nil, act)
 	}
-	return b.disruptionGuard().prepareAndRunWhenSafe(ctx, takesDown, restartReplicaStep{b}.transferLeadership, act)
+	g := b.disruptionGuard()
+	g.policy.recoveryIfDown = !b.step.Payload.NewDisks
+	return g.prepareAndRunWhenSafe(ctx, takesDown, restartReplicaStep{b}.transferLeadership, act)
 }
 
 // markReplacementDone marks the replacement as finished if this is its last step. The entry stays until the database has been checked, so
@@ -144,7 +144,10 @@ func (n replaceVolumeStep) performStep(ctx context.Context) error {
 // hintIfDenied says how to finish the replacement, and how to cancel it if the replica still serves with its member and all of its PVCs.
 func (n replaceVolumeStep) hintIfDenied(ctx context.Context, disks []regions.RetainedVolumeRef) string {
 	finish := "allow the denied request, then run `quorate replace " + n.targetReplica().String() + "`"
-	state := n.run.observeAll(ctx, []string{n.step.Cluster}).states[n.step.Cluster]
+	state, err := n.run.observeCluster(ctx, n.step.Cluster)
+	if err != nil {
+		return finish
+	}
 	deleted := func(disk regions.RetainedVolumeRef) bool {
 		pvc := disk.FindPVC(state)
 		return pvc == nil || pvc.Terminating

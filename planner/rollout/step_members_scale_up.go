@@ -13,7 +13,10 @@ import (
 type scaleUpStep struct{ stepBase }
 
 func (s scaleUpStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := s.run.observeAll(ctx, []string{s.step.Cluster})
+	v, err := s.run.observeAll(ctx, []string{s.step.Cluster})
+	if err != nil {
+		return false, ""
+	}
 	state := v.states[s.step.Cluster]
 	sts := planner.FindStatefulSet(state, s.step.Payload.Pool)
 	if sts == nil || sts.Replicas < *s.step.Payload.Replicas {

@@ -55,7 +55,10 @@ func (r connectivityCheckStep) performStep(ctx context.Context) error {
 		clusters: r.run.activeClusters(), timeout: min(r.waitTimeout(), dnsPropagationTimeout), pollInterval: electionPollInterval,
 		interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := r.run.observeAll(ctx, r.run.activeClusters())
+			seen, err := r.run.observeAll(ctx, r.run.activeClusters())
+			if err != nil {
+				return nil, err
+			}
 			if missing := r.dnsChecker().describePendingRecords(ctx, seen, r.step.Payload.Targets); len(missing) > 0 {
 				return missing, nil
 			}

@@ -46,9 +46,9 @@ func (s deleteRetainedVolumesStep) deleteRecordedVolumes(ctx context.Context) er
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		clusters: s.volumeClusters(), timeout: s.waitTimeout(), pollInterval: volumePollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
-			seen := s.run.observeAll(ctx, s.volumeClusters())
-			if missing = seen.describeUnreachable(s.volumeClusters()); len(missing) > 0 {
-				return missing, nil
+			seen, err := s.run.observeAll(ctx, s.volumeClusters())
+			if err != nil {
+				return nil, err
 			}
 			var remaining []planner.VolumeToDelete
 			for _, disk := range pending {

@@ -66,7 +66,10 @@ func (g expandPVCStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	if !g.step.Payload.Remounts {
 		return false, ""
 	}
-	state := g.run.observeAll(ctx, []string{g.step.Cluster}).states[g.step.Cluster]
+	state, err := g.run.observeCluster(ctx, g.step.Cluster)
+	if err != nil {
+		return false, ""
+	}
 	g.noteOfflineOnly(state)
 	v, found := g.findVolume(state)
 	if !found || !needsResizeRequest(v) || !planner.HasMountedVolumes(state, v.Replica) {

@@ -27,8 +27,8 @@ func awaitsControllerExpansion(v regions.Volume) bool {
 }
 
 func (r restartForExpansionStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	state, seen := r.run.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster]
-	return seen && len(r.undersizedVolumes(state)) == 0, "the file system of " + r.targetReplica().String() + " is already expanded"
+	state, err := r.run.observeCluster(ctx, r.step.Cluster)
+	return err == nil && len(r.undersizedVolumes(state)) == 0, "the file system of " + r.targetReplica().String() + " is already expanded"
 }
 
 // performStep deletes the pod. If the driver needs the volume detached, it deletes the StatefulSet first, whose controller would otherwise

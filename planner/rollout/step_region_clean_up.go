@@ -19,9 +19,9 @@ func (w cleanUpClusterStep) deleteTombstonedLeases(ctx context.Context) error {
 			if err != nil {
 				return nil, err
 			}
-			seen := w.run.observeAll(ctx, clusters)
-			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
-				return missing, nil
+			seen, err := w.run.observeAll(ctx, clusters)
+			if err != nil {
+				return nil, err
 			}
 			if lease := seen.states[w.step.Cluster].Lease; lease != nil {
 				return []string{"the Lease in " + w.step.Cluster + " to expire (held by " + regions.SafeValue(lease.Holder) + ")"}, nil
@@ -36,8 +36,8 @@ func (w cleanUpClusterStep) deleteTombstonedLeases(ctx context.Context) error {
 type dropTombstoneStep struct{ stepBase }
 
 func (d dropTombstoneStep) performStep(ctx context.Context) error {
-	seen := d.run.observeAll(ctx, d.run.activeClusters())
-	if err := seen.firstError(); err != nil {
+	seen, err := d.run.observeAll(ctx, d.run.activeClusters())
+	if err != nil {
 		return fmt.Errorf("cannot read the remaining clusters: %w", err)
 	}
 	if err := d.journalIntent(ctx, d.step.Summary, seen); err != nil {

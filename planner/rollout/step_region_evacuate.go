@@ -150,7 +150,11 @@ func (a holdEvacuationStep) verifyStep(ctx context.Context) error {
 		clusters: a.run.activeClusters(), timeout: duration + a.waitTimeout(), pollInterval: evacuationPollInterval, nextCheckIn: remaining,
 		interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			down := downReplicaReasons(a.run.observeAll(ctx, a.run.activeClusters()))
+			seen, err := a.run.observeAll(ctx, a.run.activeClusters())
+			if err != nil {
+				return nil, err
+			}
+			down := downReplicaReasons(seen)
 			switch {
 			case len(down) == 0:
 				downSince = time.Time{}

@@ -76,9 +76,9 @@ func (w cleanUpClusterStep) waitUntilClusterEmpty(ctx context.Context) (seen clu
 	err = w.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: w.waitTimeout(), pollInterval: dnsServerPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen = w.run.observeAll(ctx, clusters)
-			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
-				return missing, nil
+			var err error
+			if seen, err = w.run.observeAll(ctx, clusters); err != nil {
+				return nil, err
 			}
 			state := seen.states[w.step.Cluster]
 			if w.hasReplicas(state) {
@@ -155,10 +155,10 @@ func (w cleanUpClusterStep) deleteEmptyStatefulSet(ctx context.Context, name str
 	return w.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: w.waitTimeout(), pollInterval: guardPollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := w.run.observeAll(ctx, clusters)
+			seen, err := w.run.observeAll(ctx, clusters)
 			sts := planner.FindStatefulSet(seen.states[w.step.Cluster], name)
-			if missing := seen.describeUnreachable(clusters); len(missing) > 0 || sts == nil {
-				return missing, nil
+			if err != nil || sts == nil {
+				return nil, err
 			}
 			if sts.Replicas > 0 {
 				return nil, fmt.Errorf("another client has scaled StatefulSet %s/%s up again", w.step.Cluster, name)
@@ -221,8 +221,8 @@ func (b stepBase) noteLeftovers(notes []string, err error) error {
 type deregisterClusterStep struct{ stepBase }
 
 func (f deregisterClusterStep) performStep(ctx context.Context) error {
-	seen := f.run.observeAll(ctx, f.run.activeClusters())
-	if err := seen.firstError(); err != nil {
+	seen, err := f.run.observeAll(ctx, f.run.activeClusters())
+	if err != nil {
 		return fmt.Errorf("cannot read the remaining clusters: %w", err)
 	}
 	if err := f.journalIntent(ctx, f.step.Summary, seen); err != nil {

@@ -25,8 +25,8 @@ func newRecordRebuiltAction(base stepBase) stepAction {
 }
 
 func (r recordRebuiltClusterStep) performStep(ctx context.Context) error {
-	seen := r.run.observeAll(ctx, r.run.activeClusters())
-	if err := seen.firstError(); err != nil {
+	seen, err := r.run.observeAll(ctx, r.run.activeClusters())
+	if err != nil {
 		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
 	if now := seen.states[r.Cluster].UID; now != r.UID {

@@ -66,9 +66,9 @@ func (a applyStep) waitUntilNotTerminating(ctx context.Context, pool string) (re
 	err := a.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: a.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := a.run.observeAll(ctx, clusters)
-			if missing := v.describeUnreachable(clusters); len(missing) > 0 {
-				return missing, nil
+			v, err := a.run.observeAll(ctx, clusters)
+			if err != nil {
+				return nil, err
 			}
 			state = v.states[a.step.Cluster]
 			if slices.Contains(state.Ending, pool) {

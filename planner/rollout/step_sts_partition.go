@@ -63,7 +63,8 @@ func (h setPartitionStep) findUnpinnedDownReplica(ctx context.Context) (*regions
 
 // pinAllReplicas includes replicas that were added since planning.
 func (h setPartitionStep) pinAllReplicas(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState) error {
-	if h.step.Payload.Condition == planner.ConditionRolledOut {
+	// Under OnDelete, the controller never completes the update.
+	if h.step.Payload.Condition == planner.ConditionRolledOut && !sts.Repairing {
 		if reason := describeUnfinishedUpdate(sts); reason != "" {
 			return pendingError(reason)
 		}

@@ -17,8 +17,9 @@ import (
 type recreateStatefulSetStep struct{ stepBase }
 
 func (r recreateStatefulSetStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	sts := planner.FindStatefulSet(r.run.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster], r.step.Payload.Pool)
-	return sts != nil && !planner.PVCTemplatesDiffer(*sts, statefulSetRecreator(r).desiredStatefulSet()),
+	state, err := r.run.observeCluster(ctx, r.step.Cluster)
+	sts := planner.FindStatefulSet(state, r.step.Payload.Pool)
+	return err == nil && sts != nil && !planner.PVCTemplatesDiffer(*sts, statefulSetRecreator(r).desiredStatefulSet()),
 		"the StatefulSet's volumeClaimTemplates are already up to date"
 }
 
@@ -108,8 +109,8 @@ func (r statefulSetRecreator) deleteOrphaningPods(ctx context.Context, seen clus
 	r.setRecreating(true)
 	switch err := r.run.Resizing.Orphan(ctx, r.step.Cluster, *sts); {
 	case errors.Is(err, ErrConflict):
-		reread := r.run.observeAll(ctx, []string{r.step.Cluster})
-		if readErr := reread.firstError(); readErr != nil {
+		reread, readErr := r.run.observeAll(ctx, []string{r.step.Cluster})
+		if readErr != nil {
 			return &deletedStatefulSet{*sts, template}, fmt.Errorf("%s: %w", detail, readErr)
 		}
 		if statefulSetStillExists(reread.states[r.step.Cluster], *sts) {

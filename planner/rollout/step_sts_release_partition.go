@@ -14,7 +14,10 @@ import (
 type releasePartitionStep struct{ stepBase }
 
 func (r releasePartitionStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := r.run.observeAll(ctx, []string{r.step.Cluster})
+	v, err := r.run.observeAll(ctx, []string{r.step.Cluster})
+	if err != nil {
+		return false, ""
+	}
 	state := v.states[r.step.Cluster]
 	sts := planner.FindStatefulSet(state, r.step.Payload.Pool)
 	if sts == nil || !planner.IsPartitionReleased(state, *sts) {

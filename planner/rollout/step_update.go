@@ -14,7 +14,10 @@ type updateReplicaStep struct{ stepBase }
 func (u updateReplicaStep) targetReplica() regions.ReplicaID { return u.step.Payload.Targets[0] }
 
 func (u updateReplicaStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := u.run.observeAll(ctx, []string{u.step.Cluster})
+	v, err := u.run.observeAll(ctx, []string{u.step.Cluster})
+	if err != nil {
+		return false, ""
+	}
 	state := v.states[u.step.Cluster]
 	sts := planner.FindStatefulSet(state, u.step.Payload.Pool)
 	if sts == nil || describeRevisionMismatch(state, u.targetReplica()) != "" || planner.ReadinessBlocker(state, u.targetReplica(),
@@ -115,20 +118,20 @@ func (u updateReplicaStep) verifyStep(ctx context.Context) error {
 // isUpdateStuck reports whether the controller has observed that it may replace the target's pod, but the pod is outdated and not ready.
 // Some controllers wait for such a pod to become ready first, which may never happen: with OrderedReady (kubernetes/kubernetes#67250),
 // and with any policy in Kubernetes 1.35.0 to 1.35.3, or wherever MaxUnavailableStatefulSet is on before 1.37
-// (kubernetes/kubernetes#137409).
+// (kubernetes/kubernetes#137409). It also keeps a ready pod while another is not ready, which a repair cannot wait for.
 func (u updateReplicaStep) isUpdateStuck(v clusterSnapshot) bool {
 	state := v.states[u.step.Cluster]
 	sts, pod := planner.FindStatefulSet(state, u.targetReplica().Pool), planner.FindPod(state, u.targetReplica())
 	return sts != nil && pod != nil && sts.ObservedGeneration >= sts.Generation && sts.Partition <= u.targetReplica().Ordinal &&
-		pod.Revision != sts.UpdateRevision && !pod.Terminating && !pod.IsUp()
+		pod.Revision != sts.UpdateRevision && !pod.Terminating && (!pod.IsUp() || u.step.Payload.Repairs)
 }
 
 // deleteStuckPod decides on a fresh read. A watched state may predate the lower partition, without which the controller would recreate
 // the pod at its old revision.
 func (u updateReplicaStep) deleteStuckPod(ctx context.Context) error {
-	fresh := u.run.observeAll(ctx, []string{u.step.Cluster})
-	if !u.isUpdateStuck(fresh) {
-		return nil
+	fresh, err := u.run.observeAll(ctx, []string{u.step.Cluster})
+	if err != nil || !u.isUpdateStuck(fresh) {
+		return err
 	}
 	state := fresh.states[u.step.Cluster]
 	if err := u.refuseVolumeLoss(fresh, u.step.Payload.Targets); err != nil {

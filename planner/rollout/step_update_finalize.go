@@ -12,8 +12,8 @@ import (
 type finalizeUpgradeStep struct{ dataVersionStep }
 
 func (f finalizeUpgradeStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := f.run.observeAll(ctx, f.run.activeClusters())
-	if len(v.describeUnreachable(f.run.activeClusters())) > 0 || f.recordedUpgrade(v) != nil {
+	v, err := f.run.observeAll(ctx, f.run.activeClusters())
+	if err != nil || f.recordedUpgrade(v) != nil {
 		return false, ""
 	}
 	want := f.step.Payload.Version
@@ -34,7 +34,10 @@ func (f finalizeUpgradeStep) emitManualFinalizationNote() {
 }
 
 func (f finalizeUpgradeStep) performStep(ctx context.Context) error {
-	v := f.run.observeAll(ctx, f.run.activeClusters())
+	v, err := f.waitForRead(ctx, f.run.activeClusters())
+	if err != nil {
+		return err
+	}
 	if err := f.journalIntent(ctx, f.step.Summary, v); err != nil || f.recordedUpgrade(v) == nil {
 		return err // any pin was set outside quorate
 	}
@@ -47,7 +50,10 @@ const slowFinalizationPollInterval = 30 * time.Second
 // verifyStep waits for the usual timeout. It then keeps waiting only if there is no known blocker, since the database may still be
 // migrating.
 func (f finalizeUpgradeStep) verifyStep(ctx context.Context) error {
-	v := f.run.observeAll(ctx, f.run.activeClusters())
+	v, err := f.waitForRead(ctx, f.run.activeClusters())
+	if err != nil {
+		return err
+	}
 	manual := f.isManualFinalization(ctx, v)
 	if manual && !f.step.Payload.Asked {
 		f.emitManualFinalizationNote()
@@ -58,7 +64,7 @@ func (f finalizeUpgradeStep) verifyStep(ctx context.Context) error {
 			"that setting in the database, then re-run the command", pinned)
 	}
 	w := finalizationWaiter{finalizeUpgradeStep: f, manual: manual}
-	err := w.waitForDataVersion(ctx, f.waitTimeout(), time.Second)
+	err = w.waitForDataVersion(ctx, f.waitTimeout(), time.Second)
 	if duration := f.run.Profile.Upgrade.Finalization.MaxDuration(); err != nil && w.behind && duration > f.waitTimeout() &&
 		ctx.Err() == nil {
 		if found := f.findFinalizationBlocker(ctx); found != "" {
@@ -74,7 +80,10 @@ func (f finalizeUpgradeStep) verifyStep(ctx context.Context) error {
 
 // findFinalizationBlocker returns the first blocker that the database reports, or "".
 func (f finalizeUpgradeStep) findFinalizationBlocker(ctx context.Context) string {
-	v := f.run.observeAll(ctx, f.run.activeClusters())
+	v, err := f.run.observeAll(ctx, f.run.activeClusters())
+	if err != nil {
+		return ""
+	}
 	for _, obstacle := range f.run.Profile.Upgrade.Finalization.Obstacles {
 		if !obstacle.Stops {
 			continue
@@ -99,7 +108,10 @@ func (w *finalizationWaiter) waitForDataVersion(ctx context.Context, deadline, r
 	return w.waiter().pollUntil(ctx, waitSpec{
 		clusters: w.run.activeClusters(), timeout: deadline, pollInterval: recheck,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			v := w.run.observeAll(ctx, w.run.activeClusters())
+			v, err := w.run.observeAll(ctx, w.run.activeClusters())
+			if err != nil {
+				return nil, err
+			}
 			version, missing := w.queryVersion(ctx, v, config.Version)
 			if w.manual && missing == "" && version != want {
 				if err := w.runFinalizeStatement(ctx, v); err != nil {

@@ -74,7 +74,11 @@ func (c checkImageStep) queryCurrent(ctx context.Context, hook *hooks.Hook) (cur
 		timeout: c.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			cause := "no replica is running"
-			for _, state := range c.run.observeAll(ctx, c.run.activeClusters()).sortedStates() {
+			seen, err := c.run.observeAll(ctx, c.run.activeClusters())
+			if err != nil {
+				return nil, err
+			}
+			for _, state := range seen.sortedStates() {
 				for _, pod := range state.Pods {
 					if !pod.Running() {
 						continue

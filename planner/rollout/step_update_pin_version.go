@@ -46,7 +46,10 @@ func (s stepBase) recordedUpgrade(v clusterSnapshot) *regions.UpgradeRecord {
 type pinDataVersionStep struct{ dataVersionStep }
 
 func (h pinDataVersionStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := h.run.observeAll(ctx, h.run.activeClusters())
+	v, err := h.run.observeAll(ctx, h.run.activeClusters())
+	if err != nil {
+		return false, ""
+	}
 	if h.recordedUpgrade(v) == nil && h.isManualFinalization(ctx, v) {
 		return true, "automatic upgrade finalization is already disabled in the database"
 	}
@@ -73,7 +76,10 @@ func (h pinDataVersionStep) performStep(ctx context.Context) error {
 		clusters: h.run.activeClusters(), timeout: h.waitTimeout(), pollInterval: time.Second,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			missing := ""
-			v = h.run.observeAll(ctx, h.run.activeClusters())
+			var err error
+			if v, err = h.run.observeAll(ctx, h.run.activeClusters()); err != nil {
+				return nil, err
+			}
 			if version, missing = h.queryVersion(ctx, v, config.Version); missing == "" && version == "" {
 				missing = "the previous database upgrade to be finalized. Finalization can be blocked by " + config.Blocked
 			}
@@ -99,7 +105,10 @@ func (h pinDataVersionStep) performStep(ctx context.Context) error {
 type recordUpgradeTimeStep struct{ stepBase }
 
 func (u recordUpgradeTimeStep) performStep(ctx context.Context) error {
-	v := u.run.observeAll(ctx, u.run.activeClusters())
+	v, err := u.waitForRead(ctx, u.run.activeClusters())
+	if err != nil {
+		return err
+	}
 	upgrade := u.recordedUpgrade(v)
 	if upgrade == nil {
 		return nil // quorate did not pin the version

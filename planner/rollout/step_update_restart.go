@@ -24,7 +24,10 @@ func (r restartReplicaStep) describePendingRestart(state regions.ClusterState, i
 }
 
 func (r restartReplicaStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	v := r.run.observeAll(ctx, []string{r.step.Cluster})
+	v, err := r.run.observeAll(ctx, []string{r.step.Cluster})
+	if err != nil {
+		return false, ""
+	}
 	state := v.states[r.step.Cluster]
 	if r.describePendingRestart(state, r.targetReplica()) != "" || planner.ReadinessBlocker(state, r.targetReplica(),
 		planner.ConditionReady) != "" ||
@@ -78,8 +81,8 @@ func (r recordRestartsStep) requestedRestart() planner.Restart {
 
 func (r recordRestartsStep) performStep(ctx context.Context) error {
 	clusters := r.run.plan.ReachableClusters()
-	seen := r.run.observeAll(ctx, clusters)
-	if err := seen.firstError(); err != nil {
+	seen, err := r.run.observeAll(ctx, clusters)
+	if err != nil {
 		return fmt.Errorf("cannot list the pods to restart: %w", err)
 	}
 	if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
@@ -125,8 +128,8 @@ type clearRestartsStep struct{ stepBase }
 // recording.
 func (r clearRestartsStep) performStep(ctx context.Context) error {
 	clusters := r.run.plan.ReachableClusters()
-	seen := r.run.observeAll(ctx, clusters)
-	if err := seen.firstError(); err != nil {
+	seen, err := r.run.observeAll(ctx, clusters)
+	if err != nil {
 		return fmt.Errorf("cannot verify that all pods were restarted: %w", err)
 	}
 	for _, state := range seen.sortedStates() {

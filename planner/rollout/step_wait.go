@@ -58,7 +58,7 @@ func (s soakStep) verifyStep(ctx context.Context) error {
 		nextCheckIn: func() time.Duration { return timer.timeRemaining(s.run.Now(), duration) },
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			// Always re-read, because a stale snapshot would look like a restart.
-			v := s.run.observeAll(ctx, s.run.activeClusters())
+			v := s.run.observeReachable(ctx, s.run.activeClusters())
 			if err := s.stopIfPaused(v); err != nil {
 				return nil, err
 			}

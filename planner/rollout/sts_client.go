@@ -55,9 +55,9 @@ func (p statefulSetClient) pollStepCluster(ctx context.Context, recheck time.Dur
 	return p.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: p.waitTimeout(), pollInterval: recheck,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			seen := p.run.observeAll(ctx, clusters)
-			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
-				return missing, nil
+			seen, err := p.run.observeAll(ctx, clusters)
+			if err != nil {
+				return nil, err
 			}
 			return pendingIfRetryable(do(ctx, seen), p.step.Cluster)
 		},

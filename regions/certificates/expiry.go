@@ -77,3 +77,20 @@ func EarliestExpiryTime(states []regions.ClusterState) (cluster string, expiresA
 	first := EarliestExpiry(states)
 	return first.Cluster, first.At
 }
+
+// HaveExpired reports whether a certificate in any cluster has expired, or its CA has.
+func HaveExpired(states []regions.ClusterState, now time.Time) bool {
+	first := EarliestExpiry(states).At
+	return !first.IsZero() && now.After(first)
+}
+
+// HasExpiredCA reports whether a PEM trust bundle has a CA that has expired.
+func HasExpiredCA(trusted string, now time.Time) bool {
+	parsed, _ := Parse([]byte(trusted)) // an unreadable bundle is reported elsewhere
+	for _, ca := range parsed {
+		if now.After(ca.NotAfter) {
+			return true
+		}
+	}
+	return false
+}

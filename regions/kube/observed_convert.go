@@ -113,6 +113,9 @@ func toStatefulSetState(sts *appsv1.StatefulSet, revisions []*appsv1.ControllerR
 	if rolling := sts.Spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.Partition != nil {
 		state.Partition = int(*rolling.Partition)
 	}
+	if state.Repairing = isOnDeleteForRepair(string(sts.Spec.UpdateStrategy.Type), sts.ManagedFields); state.Repairing {
+		state.Partition = state.Replicas
+	}
 	return state
 }
 
@@ -182,7 +185,7 @@ func toPodState(pod *corev1.Pod, id regions.ReplicaID, container string, zones m
 	}
 	if name := databaseContainerName(pod, container); name != "" {
 		state.Image, state.Restarts = containerImageAndRestarts(pod, name)
-		state.Container = containerState(pod, name)
+		observeContainers(pod, name, &state)
 	}
 	state.Waiting, state.WaitingMessage = podWaitingReason(pod)
 	observeCrashLoop(pod, databaseContainerName(pod, container), &state)
@@ -216,17 +219,26 @@ func containerImageAndRestarts(pod *corev1.Pod, name string) (image string, rest
 	return image, restarts
 }
 
-func containerState(pod *corev1.Pod, name string) regions.ContainerState {
-	for _, status := range pod.Status.ContainerStatuses {
+// observeContainers sets the states of the containers that the kubelet has reported.
+func observeContainers(pod *corev1.Pod, database string, state *regions.PodState) {
+	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		reported := regions.ContainerRunning
 		switch {
-		case status.Name != name:
 		case status.State.Running != nil:
-			return regions.ContainerRunning
 		case status.State.Waiting != nil, status.State.Terminated != nil:
-			return regions.ContainerStopped
+			reported = regions.ContainerStopped
+		default:
+			continue
+		}
+		switch {
+		case status.Name == database:
+			state.Container = reported
+		case state.Sidecars != nil:
+			state.Sidecars[status.Name] = reported
+		case !state.Ready:
+			state.Sidecars = map[string]regions.ContainerState{status.Name: reported}
 		}
 	}
-	return ""
 }
 
 // podWaitingReason returns why a pod is unschedulable or a container cannot start, init containers first. It ignores the transient

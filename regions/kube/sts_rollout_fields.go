@@ -29,7 +29,7 @@ func withoutRolloutFields(object, live *unstructured.Unstructured) *unstructured
 	if err == nil && found && len(rolling) == 0 {
 		unstructured.RemoveNestedField(out.Object, rollingUpdateJSONKeys()...)
 	}
-	return out
+	return withLiveRepairStrategy(out, live)
 }
 
 // withLiveRolloutFields copies the live replicas and partition into a dry run's result. The dry run drops them if ManagerQuorate is still

@@ -28,6 +28,7 @@ func certsRenewCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.renewCertificates(cmd.Context(), approval) },
 	}
 	addChangeFlags(cmd, &approval)
+	addRepairOutageFlag(cmd)
 	return cmd
 }
 

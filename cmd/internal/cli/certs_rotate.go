@@ -50,6 +50,7 @@ func certsRotateCommand(a *app) *cobra.Command {
 	cmd.Flags().StringVar(&o.caCertFile, "ca-certificate", "", "PEM `file` with the certificate of your own CA")
 	cmd.Flags().StringVar(&o.caKeyFile, "ca-key", "", "PEM `file` with the unencrypted private key of your own CA")
 	addChangeFlags(cmd, &o.approvalOptions)
+	addRepairOutageFlag(cmd)
 	addAllowRemovalFlag(cmd, a)
 	addGitOpsSuspendedFlag(cmd, a)
 	addExpectNodesFlag(cmd, a)

@@ -14,8 +14,21 @@ const assumeSafeFlag = "assume-safe"
 
 // addAssumeSafeFlag adds the override for unknown results. Like the other overrides, it has no environment variable or configuration key.
 func addAssumeSafeFlag(cmd *cobra.Command) {
-	cmd.Flags().Var(&checkNames{}, assumeSafeFlag, "run steps although the query of the safety check `NAME` fails; an unsafe result "+
-		"still stops them (repeatable)")
+	cmd.Flags().Var(&checkNames{}, assumeSafeFlag, "run steps although the result of the safety check `NAME` is unknown; an unsafe "+
+		"result still stops them (repeatable)")
+}
+
+const expectUnavailableFlag, expectUnavailableUsage = "expect-unavailable", "repair sick replicas even if that makes the database unavailable"
+
+// addRepairOutageFlag adds the override for a repair that stops a needed replica.
+func addRepairOutageFlag(cmd *cobra.Command) {
+	cmd.Flags().Bool(expectUnavailableFlag, false, expectUnavailableUsage)
+}
+
+// expectsOutageForRepair ignores the flag of an evacuation or a drill, which has the same name but accepts another outage.
+func expectsOutageForRepair(cmd *cobra.Command) bool {
+	flag := cmd.Flags().Lookup(expectUnavailableFlag)
+	return flag != nil && flag.Usage == expectUnavailableUsage && flag.Value.String() == "true"
 }
 
 // assumedSafeChecks returns the value of --assume-safe, sorted, or nil if the command lacks the flag.

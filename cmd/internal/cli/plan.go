@@ -54,6 +54,7 @@ func planCommand(a *app) *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("assume-sync", "offline")
 	addBackupCommandFlag(cmd)
 	addAssumeSafeFlag(cmd)
+	addRepairOutageFlag(cmd)
 	addReportFlag(cmd)
 	cmd.Flags().StringVarP(&o.outFile, "out", "o", "", "save the plan to this `file` (mode 0600), to run with quorate apply FILE")
 	return cmd
@@ -99,6 +100,9 @@ func (a planCmd) plan(ctx context.Context, o planCommandOptions) error {
 		}
 		if session.CheckPlanRunnable(plan) == nil {
 			assumed := lists.Map(plan.AssumedSafe, func(check string) string { return "--" + assumeSafeFlag + " " + check })
+			if in.ExpectsOutage {
+				assumed = append(assumed, "--"+expectUnavailableFlag)
+			}
 			command := a.applySavedPlanHint(o.outFile, append(overrideFlags(saved.Basis), assumed...))
 			fmt.Fprintf(a.err, "plan saved; to apply it, run: %s\n", command)
 		}

@@ -69,6 +69,7 @@ func regionRestoreCommand(a *app) *cobra.Command {
 		},
 	}
 	addChangeFlags(cmd, &approval)
+	addRepairOutageFlag(cmd)
 	addExpectNodesFlag(cmd, a)
 	addRebuiltFlag(cmd, a)
 	addExcludeRegionFlag(cmd, a)

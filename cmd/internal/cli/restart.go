@@ -34,6 +34,7 @@ func restartCommand(a *app) *cobra.Command {
 		},
 	}
 	addChangeFlags(cmd, &approval)
+	addRepairOutageFlag(cmd)
 	cmd.Flags().BoolVar(&abandonPrevious, "abandon-previous", false, "abandon an earlier restart that did not finish, and start the "+
 		"requested "+
 		"restart instead")

@@ -43,6 +43,7 @@ func rollbackCommand(a *app) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&run, "to", "", "ID of the `RUN` to roll back to")
 	addChangeFlags(cmd, &approval)
+	addRepairOutageFlag(cmd)
 	addExpectNodesFlag(cmd, a)
 	addKeepPVCNamesFlag(cmd, a)
 	addAllowRemovalFlag(cmd, a)

@@ -128,6 +128,7 @@ func (a *app) loadSettings(cmd *cobra.Command) error {
 	}
 	a.session.AlsoRead = a.extraReadableDirs(cmd.Flags())
 	a.session.PlanOptions.AssumeSafe = assumedSafeChecks(cmd)
+	a.session.PlanOptions.ExpectsOutage = expectsOutageForRepair(cmd)
 	return a.beginReport(cmd)
 }
 

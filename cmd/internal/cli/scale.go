@@ -38,6 +38,7 @@ func scaleCommand(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return c.scale(cmd.Context(), args, approval) },
 	}
 	addChangeFlags(cmd, &approval)
+	addRepairOutageFlag(cmd)
 	cmd.Flags().Lookup("auto-approve").Usage = "update the topology file and apply the plan without a prompt"
 	setDryRunUsage(cmd, "same as --plan-only")
 	cmd.Flags().BoolVar(&approval.dryRun, "plan-only", false, "show the edit and the plan without changing anything")

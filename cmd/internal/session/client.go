@@ -261,6 +261,6 @@ func (w *Clusters) enginePorts(dnsServer dnsservers.Client, lease leaseOptions) 
 		Volumes: volumesPort{w}, Disposal: volumesPort{w}, Withdrawal: clusterRemovalPort{w}, Resizing: pvcExpansionPort{w},
 		Own: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: objectDeletionPort{w}, Attacher: volumesPort{w},
 		Workspaces: w.newWorkspacesPort(), Services: loadBalancersPort{w}, Hairpin: loadBalancersPort{w},
-		Secrets: profilePort{w}, Images: profilePort{w},
+		Secrets: profilePort{w}, Images: profilePort{w}, Strategies: statefulSetsPort{w},
 	}
 }

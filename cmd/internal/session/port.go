@@ -109,6 +109,12 @@ func (p statefulSetsPort) Release(ctx context.Context, cluster, pool string, rep
 	return version, toEngineError(err)
 }
 
+func (p statefulSetsPort) SwitchToOnDelete(ctx context.Context, cluster, pool, resourceVersion string) (string, error) {
+	c, scope := p.w.clientAndScope(cluster)
+	version, err := c.SwitchToOnDelete(ctx, scope.Namespace, pool, resourceVersion)
+	return version, toEngineError(err)
+}
+
 // PodsPort gives the engine access to pods.
 type PodsPort struct{ w *Clusters }
 

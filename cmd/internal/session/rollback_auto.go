@@ -80,6 +80,7 @@ func (s *Session) ObserveForRollback(ctx context.Context, current *Clusters, tar
 			LeaveClaims: w.PartialInput.LeaveClaims, AllowRemoval: w.PartialInput.AllowRemoval,
 			AssumeSafe: w.PartialInput.AssumeSafe, PromptsForRemoval: w.PartialInput.PromptsForRemoval,
 			SkipDataVolumeChecks: w.PartialInput.SkipDataVolumeChecks, AllowVotingChange: w.PartialInput.AllowVotingChange,
+			ExpectsOutage: w.PartialInput.ExpectsOutage, GitOpsSuspended: w.PartialInput.GitOpsSuspended,
 		}
 	})
 }

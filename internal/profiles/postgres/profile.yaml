@@ -304,6 +304,36 @@ hooks:
     alreadyDone: no primary
     timeout: 10s
 
+  # These use the Unix sockets, so they work while the certificates have expired.
+  voting:
+    sidecar: etcd
+    quorumRead:
+      container: etcd
+      argv: [/usr/local/bin/etcdctl, "{arguments}", --command-timeout=4s, get, quorate]
+      timeout: 8s
+    noQuorum:
+      container: etcd
+      argv: [/usr/local/bin/etcdctl, "{arguments}", --command-timeout=4s, endpoint, status, --write-out=json]
+      alreadyDone: 'etcdserver: no leader'
+      timeout: 8s
+
+  # pg_ctl exits with 3 if no server runs, and with 4 if there is no data directory.
+  acknowledgements:
+    argv:
+      - sh
+      - -c
+      - |
+        /usr/lib/postgresql/*/bin/pg_ctl status --pgdata=/data/pgdata > /dev/null 2>&1
+        case $? in 3 | 4) exec echo detached ;; esac
+        exec psql --no-psqlrc --username=postgres --tuples-only --no-align --set=ON_ERROR_STOP=1 --command="$0" --command="$1"
+      - >-
+        select case when not pg_is_in_recovery() then 'leader' when exists (select from pg_stat_wal_receiver) then 'follower'
+        else 'detached' end
+      - >-
+        select application_name || case when pg_current_wal_flush_lsn() - flush_lsn <= 67108864 then '' else ' lagging' end
+        from pg_stat_replication where state = 'streaming' and not pg_is_in_recovery()
+    timeout: 10s
+
   connectivity:
     argv: [timeout, "4", bash, -c, 'exec 3<>"/dev/tcp/$0/$1"', "{target}", "{port}"]
     timeout: 10s

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import fcntl
+import glob
 import json
 import os
 import re
@@ -13,6 +14,7 @@ import configuration
 from clients import (
     CA,
     CERT,
+    CLUSTER,
     DATA,
     HOST,
     IDENTITY,
@@ -49,7 +51,7 @@ if TYPE_CHECKING:
     Result = TypeVar("Result")
 
 STAGED, RECOVERED = f"{VOLUME}/pgdata.new", f"{VOLUME}/recovered"
-PATRONI_FILE = "/tmp/patroni.yaml"
+PATRONI_FILE, PATRONI_SCRIPT, PROCESSES = "/tmp/patroni.yaml", "/scripts/run_patroni.py", "/proc"
 
 # These roles cannot log in. They own what the roles of each generation need.
 GROUPS = """
@@ -160,7 +162,7 @@ def start() -> NoReturn:
     }
     with open(PATRONI_FILE, "w") as file:
         json.dump(settings, file, indent=2)
-    os.execvp("python3", ["python3", "/scripts/run_patroni.py", PATRONI_FILE])
+    os.execvp("python3", ["python3", PATRONI_SCRIPT, PATRONI_FILE])
 
 
 def check_major_version() -> None:
@@ -263,8 +265,27 @@ def end_single_copy() -> NoReturn:
 
 
 def reload() -> None:
-    if os.path.exists(PATRONI_FILE):  # otherwise Patroni has yet to start
-        patroni("/reload", {})
+    """Sends Patroni SIGHUP. Its API cannot be used, because it serves the old certificate, which may have expired, until it reloads."""
+    if not os.path.exists(PATRONI_FILE):
+        return  # Patroni has yet to start
+    if not (processes := patroni_processes()):
+        raise Failure(f"Patroni does not accept signals yet; if that persists, see `quorate logs {CLUSTER}/{POD}`")
+    for pid in processes:
+        os.kill(pid, signal.SIGHUP)
+
+
+def patroni_processes() -> list[int]:
+    """Returns the Patroni processes that handle SIGHUP. The signal would terminate one that is still starting."""
+    found = []
+    for directory in glob.glob(f"{PROCESSES}/[0-9]*"):
+        try:
+            with open(f"{directory}/cmdline") as command, open(f"{directory}/status") as status:
+                arguments, fields = command.read().split("\0"), dict(line.split(":", 1) for line in status)
+        except (OSError, ValueError):
+            continue  # it has exited, or is another program
+        if arguments[1:3] == [PATRONI_SCRIPT, PATRONI_FILE] and int(fields["SigCgt"], 16) >> (signal.SIGHUP - 1) & 1:
+            found.append(int(os.path.basename(directory)))
+    return found
 
 
 def set_synchronous_count(count: int) -> None:

@@ -1,0 +1,72 @@
+package collector
+
+import (
+	"context"
+	"slices"
+
+	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/participation"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// This file has the queries that show which replicas are sick, and which the database needs.
+
+func (c Collector) participation(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
+	if !in.Profile.Hooks.ReportsParticipation() {
+		return outcome{err: errNotInProfile}
+	}
+	reports, err := c.Database.Participation(ctx, in.EffectiveProfile(), StatesToReport(in))
+	return outcome{func(in *planner.Input) { in.Participation = reports }, err}
+}
+
+// health finds the fewest ready replicas without which the health check passes. Missing copies and an exceeded quota are no replica's
+// fault, so it ignores them.
+func (c Collector) health(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
+	states := StatesToReport(in)
+	if in.Profile.Hooks.Gate == nil {
+		return outcome{err: errNotInProfile}
+	}
+	responses, _, err := c.queryHealth(ctx, in.EffectiveProfile().Hooks, states)
+	if err != nil {
+		return outcome{err: err}
+	}
+	ready := lists.FlatMap(states, c.Database.ReadyPods)
+	evaluateWithout := func(excused []dbclient.Pod) []string { return evaluateReadyPods(in, states, responses, ready, excused) }
+	var health participation.Health
+	if problems := evaluateWithout(nil); len(problems) > 0 {
+		excused := ready
+		for _, pod := range slices.Concat(ready, ready) { // the first pass finds the replicas whose reports clear the others
+			if fewer := lists.Difference(excused, []dbclient.Pod{pod}); len(fewer) < len(excused) && len(evaluateWithout(fewer)) == 0 {
+				excused = fewer
+			}
+		}
+		if health.FailsEverywhere = len(excused) == len(ready); health.FailsEverywhere {
+			health.Problem = problems[0]
+		} else {
+			health.Unhealthy = lists.Map(excused, func(pod dbclient.Pod) regions.ReplicaID { return pod.ID })
+		}
+	}
+	return outcome{store: func(in *planner.Input) { in.Health = health }}
+}
+
+// evaluateReadyPods tolerates the problems of the excused replicas and of those that are not ready. It also ignores what an excused
+// replica has reported for its cluster.
+func evaluateReadyPods(in planner.Input, states []regions.ClusterState, responses []answers.HealthResponse,
+	ready, excused []dbclient.Pod,
+) []string {
+	check, hosts, absent := expectedHealth(in.Topology, in.EffectiveProfile().Hooks.Gate.AllowingQuotaAlarm(), states)
+	required := lists.Map(lists.Difference(ready, excused), func(pod dbclient.Pod) string { return pod.Host })
+	optional := lists.Difference(hosts, required)
+	responses = lists.Filter(responses, func(r answers.HealthResponse) bool {
+		first := slices.IndexFunc(ready, func(pod dbclient.Pod) bool { return pod.ID.Cluster == r.Cluster })
+		return r.Host != "" || !slices.Contains(excused, ready[first])
+	})
+	if !slices.ContainsFunc(responses, func(r answers.HealthResponse) bool { return r.Host == "" }) {
+		return []string{"no replica confirms that the others are healthy"}
+	}
+	return answers.EvaluateHealthForScaleUp(check, in.Profile.SeedPort, responses, lists.Difference(hosts, optional),
+		slices.Concat(absent, optional))
+}

@@ -1,0 +1,92 @@
+package dbclient
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"quorate.dev/quorate/internal/participation"
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/regions"
+)
+
+// Participation queries every replica that may be running, ready or not, for its vote and its part in commits. A failed query only leaves
+// a report incomplete, so the error is nil unless a command was forbidden.
+func (c Client) Participation(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) ([]participation.Report, error) {
+	var mu sync.Mutex
+	var denied error
+	exec := c.Exec
+	c.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+		out, err := exec(ctx, id, argv)
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil && c.Forbidden != nil && c.Forbidden(err) {
+			denied = err
+		}
+		return out, err
+	}
+	pods := c.possiblyRunningPods(states)
+	reports := make([]participation.Report, len(pods))
+	c.RunConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
+		state := states[slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == pods[i].ID.Cluster })]
+		reports[i] = c.forNodeOf(pods[i], states).queryParticipation(ctx, p.Hooks, pods[i])
+		observed := regions.FindPod(state, pods[i].ID)
+		reports[i].PodUID, reports[i].Restarts = observed.UID, observed.Restarts
+	})
+	mu.Lock() // a scheduled command may still be running
+	defer mu.Unlock()
+	return reports, denied
+}
+
+func (c Client) queryParticipation(ctx context.Context, h kustomize.Hooks, pod Pod) participation.Report {
+	if h.Voting != nil {
+		h.Serves, h.NoQuorum, h.OwnStatus = &h.Voting.Serves, &h.Voting.NoQuorum, nil
+	}
+	status := h.NoQuorum
+	if h.OwnStatus != nil {
+		status = &h.OwnStatus.Status
+	}
+	outputs := c.runReportHooks(ctx, pod, h.Serves, status, h.Acknowledgements)
+	quorum := answers.ReadQuorum(h, pod.ID, outputs[0], outputs[1])
+	own := regions.ReplicaReport{Serves: quorum.Serves, NoLeader: !quorum.Serves && quorum.Problem == "", Problem: quorum.Problem}
+	if h.OwnStatus != nil { // it still shows a vote while an alarm fails all reads
+		own = answers.ReadOwnStatus(*h.OwnStatus, pod.ID, outputs[1], outputs[0])
+	}
+	report := participation.Report{Replica: pod.ID, Problem: own.Problem}
+	switch {
+	case own.Learner, own.NoLeader:
+		report.Votes = participation.No
+	case own.HasQuorum():
+		report.Votes = participation.Yes
+	}
+	if h.Acknowledgements != nil {
+		report.Problem = cmp.Or(c.readAcknowledgements(outputs[2], &report), report.Problem)
+	}
+	return report
+}
+
+// readAcknowledgements parses the output of hooks.acknowledgements, and returns why it is unusable. It ignores the names of other clients.
+func (c Client) readAcknowledgements(out answers.Output, into *participation.Report) (problem string) {
+	if out.Failure != "" || out.ExitCode != 0 {
+		first, _, _ := strings.Cut(strings.TrimSpace(out.Stderr), "\n")
+		return cmp.Or(out.Failure, fmt.Sprintf("exit code %d: %s", out.ExitCode, first))
+	}
+	lines := strings.Split(strings.TrimSpace(out.Stdout), "\n")
+	role := participation.Role(strings.TrimSpace(lines[0]))
+	if !slices.Contains([]participation.Role{participation.Leader, participation.Follower, participation.Detached}, role) {
+		return "hooks.acknowledgements printed no role"
+	}
+	into.Role, into.Acknowledgers = role, map[regions.ReplicaID]bool{}
+	for _, line := range lines[1:] {
+		name, isLagging := strings.CutSuffix(strings.TrimSpace(line), " lagging")
+		pod, cluster, _ := strings.Cut(name, ".")
+		if id, err := regions.ParseReplicaID(cluster + "/" + pod); err == nil && role == participation.Leader {
+			into.Acknowledgers[id] = !isLagging
+		}
+	}
+	return ""
+}

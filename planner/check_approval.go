@@ -1,0 +1,74 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// A step writes whole objects and the whole configuration, but a plan shows only what differed when it was built. This file finds the
+// values that the run would overwrite although the user has not seen them. A prompt and a saved plan share it.
+
+// overwriteDrift returns the fields and settings that the steps of p would change, according to a fresh plan, but that p does not show.
+func (p *Plan) overwriteDrift(fresh *Plan) (out []Drift) {
+	for _, change := range fresh.Objects {
+		isWritten := slices.ContainsFunc(p.Steps, func(s Step) bool {
+			return s.Cluster == change.Cluster && s.Traits().Overlay && slices.ContainsFunc(s.Payload.Objects, func(ref regions.ObjectRef) bool {
+				return sameObjectNamespaceOptional(ref, change.Object)
+			})
+		})
+		if isWritten && change.Action == ActionUpdate {
+			out = append(out, (&SavedPlan{Plan: p}).objectDrift(change)...)
+		}
+	}
+	return append(out, p.settingDrift(lists.Filter(fresh.Settings, func(c SettingChange) bool { return p.findStep(c.Step) != nil }))...)
+}
+
+// savedSettingDrift is settingDrift for a saved plan, whose run also has the steps that were not saved. The first releases saved no
+// settings, but had no configuration step either. An unfinished installation has no configuration to overwrite.
+func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
+	if !s.Promise.InForce && ps.isInstallationUnfinished() {
+		return nil
+	}
+	return s.settingDrift(lists.Filter(fresh.Settings, func(c SettingChange) bool {
+		return c.Step == configureStep().ID || slices.ContainsFunc(s.Settings, func(saved SettingChange) bool { return saved.Step == c.Step })
+	}))
+}
+
+// settingDrift returns the changes that the plan does not show. A setting may have any value that the plan passes through, and an old value
+// that only one of the plans could read is not compared, except in the configuration, where it means that the setting is not set.
+func (p *Plan) settingDrift(changes []SettingChange) (out []Drift) {
+	for _, now := range changes {
+		shown := lists.Filter(p.Settings, func(c SettingChange) bool { return c.Name == now.Name })
+		isConfiguration := now.Step == configureStep().ID
+		hadValue := slices.ContainsFunc(shown, func(c SettingChange) bool {
+			return c.Before == now.Before || !isConfiguration && (c.After == now.Before || c.Before == "" || now.Before == "")
+		})
+		getsValue := slices.ContainsFunc(shown, func(c SettingChange) bool {
+			return c.After == now.After || !isConfiguration && (c.After == "" || now.After == "")
+		})
+		if !now.Unless && (!hadValue || !getsValue) {
+			out = append(out, Drift{Code: "setting", Message: fmt.Sprintf("the database setting %s would change from %s to %s, which the "+
+				"approved plan does not show", now.Name, cmp.Or(now.Before, "its default"), cmp.Or(now.After, "its default"))})
+		}
+	}
+	return out
+}
+
+// UnapprovedConfiguration describes the first change to the database's configuration that the plan does not show, or returns "". The
+// engine calls it just before it stores the configuration, since the database's own tools do not take the deployment lock.
+func (p *Plan) UnapprovedConfiguration(changes []dbconfig.Change) string {
+	drift := p.settingDrift(lists.Map(changes, func(c dbconfig.Change) SettingChange {
+		change := toSettingChange(c)
+		change.Step = configureStep().ID
+		return change
+	}))
+	if len(drift) == 0 || !p.Promise.InForce {
+		return ""
+	}
+	return drift[0].String()
+}

@@ -1,0 +1,153 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// UpdateStrategySwitcher lets a run update one pod of a StatefulSet before those with higher ordinals.
+type UpdateStrategySwitcher interface {
+	// SwitchToOnDelete sets updateStrategy OnDelete, which removes the partition, and returns the new resourceVersion. The write has a
+	// resourceVersion precondition. StatefulSets.SetRollout restores the strategy and the partition in one write.
+	SwitchToOnDelete(ctx context.Context, cluster, pool, resourceVersion string) (string, error)
+}
+
+// restoreStrategyTimeout limits the attempt to restore the update strategy after the run was interrupted.
+const restoreStrategyTimeout = 20 * time.Second
+
+// updateOutOfOrderStep updates a replica while higher ordinals stay outdated. Under OnDelete, the controller restarts no pod, and creates
+// the deleted one from the latest template. That state is as safe as a pinned partition, so the run can be killed at any point.
+type updateOutOfOrderStep struct{ updateReplicaStep }
+
+func newUpdateReplicaAction(b stepBase) stepAction {
+	switch {
+	case !b.step.Payload.OutOfOrder:
+		return updateReplicaStep{b}
+	case b.run.Strategies == nil:
+		return nil
+	}
+	return updateOutOfOrderStep{updateReplicaStep{b}}
+}
+
+func (u updateOutOfOrderStep) performStep(ctx context.Context) error {
+	err := u.disruptionGuard().prepareAndRunWhenSafe(ctx, u.step.Disrupts, u.prepareDeletion, u.deleteOutdatedPod)
+	if err == nil {
+		err = u.waiter().waitWithFreshRead(ctx, waitSpec{
+			clusters: []string{u.step.Cluster}, timeout: u.waitTimeout(), pending: u.describePendingPod,
+		})
+	}
+	if err == nil && u.awaitsMembership() {
+		return nil
+	}
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = u.run.Clock.WithTimeout(context.WithoutCancel(ctx), restoreStrategyTimeout)
+		defer cancel()
+	}
+	if restoreErr := u.statefulSetClient().retryOnFreshStatefulSet(ctx, u.step.Payload.Pool, u.restoreStrategy); restoreErr != nil {
+		return errors.Join(err, fmt.Errorf("StatefulSet %s/%s may still have updateStrategy OnDelete, which `quorate apply` reverts: %w",
+			u.step.Cluster, u.step.Payload.Pool, restoreErr))
+	}
+	return err
+}
+
+// awaitsMembership reports whether the replica can start only once it has joined the database. The StatefulSet then keeps OnDelete, because
+// the join may recreate the pod. The next write of the partition ends that.
+func (u updateOutOfOrderStep) awaitsMembership() bool { return u.step.Payload.Condition == "" }
+
+func (u updateOutOfOrderStep) verifyStep(ctx context.Context) error {
+	if u.awaitsMembership() {
+		return nil
+	}
+	return u.updateReplicaStep.verifyStep(ctx)
+}
+
+// prepareDeletion precedes the guard's final read, so that no wait separates that read from the deletion.
+func (u updateOutOfOrderStep) prepareDeletion(ctx context.Context, seen clusterSnapshot) error {
+	id := u.targetReplica()
+	switch {
+	case describeRevisionMismatch(seen.states[id.Cluster], id) == "":
+		return nil
+	case awaitsLowerOrdinal(seen, id):
+		return pendingError("the replicas below " + id.String() + " to become ready (podManagementPolicy OrderedReady)")
+	}
+	if prepare := u.preparationFunc(); prepare != nil {
+		if err := prepare(ctx, seen); err != nil {
+			return err
+		}
+	}
+	return u.statefulSetClient().retryOnFreshStatefulSet(ctx, id.Pool, u.switchToOnDelete)
+}
+
+func (u updateOutOfOrderStep) switchToOnDelete(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState) error {
+	switched := pendingError("the StatefulSet controller to observe updateStrategy OnDelete")
+	switch {
+	case sts.OnDelete && sts.ObservedGeneration < sts.Generation:
+		return switched
+	case sts.OnDelete:
+		return nil
+	}
+	if err := u.journalIntent(ctx, u.step.Cluster+"/"+sts.Name+": updateStrategy RollingUpdate → OnDelete", seen); err != nil {
+		return err
+	}
+	version, err := u.run.Strategies.SwitchToOnDelete(ctx, u.step.Cluster, sts.Name, sts.ResourceVersion)
+	if err != nil {
+		return fmt.Errorf("cannot switch StatefulSet %s to updateStrategy OnDelete: %w", sts.Name, err)
+	}
+	if err := u.journalWrite("StatefulSet/"+sts.Name, version); err != nil {
+		return err
+	}
+	return switched
+}
+
+func (u updateOutOfOrderStep) deleteOutdatedPod(ctx context.Context, seen clusterSnapshot) error {
+	sts, err := requireStatefulSet(seen, u.step.Cluster, u.step.Payload.Pool)
+	if err != nil {
+		return err
+	}
+	pod := planner.FindPod(seen.states[u.step.Cluster], u.targetReplica())
+	switch {
+	case pod == nil || pod.Terminating || pod.Revision == sts.UpdateRevision:
+		return nil
+	case !sts.OnDelete:
+		return u.strategyRevertedError()
+	}
+	if err := u.run.checkTemplateUnchanged(u.step.Cluster, sts); err != nil {
+		return err
+	}
+	if err := u.journalIntent(ctx, u.step.Summary, seen); err != nil {
+		return err
+	}
+	return u.statefulSetClient().deletePod(ctx, *pod)
+}
+
+func (u updateOutOfOrderStep) strategyRevertedError() error {
+	return stalePlanError(fmt.Sprintf("another client has reverted the update strategy of StatefulSet %s/%s. If Argo CD or Flux manages "+
+		"it, suspend reconciliation", u.step.Cluster, u.step.Payload.Pool))
+}
+
+// describePendingPod waits only for the new pod to exist, which fixes its template.
+func (u updateOutOfOrderStep) describePendingPod(_ context.Context, v clusterSnapshot) ([]string, error) {
+	state := v.states[u.step.Cluster]
+	sts, pod := planner.FindStatefulSet(state, u.step.Payload.Pool), planner.FindPod(state, u.targetReplica())
+	switch {
+	case sts != nil && pod != nil && !pod.Terminating && pod.Revision == sts.UpdateRevision:
+		return nil, nil
+	case sts != nil && !sts.OnDelete:
+		return nil, u.strategyRevertedError()
+	}
+	return []string{"pod " + u.targetReplica().String() + " to be recreated from the new pod template"}, nil
+}
+
+// restoreStrategy also pins the partition if another client has reverted the strategy without one.
+func (u updateOutOfOrderStep) restoreStrategy(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState) error {
+	if !sts.OnDelete && len(sts.PartitionManagers) > 0 {
+		return nil
+	}
+	return u.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, sts.Replicas, sts.Replicas)
+}
