@@ -94,7 +94,7 @@ func (r replacement) mustStartOver() bool {
 	corrupt := slices.ContainsFunc(r.databaseMembers().ForReplica(r.id()), func(m regions.DatabaseMember) bool { return m.Corrupt })
 	return corrupt || r.pool.isReplacementUnstarted(r.planState, *r.recorded) ||
 		hasNewVolume && (regions.LostVolumeReason(r.clusterState(), r.id()) != "" || joined && pod != nil &&
-			pod.Waiting == "CrashLoopBackOff")
+			pod.Waiting == "CrashLoopBackOff" && pod.Container != regions.ContainerRunning)
 }
 
 // hasNewVolume reports whether the replica is already ready as a new member, and only the old member remains to be removed.

@@ -128,7 +128,7 @@ func (b *planBuilder) canBecomeReady(ps *planState, s Step) bool {
 		return false
 	case !ps.Evidence.IsKnown(evidence.Participation):
 		return true
-	case ps.ExpectsOutage:
+	case ps.ExpectsOutage, slices.Contains(ps.AssumeSafe, checkNeededReplica):
 		return view.HasQuorum()
 	}
 	return view.MayHaveQuorum()

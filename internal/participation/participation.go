@@ -69,7 +69,8 @@ type Evidence struct {
 
 // replica is what one replica contributes.
 type replica struct {
-	votes Answer
+	votes        Answer
+	awaitsQuorum bool // its voter runs, and reports that it has no quorum
 	// commits is whether it is the leader or can acknowledge the leader's commits. isCurrent is set if both sides and the voters
 	// confirm that.
 	commits   Answer
@@ -130,6 +131,7 @@ func (e Evidence) observeReplica(state regions.ClusterState, id regions.ReplicaI
 	case isStopped(state, pod, e.Hooks.Voting.ContainerName()):
 		r.votes = No
 	case e.IsQueried:
+		r.awaitsQuorum = report.Votes == No
 	case pod.IsUp() && !slices.Contains(e.Health.Unhealthy, id), pod.Waiting != "" && pod.Container == regions.ContainerRunning:
 		r.votes = Yes
 	default:

@@ -21,8 +21,17 @@ type Verdict struct {
 	Lacking []regions.ReplicaID
 }
 
-// With returns the view after some replicas have recovered.
+// With returns the view after some replicas have recovered. If no quorum works, they wait for one like the other running voters, and all
+// of them vote once they are enough.
 func (v View) With(recovered ...regions.ReplicaID) View {
+	if len(v.selectIDs(votesWithout(nil))) == 0 {
+		v = v.edited(recovered, func(r *replica) { *r = replica{votes: No, awaitsQuorum: true} })
+		isRunning := func(_ regions.ReplicaID, r replica) bool { return r.awaitsQuorum }
+		if len(recovered) == 0 || !v.hasQuorumOf(isRunning) {
+			return v
+		}
+		recovered = v.selectIDs(isRunning)
+	}
 	return v.edited(recovered, func(r *replica) { *r = replica{votes: Yes, commits: Yes, isCurrent: true, isLeader: r.isLeader} })
 }
 

@@ -103,7 +103,7 @@ func (f *testSimulator) runSicknessTrial(k sicknessTrial) {
 	f.withoutOutage(func() { _ = f.runWithPatience(k.command.prepare(f, given, k.patient.Cluster, "trial")) })
 	endOutage()
 	time.Sleep(time.Minute)
-	f.acceptsRisks = k.besides == everyReplicaHasIt
+	f.acceptsRisks = k.besides == everyReplicaHasIt || !f.isCommitting()
 	f.withoutOutage(func() { f.assertHealthyAfterAdvice(cured) })
 	assert.Check(f.t, f.isCommitting())
 }

@@ -213,6 +213,7 @@ type etcdEndpointStatus struct {
 		StorageVersion   string   `json:"storageVersion,omitempty"`
 		Leader           uint64   `json:"leader,omitempty"`
 		Errors           []string `json:"errors,omitempty"`
+		IsLearner        bool     `json:"isLearner,omitempty"`
 	} `json:"Status"`
 }
 
@@ -232,7 +233,7 @@ func (d *fakeEtcd) endpointStatuses(ids []regions.ReplicaID) []etcdEndpointStatu
 				status.StorageVersion = version + ".0"
 			}
 		}
-		status.RaftAppliedIndex = etcdCommitIndex - d.lag[id]
+		status.RaftAppliedIndex, status.IsLearner = etcdCommitIndex-d.lag[id], own.learner
 		status.Errors = etcdAlarms{d}.formatAlarms()
 		if d.leader != (regions.ReplicaID{}) && !d.partitioned[id] {
 			status.Leader = d.memberIDOf(d.leader)

@@ -134,7 +134,7 @@ func (d *fakeEtcd) removeMember(queried regions.ReplicaID, e *databaseMember) ro
 		d.sim.reportViolation("%s was removed while a majority of the other members had lost their data: an acknowledged write could "+
 			"be lost", e.replica)
 	}
-	serving := len(d.corrupt) == 0 // during the alarm an election interrupts no writes
+	serving := len(d.corrupt) == 0 && d.sim.hasSuccessor() // during the alarm an election interrupts no writes
 	if reported, found := d.leaderReports[e.replica]; serving && d.leader == e.replica && (!found || reported.isLeader ||
 		d.sim.since(reported.at) > 2*time.Second) {
 		d.sim.reportViolation("%s was removed while it was the leader", e.replica)

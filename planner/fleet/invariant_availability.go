@@ -92,7 +92,7 @@ func (r *simulatedRun) acceptsOutage() bool {
 // a step need not wait for the other replicas, but must keep every quorum.
 func (r *simulatedRun) repairsSickPod(step planner.Step, id regions.ReplicaID) bool {
 	p := r.sim.clusters[id.Cluster].pods[id.Pod()]
-	return step.Payload.Repairs && (p == nil || p.isSick() || r.sim.skipsHealthCheck[r.id])
+	return (step.Payload.Repairs || step.Payload.Replaces) && (p == nil || p.isSick() || r.sim.skipsHealthCheck[r.id])
 }
 
 // checkGoalWhileUpdating checks that a restart meets survive.whileUpdating, or as much of it as its step claims.

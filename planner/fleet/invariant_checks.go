@@ -19,6 +19,7 @@ type invariantChecker struct {
 	disruptionOrder    []regions.ReplicaID          // the serving replicas that runs took down
 	lastExternalChange time.Time                    // the last disruption that no run caused
 	allUpSince         time.Time                    // zero while a replica is down
+	survivorsUpSince   time.Time                    // the same, without the replicas on lost nodes
 	lastDisruptingRun  string
 	maxDown            int // the most replicas that were down at once
 	hasHealthCheck     bool
@@ -54,6 +55,21 @@ func (i *invariantChecker) trackHealth() {
 	case i.allUpSince.IsZero():
 		i.allUpSince = i.sim.now()
 	}
+	switch {
+	case i.sim.downCount > 0 && i.isAnySurvivorDown():
+		i.survivorsUpSince = time.Time{}
+	case i.survivorsUpSince.IsZero():
+		i.survivorsUpSince = i.sim.now()
+	}
+}
+
+func (i *invariantChecker) isAnySurvivorDown() bool {
+	for _, c := range i.sim.clusters {
+		if slices.ContainsFunc(c.cachedDown, func(id regions.ReplicaID) bool { return !i.sim.isNodeLost(id) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkPodTakedown checks the invariants of a disruption against the actual state.
@@ -102,13 +118,17 @@ func (i *invariantChecker) checkSickPodTakedown(p *fakePod) {
 		i.checkReschedulable(p)
 		i.disruptionOrder, i.lastDisruptingRun = append(i.disruptionOrder, p.id), p.lastWriter
 	}
-	hasSuccessor := slices.ContainsFunc(i.sim.database.healthyReplicas(), func(id regions.ReplicaID) bool {
-		other := i.sim.clusters[id.Cluster].pods[id.Pod()]
-		return other != nil && !other.isSick()
-	})
-	if hasSuccessor && !i.skipsHealthCheck[p.lastWriter] {
+	if i.sim.hasSuccessor() && !i.skipsHealthCheck[p.lastWriter] {
 		i.sim.fakeDB.checkDisruption(p)
 	}
+}
+
+// hasSuccessor reports whether a sick leader could transfer leadership to a healthy replica.
+func (f *Simulator) hasSuccessor() bool {
+	return slices.ContainsFunc(f.database.healthyReplicas(), func(id regions.ReplicaID) bool {
+		other := f.clusters[id.Cluster].pods[id.Pod()]
+		return other != nil && !other.isSick()
+	})
 }
 
 // checkDisruptionBudget counts only the replicas that runs have taken down.
@@ -152,7 +172,7 @@ func (i *invariantChecker) checkSoakElapsed(p *fakePod) {
 	if i.sim.since(i.lastExternalChange) < 2*time.Minute+soak {
 		return // the check does not apply soon after an external disruption
 	}
-	if i.allUpSince.IsZero() || i.sim.since(i.allUpSince) < soak {
+	if i.survivorsUpSince.IsZero() || i.sim.since(i.survivorsUpSince) < soak {
 		i.reportViolation("%s was taken down before the soak time of %s had elapsed", p.id, soak)
 	}
 }
