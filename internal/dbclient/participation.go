@@ -64,29 +64,20 @@ func (c Client) queryParticipation(ctx context.Context, h kustomize.Hooks, pod P
 		report.Votes = participation.Yes
 	}
 	if h.Acknowledgements != nil {
-		report.Problem = cmp.Or(c.readAcknowledgements(outputs[2], &report), report.Problem)
+		report.Problem = cmp.Or(readAcknowledgements(outputs[2], &report), report.Problem)
 	}
 	return report
 }
 
-// readAcknowledgements parses the output of hooks.acknowledgements, and returns why it is unusable. It ignores the names of other clients.
-func (c Client) readAcknowledgements(out answers.Output, into *participation.Report) (problem string) {
+// readAcknowledgements returns why the output of hooks.acknowledgements is unusable.
+func readAcknowledgements(out answers.Output, into *participation.Report) (problem string) {
 	if out.Failure != "" || out.ExitCode != 0 {
 		first, _, _ := strings.Cut(strings.TrimSpace(out.Stderr), "\n")
 		return cmp.Or(out.Failure, fmt.Sprintf("exit code %d: %s", out.ExitCode, first))
 	}
-	lines := strings.Split(strings.TrimSpace(out.Stdout), "\n")
-	role := participation.Role(strings.TrimSpace(lines[0]))
-	if !slices.Contains([]participation.Role{participation.Leader, participation.Follower, participation.Detached}, role) {
-		return "hooks.acknowledgements printed no role"
-	}
-	into.Role, into.Acknowledgers = role, map[regions.ReplicaID]bool{}
-	for _, line := range lines[1:] {
-		name, isLagging := strings.CutSuffix(strings.TrimSpace(line), " lagging")
-		pod, cluster, _ := strings.Cut(name, ".")
-		if id, err := regions.ParseReplicaID(cluster + "/" + pod); err == nil && role == participation.Leader {
-			into.Acknowledgers[id] = !isLagging
-		}
+	var err error
+	if into.Role, into.Acknowledgers, err = participation.ParseAcknowledgements(out.Stdout); err != nil {
+		return err.Error()
 	}
 	return ""
 }

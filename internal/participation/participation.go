@@ -5,7 +5,9 @@
 package participation
 
 import (
+	"errors"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/quorum"
@@ -45,6 +47,23 @@ type Report struct {
 	Acknowledgers map[regions.ReplicaID]bool
 	// Problem is the reason why a query failed. It may contain untrusted text.
 	Problem string
+}
+
+// ParseAcknowledgements parses the output of hooks.acknowledgements. It ignores the names of replication clients that are not replicas.
+func ParseAcknowledgements(stdout string) (Role, map[regions.ReplicaID]bool, error) {
+	lines := strings.Split(strings.TrimSpace(stdout), "\n")
+	role, acknowledgers := Role(strings.TrimSpace(lines[0])), map[regions.ReplicaID]bool{}
+	if !slices.Contains([]Role{Leader, Follower, Detached}, role) {
+		return "", nil, errors.New("the first line of hooks.acknowledgements is not leader, follower or detached")
+	}
+	for _, line := range lines[1:] {
+		name, isLagging := strings.CutSuffix(strings.TrimSpace(line), " lagging")
+		pod, cluster, _ := strings.Cut(name, ".")
+		if id, err := regions.ParseReplicaID(cluster + "/" + pod); err == nil && role == Leader {
+			acknowledgers[id] = !isLagging
+		}
+	}
+	return role, acknowledgers, nil
 }
 
 // Health attributes the failures of the database's health check to ready replicas.

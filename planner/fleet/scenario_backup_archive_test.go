@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -138,6 +139,14 @@ func TestPromotionNeedsTheUsersChoices(t *testing.T) {
 			codes := lists.Map(d.prepareRecovery(request, "recover").plan.Refusals, func(r planner.Refusal) string { return r.Code })
 			assert.Assert(f.t, slices.Equal(codes, c.want), codes)
 		}
+	}
+	scenarios["automatic failover, just before the first step"] = func(f *testSimulator) {
+		c := newPostgresDisaster(f).prepareRecovery(confirmUnfenced(recoverRequest(eastOnly...)), "recover").withoutReplanning()
+		f.editArchiveReports(`"fails_over":true`)
+		pods := f.podUIDs()
+		stopped, isUnsafe := errors.AsType[*rollout.CheckError](c.executePlan())
+		assert.Assert(f.t, isUnsafe && stopped.Refusals[0].Check == "lost-clusters", "%v", stopped)
+		assert.DeepEqual(f.t, f.podUIDs(), pods)
 	}
 	runScenarios(t, scenarios)
 }

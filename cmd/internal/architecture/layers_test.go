@@ -67,6 +67,7 @@ func layerRules() []layerRule {
 		{"internal/loadbalancer", layerPure, []string{"regions"}},
 		{"internal/replicas", layerPure, []string{"regions"}},
 		{"internal/quorum", layerPure, []string{"regions", "internal/hooks"}},
+		{"internal/participation", layerPure, []string{"regions", "internal/hooks", "internal/quorum"}},
 		{"internal/manifest", layerPure, []string{
 			"regions", "internal/profiles", "internal/hooks", "internal/survival", "internal/shellscript", "kustomize/startup",
 		}},

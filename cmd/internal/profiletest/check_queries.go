@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/participation"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 )
@@ -36,12 +37,7 @@ func (c *checker) queries() []query {
 	h := c.profile.Hooks
 	all := []query{
 		{key: "hooks.quorumRead", capability: "quorum-read", hook: h.Serves},
-		{key: "hooks.noQuorum", hook: h.NoQuorum, parse: func(stdout string) error {
-			if h.NoQuorum.IsAlreadyDone(stdout) {
-				return errors.New(`the output matches "alreadyDone", although the database has a quorum`)
-			}
-			return nil
-		}},
+		noQuorumQuery("hooks.noQuorum", h.NoQuorum),
 		queryWithValue("hooks.memberIdentity", h.Who),
 		{key: "hooks.backup", hook: h.Backup, parse: func(out string) error { return errorOf(answers.ReadBackupTime(*h.Backup, out)) }},
 	}
@@ -59,8 +55,31 @@ func (c *checker) queries() []query {
 			return nil
 		}})
 	}
-	all = slices.Concat(all, c.statusQueries(), c.memberQueries(), c.upgradeQueries())
+	all = slices.Concat(all, c.participationQueries(), c.statusQueries(), c.memberQueries(), c.upgradeQueries())
 	return lists.Filter(all, func(q query) bool { return q.hook != nil || q.capability != "" })
+}
+
+func noQuorumQuery(key string, hook *kustomize.Hook) query {
+	return query{key: key, hook: hook, parse: func(stdout string) error {
+		if hook.IsAlreadyDone(stdout) {
+			return errors.New(`the output matches "alreadyDone", although the database has a quorum`)
+		}
+		return nil
+	}}
+}
+
+func (c *checker) participationQueries() []query {
+	all := []query{{key: "hooks.acknowledgements", hook: c.profile.Hooks.Acknowledgements, parse: func(stdout string) error {
+		role, acknowledgers, err := participation.ParseAcknowledgements(stdout)
+		if err == nil && (role == participation.Detached || role == participation.Leader && len(acknowledgers) == 0) {
+			return errors.New("the output shows no replication, although the database is healthy")
+		}
+		return err
+	}}}
+	if v := c.profile.Hooks.Voting; v != nil {
+		all = append(all, query{key: "hooks.voting.quorumRead", hook: &v.Serves}, noQuorumQuery("hooks.voting.noQuorum", &v.NoQuorum))
+	}
+	return all
 }
 
 func (c *checker) statusQueries() (all []query) {

@@ -1,5 +1,7 @@
 import json
 import os
+import signal
+import ssl
 from unittest import mock
 
 import pod
@@ -179,3 +181,32 @@ class Members(pod.TestCase):
         self.etcd.set(leader=NAME)
         lifecycle.remove_member("2")
         self.assertEqual(self.etcd.members, [{"ID": "1", "name": NAME}])
+
+
+class Reload(pod.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.killed = []
+        self.patch("lifecycle.PROCESSES", f"{self.root}/proc")
+        self.patch("os.kill", lambda *arguments: self.killed.append(arguments))
+        self.patch("http.client.HTTPSConnection", mock.Mock(side_effect=ssl.SSLCertVerificationError("certificate has expired")))
+
+    def add_process(self, pid, script, caught_signals):
+        pod.write(f"{self.root}/proc/{pid}/cmdline", f"python3\0{script}\0{lifecycle.PATRONI_FILE}\0")
+        pod.write(f"{self.root}/proc/{pid}/status", f"Name:\tpython3\nSigCgt:\t{caught_signals:016x}\n")
+
+    def test_expired_certificate_is_reloaded_with_a_signal(self):
+        pod.write(lifecycle.PATRONI_FILE)
+        self.add_process(7, lifecycle.PATRONI_SCRIPT, 0x4003)
+        self.add_process(8, "/scripts/admin.py", 0x4003)
+        os.mkdir(f"{self.root}/proc/9")  # it has exited
+        lifecycle.reload()
+        self.assertEqual(self.killed, [(7, signal.SIGHUP)])
+
+    def test_starting_patroni_gets_no_signal(self):
+        lifecycle.reload()  # it will read the new certificate
+        pod.write(lifecycle.PATRONI_FILE)
+        self.add_process(7, lifecycle.PATRONI_SCRIPT, 0x0002)
+        with self.assert_failure():
+            lifecycle.reload()
+        self.assertEqual(self.killed, [])
