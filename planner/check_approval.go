@@ -16,10 +16,9 @@ import (
 // overwriteDrift returns the fields and settings that the steps of p would change, according to a fresh plan, but that p does not show.
 func (p *Plan) overwriteDrift(fresh *Plan) (out []Drift) {
 	for _, change := range fresh.Objects {
+		isChanged := func(ref regions.ObjectRef) bool { return sameObjectNamespaceOptional(ref, change.Object) }
 		isWritten := slices.ContainsFunc(p.Steps, func(s Step) bool {
-			return s.Cluster == change.Cluster && s.Traits().Overlay && slices.ContainsFunc(s.Payload.Objects, func(ref regions.ObjectRef) bool {
-				return sameObjectNamespaceOptional(ref, change.Object)
-			})
+			return s.Cluster == change.Cluster && s.Traits().Overlay && slices.ContainsFunc(s.Payload.Objects, isChanged)
 		})
 		if isWritten && change.Action == ActionUpdate {
 			out = append(out, (&SavedPlan{Plan: p}).objectDrift(change)...)
@@ -35,7 +34,8 @@ func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
 		return nil
 	}
 	return s.settingDrift(lists.Filter(fresh.Settings, func(c SettingChange) bool {
-		return c.Step == configureStep().ID || slices.ContainsFunc(s.Settings, func(saved SettingChange) bool { return saved.Step == c.Step })
+		return c.Step == configureStep().ID ||
+			slices.ContainsFunc(s.Settings, func(saved SettingChange) bool { return saved.Step == c.Step })
 	}))
 }
 
@@ -52,8 +52,8 @@ func (p *Plan) settingDrift(changes []SettingChange) (out []Drift) {
 			return c.After == now.After || !isConfiguration && (c.After == "" || now.After == "")
 		})
 		if !now.Unless && (!hadValue || !getsValue) {
-			out = append(out, Drift{Code: "setting", Message: fmt.Sprintf("the database setting %s would change from %s to %s, which the "+
-				"approved plan does not show", now.Name, cmp.Or(now.Before, "its default"), cmp.Or(now.After, "its default"))})
+			out = append(out, Drift{Code: driftSetting, Message: fmt.Sprintf("the database setting %s would change from %s to %s, which "+
+				"the approved plan does not show", now.Name, cmp.Or(now.Before, "its default"), cmp.Or(now.After, "its default"))})
 		}
 	}
 	return out

@@ -57,7 +57,7 @@ func effectsOf(s Step, t Traits) effects {
 		{effectReleasesPartition, p.Release || p.TakeBack},
 		{effectNeedsBackup, t.Backup},
 		{effectBeginsRecovery, p.Phase == regions.RestoreSwitching},
-		{effectMovesLeader, s.Kind == KindSwitchover},
+		{effectMovesLeader, t.MovesLeader},
 		{effectCleansUp, p.isCleanUp()},
 	} {
 		if e.has {

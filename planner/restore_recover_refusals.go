@@ -30,7 +30,8 @@ func refuseRecoveryWithQuorum(ps *planState, b *planBuilder, _ []Step) {
 	if r.refuseServingLostClusters(ps, b); len(b.plan.Refusals) == 0 {
 		r.refuseRebuildWithQuorum(ps, b)
 	}
-	if request, _ := b.plan.Request.(RecoveryRequest); len(b.plan.Refusals) == 0 && ps.Evidence[evidence.Survivors].Status != evidence.NotQueried {
+	request, _ := b.plan.Request.(RecoveryRequest)
+	if len(b.plan.Refusals) == 0 && ps.Evidence[evidence.Survivors].Status != evidence.NotQueried {
 		refusePossibleFailover(ps, request.readableSurvivors(ps), b)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
+const driftSetting = "setting"
+
 // Drift is one change since a plan was saved.
 type Drift struct {
 	// Code is stable: topology, profile, rendered, cluster, database, replicas, object, field, setting, disruption, volume or irreversible.

@@ -234,9 +234,9 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{
 		Kind: KindSwitchover, matches: func(p Payload) bool { return p.Asked }, requirements: []payloadRequirement{requireOneTarget},
-		AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeLeader,
+		AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeLeader, MovesLeader: true,
 	},
-	{Kind: KindSwitchover},
+	{Kind: KindSwitchover, MovesLeader: true},
 	{Kind: KindHeal, BringsBack: true, Whole: true},
 	{
 		Kind: KindStop, requirements: []payloadRequirement{requireObjects}, Replicas: EffectStops, Destroys: true, DeletesObjects: true,

@@ -88,6 +88,8 @@ type Traits struct {
 	Overlay bool
 	// Everywhere is set if the step changes all clusters, even if it names only one.
 	Everywhere bool
+	// MovesLeader is set if the step transfers leadership, and does nothing else.
+	MovesLeader bool
 	// Rights is the `quorate rbac` mode that grants the permissions needed beyond those of an apply.
 	Rights string
 

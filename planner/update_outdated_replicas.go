@@ -116,7 +116,8 @@ func (r *stuckReplica) chooseMethod(ps *planState, updated map[replica]bool) {
 // isBeingRecreated reports whether an earlier run was killed after it had deleted the replica's pod under OnDelete.
 func (r replica) isBeingRecreated() bool {
 	pod := r.pool.findPod(r.ordinal)
-	return r.pool.live.Repairing && r.ordinal < r.pool.live.Replicas && (pod != nil && pod.Terminating || pod == nil && r.pool.live.Parallel)
+	return r.pool.live.Repairing && r.ordinal < r.pool.live.Replicas &&
+		(pod != nil && pod.Terminating || pod == nil && r.pool.live.Parallel)
 }
 
 // isStuck reports whether the replica's pod exists but is not ready, and a pod from another revision may fix that.

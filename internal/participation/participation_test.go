@@ -43,7 +43,9 @@ func observe(h hooks.Hooks, replicas string) participation.View {
 			edits[word]()
 		}
 		e.Layout.Members, e.Reports = append(e.Layout.Members, regions.Member{ID: id(n), Region: id(n).Cluster}), append(e.Reports, report)
-		e.States = append(e.States, regions.ClusterState{Cluster: id(n).Cluster, Pods: []regions.PodState{pod}, Nodes: []regions.NodeState{node}})
+		e.States = append(e.States, regions.ClusterState{
+			Cluster: id(n).Cluster, Pods: []regions.PodState{pod}, Nodes: []regions.NodeState{node},
+		})
 	}
 	return participation.Observe(e)
 }
@@ -74,7 +76,8 @@ func TestVotesOfAQuorumGroup(t *testing.T) {
 		"votes, votes, votes, votes,":     {no, no},
 		"votes, votes, votes, isolated, ": {yes, no},
 	} {
-		assert.Check(t, judgeFirst(observe(hooks.Hooks{}, replicas)) == want, "%s: %v", replicas, judgeFirst(observe(hooks.Hooks{}, replicas)))
+		got := judgeFirst(observe(hooks.Hooks{}, replicas))
+		assert.Check(t, got == want, "%s: %v", replicas, got)
 	}
 }
 

@@ -150,7 +150,8 @@ func (v View) judgeCommits(targets []regions.ReplicaID) Verdict {
 	case len(v.leaders()) == 0:
 		return Verdict{Unknown, "commits may depend on it" + v.describeProblems(able), lacking}
 	}
-	return Verdict{Yes, "commits need it" + describeLacking(lacking, "to vote and acknowledge commits") + v.describeProblems(lacking), lacking}
+	cause := describeLacking(lacking, "to vote and acknowledge commits") + v.describeProblems(lacking)
+	return Verdict{Yes, "commits need it" + cause, lacking}
 }
 
 func (v View) leaders() []regions.ReplicaID {

@@ -308,6 +308,10 @@ func (s hazardScene) assertFreshPlanIsStopped(trial checkTrial, h hazard) {
 		!slices.ContainsFunc(fresh.Steps, planner.Step.Disruptive) {
 		return // a terminating PVC is not expanded, so no restart is needed
 	}
+	isOptional := func(step planner.Step) bool { return step.Kind == planner.KindSwitchover && !step.Payload.Asked }
+	if protected := s.protectedSteps(); len(protected) == 1 && isOptional(protected[0]) && !slices.ContainsFunc(fresh.Steps, isOptional) {
+		return // the plan skips the move
+	}
 	if !slices.ContainsFunc(fresh.Refusals, func(r planner.Refusal) bool { return r.Check == trial.check }) &&
 		!slices.ContainsFunc(fresh.Held, func(d planner.DeferredStep) bool { return d.Check == trial.check }) {
 		s.sim.t.Errorf("%s: a new plan is not stopped by that check; refusals: %v", trial, fresh.Refusals)

@@ -88,7 +88,8 @@ func (d *fakeCockroachDB) runSQLCommand(id regions.ReplicaID, argv []string) rol
 	to, reachable := d.sim.network.commandTarget(id, argv)
 	isIdentityQuery := strings.HasSuffix(argv[len(argv)-1], "crdb_internal.node_id()")
 	switch {
-	case !reachable, d.isStarting(id), !isIdentityQuery && !d.dialsAdvertisedHost(id, argv), isIdentityQuery && d.members.byReplica(to) == nil:
+	case !reachable, d.isStarting(id), !isIdentityQuery && !d.dialsAdvertisedHost(id, argv),
+		isIdentityQuery && d.members.byReplica(to) == nil:
 		return rollout.ExecResult{Stderr: "ERROR: cannot dial server.", ExitCode: 1}
 	case !d.sim.isMajorityRunning():
 		return d.noQuorumResult(id)

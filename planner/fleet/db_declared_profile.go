@@ -81,7 +81,8 @@ func simulatedHooks(declared kustomize.Hooks) kustomize.Hooks {
 	}
 	if voting := declared.Voting; voting != nil {
 		out.Voting = &hooks.Voting{
-			Sidecar: voting.Sidecar, Serves: *simulatedHook(&voting.Serves, verbVote), NoQuorum: *simulatedHook(&voting.NoQuorum, verbNoVote),
+			Sidecar: voting.Sidecar, Serves: *simulatedHook(&voting.Serves, verbVote),
+			NoQuorum: *simulatedHook(&voting.NoQuorum, verbNoVote),
 		}
 		out.Voting.NoQuorum.AlreadyDone = errNoQuorum
 	}

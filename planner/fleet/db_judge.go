@@ -47,7 +47,8 @@ func (f *Simulator) judgedMember(e *databaseMember) judge.Member {
 	m := d.replicaStatuses[e.replica]
 	return judge.Member{
 		Region: f.clusters[e.replica.Cluster].region, Zone: e.zone, Leaving: e.decommissioning || e.draining,
-		Live:      (m != nil && m.up && m.member == e || d.votesInSidecar(e)) && !d.partitioned[e.replica] && !f.network.isCutOff(e.replica),
+		Live: (m != nil && m.up && m.member == e || d.votesInSidecar(e)) && !d.partitioned[e.replica] &&
+			!f.network.isCutOff(e.replica),
 		NonVoting: e.removed || !f.fakeDB.isVoting(e),
 	}
 }

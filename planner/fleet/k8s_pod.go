@@ -167,7 +167,8 @@ const (
 
 // tryStartProcess returns the container's waiting reason, or "" if the process runs.
 func (p *fakePod) tryStartProcess() string {
-	if p.diagnose(); p.sickness.crashes || !p.dataVolume.isIntact() || p.dataVolume.full || p.image != "" && p.image == p.sim.opts.crashingImage {
+	if p.diagnose(); p.sickness.crashes || !p.dataVolume.isIntact() || p.dataVolume.full ||
+		p.image != "" && p.image == p.sim.opts.crashingImage {
 		return reasonCrashLoop
 	}
 	if p.lacksGeneratedSecret() {

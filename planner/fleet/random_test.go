@@ -167,6 +167,9 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 	if w.image == imageBroken {
 		return
 	}
+	if w.database == "postgres" { // a restart in place is refused, not deferred, while a PVC is terminating
+		h.discardTerminatingPVCs(w, id+"-early")
+	}
 	if h.sicknessOf != nil {
 		time.Sleep(2 * time.Minute)
 		_ = h.runApply(w, id+"-sick") // it times out if it has to start the sick replica with the old template first

@@ -49,7 +49,8 @@ func TestUnreadyReplicaIsNotStoppedWhileNeeded(t *testing.T) {
 			in, accepted := f.prepareApplyWithFlags(withCure(pg), "accepted", expectOutage)
 			f.mustRun(accepted)
 			assert.Check(f.t, f.isCommitting())
-			assert.Check(f.t, slices.Contains(planner.IntendedChanges(in, accepted.plan), regions.Change{Kind: regions.ChangeAcceptedOutage}))
+			history := planner.IntendedChanges(in, accepted.plan)
+			assert.Check(f.t, slices.Contains(history, regions.Change{Kind: regions.ChangeAcceptedOutage}))
 		},
 		"crashing sidecars beside a partitioned member": func(f *testSimulator) {
 			f.installWithLeader(etcd)
@@ -295,7 +296,8 @@ func TestHealthCheckThatFailsEverywhereCanBeOverridden(t *testing.T) {
 		assert.Check(f.t, f.runApply(withCure(w), "unconfirmed") != nil && maps.Equal(f.podUIDs(), before))
 		f.assumeSafe = []string{"health"}
 		c := f.prepareApply(withCure(w), "confirmed")
-		assert.Check(f.t, slices.Contains(planner.IntendedChanges(c.input, c.plan), regions.Change{Kind: regions.ChangeAssumedSafe, To: "health"}))
+		history := planner.IntendedChanges(c.input, c.plan)
+		assert.Check(f.t, slices.Contains(history, regions.Change{Kind: regions.ChangeAssumedSafe, To: "health"}))
 		f.withoutOutage(func() { f.mustRun(c) })
 		f.assertConverged(withCure(w))
 	})

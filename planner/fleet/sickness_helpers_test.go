@@ -113,7 +113,8 @@ func (f *testSimulator) failArchiving() {
 	f.mutateLocked(func() {
 		f.queries.exec = func(argv []string, result *rollout.ExecResult) error {
 			var report archive.Report
-			if simulatedVerb(argv) == verbArchive && parseArchiveRequest(argv).isQuery() && json.Unmarshal([]byte(result.Stdout), &report) == nil {
+			if simulatedVerb(argv) == verbArchive && parseArchiveRequest(argv).isQuery() &&
+				json.Unmarshal([]byte(result.Stdout), &report) == nil {
 				report.Failing = true
 				*result = jsonResult(report)
 			}

@@ -29,10 +29,7 @@ func (s stepBase) syncUpdatedMemberAddresses(ctx context.Context) error {
 	if err := s.waitForMemberList(ctx); err != nil {
 		return err
 	}
-	seen, err := s.waitForRead(ctx, s.run.activeClusters())
-	if err != nil {
-		return err
-	}
+	seen := s.run.observeReachable(ctx, s.run.activeClusters())
 	return s.syncMemberAddresses(ctx, seen, updatedReplicas(seen))
 }
 
@@ -41,10 +38,7 @@ const electionPollInterval = time.Second
 // waitForMemberList waits until the database lists its members, which requires a leader.
 func (s stepBase) waitForMemberList(ctx context.Context) error {
 	pending := func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-		seen, err := s.run.observeAll(ctx, s.run.activeClusters())
-		if err != nil {
-			return nil, err
-		}
+		seen := s.run.observeReachable(ctx, s.run.activeClusters())
 		for _, id := range updatedReplicas(seen) {
 			if !planner.FindPod(seen.states[id.Cluster], id).IsUp() {
 				continue

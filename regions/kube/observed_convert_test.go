@@ -249,8 +249,10 @@ func TestContainerStateIsThatOfTheNamedContainer(t *testing.T) {
 	for name, want := range map[string]regions.ContainerState{
 		"waiting": regions.ContainerStopped, "running": regions.ContainerRunning, "exited": regions.ContainerStopped, "absent": "",
 	} {
-		if got := containerState(pod, name); got != want {
-			t.Errorf("%s: got %q, want %q", name, got, want)
+		var database, sidecar regions.PodState
+		observeContainers(pod, name, &database)
+		if observeContainers(pod, "other", &sidecar); database.Container != want || sidecar.Sidecars[name] != want {
+			t.Errorf("%s: got %q, and %q as a sidecar, want %q", name, database.Container, sidecar.Sidecars[name], want)
 		}
 	}
 }

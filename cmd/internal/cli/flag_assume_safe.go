@@ -18,7 +18,10 @@ func addAssumeSafeFlag(cmd *cobra.Command) {
 		"result still stops them (repeatable)")
 }
 
-const expectUnavailableFlag, expectUnavailableUsage = "expect-unavailable", "repair sick replicas even if that makes the database unavailable"
+const (
+	expectUnavailableFlag  = "expect-unavailable"
+	expectUnavailableUsage = "repair sick replicas even if that makes the database unavailable"
+)
 
 // addRepairOutageFlag adds the override for a repair that stops a needed replica.
 func addRepairOutageFlag(cmd *cobra.Command) {

@@ -91,14 +91,16 @@ func TestVolumesListsAndDeletesRetainedPVCs(t *testing.T) {
 	offered, _ = run(ExitOK, "__complete volumes delete", "ke")
 	assert.Assert(t, strings.HasPrefix(offered, retainedPVCName+"\t"), offered)
 
-	run(ExitOK, "volumes delete --dry-run", retainedPVCName, "par1/data-shop-4")
+	const assumed = "--assume-safe=last-copy" // too few pods run for a quorum
+	run(ExitUnreachable, "volumes delete --dry-run", retainedPVCName, "par1/data-shop-4")
+	run(ExitOK, "volumes delete --dry-run", retainedPVCName, "par1/data-shop-4", assumed)
 	run(ExitUnsafe, "volumes delete --auto-approve", "par2/"+retainedPVCName)
 	par1.deniesPVAccess.Store(true)
 	for _, command := range []string{"volumes delete " + retainedPVCName, "destroy --delete-data shop"} {
-		_, errOut := run(ExitUnsafe, command, "--auto-approve")
+		_, errOut := run(ExitUnsafe, command, "--auto-approve", assumed)
 		assert.Assert(t, strings.Contains(errOut, "quorate rbac --mode volumes --cluster par1"), errOut)
 	}
-	_, errOut := run(ExitOK, "volumes delete --dry-run data-shop-4")
+	_, errOut := run(ExitOK, "volumes delete --dry-run data-shop-4", assumed)
 	assert.Assert(t, !strings.Contains(errOut, "--mode volumes"), "deleting a leftover PVC must not need PV permissions: %s", errOut)
 
 	down.Store(true)
@@ -110,5 +112,5 @@ func TestVolumesListsAndDeletesRetainedPVCs(t *testing.T) {
 	assert.NilError(t, json.Unmarshal([]byte(document), &listed))
 	assert.Assert(t, len(listed.Volumes) == 2 && len(listed.Silent) == 1, document)
 	run(ExitUnreachable, "volumes delete --dry-run", retainedPVCName)
-	run(ExitOK, "volumes delete --dry-run", "par1/"+retainedPVCName)
+	run(ExitOK, "volumes delete --dry-run", "par1/"+retainedPVCName, assumed)
 }

@@ -87,7 +87,8 @@ func (d *postgresDeployment) shortenCertificates(expiry time.Time) {
 		assert.NilError(t, err)
 		clients, err := kube.Open(d.sandbox.kubeconfig, map[string]string{cluster: cluster}, kube.Options{})
 		assert.NilError(t, err)
-		assert.NilError(t, clients[cluster].StoreCertificates(t.Context(), kube.Scope{Deployment: d.settings.Name, Namespace: d.settings.Name},
+		scope := kube.Scope{Deployment: d.settings.Name, Namespace: d.settings.Name}
+		assert.NilError(t, clients[cluster].StoreCertificates(t.Context(), scope,
 			0, ca.Certificate(), []kube.Certificate{{File: want.File, Chain: pair.Certificate, Key: pair.Key()}}))
 		d.mustKubectl(cluster, "-n", d.settings.Name, "annotate", "pod", d.firstPodName(), "test=sync") // the kubelet then syncs at once
 		eventually(t, "the certificate is mounted in "+cluster, func() string {
