@@ -92,9 +92,9 @@
   is: "\t\t\tif sts.ObservedGeneration < 0 {"
   tests: [planner/fleet]
 - bug: an unreachable cluster does not block a disruption
-  file: planner/rollout/guard.go
-  was: "\tmissing := fresh.describeUnreachable(g.run.activeClusters())"
-  is: "\tmissing := fresh.describeUnreachable(nil)"
+  file: planner/rollout/observed_shared_reads.go
+  was: "\tif err := v.firstError(); err != nil {"
+  is: "\tif err := v.firstError(); err != nil && len(v.states) == 0 {"
   tests: [planner/fleet]
 - bug: every replica counts as stuck
   file: planner/rollout/guard.go
@@ -220,4 +220,39 @@
   file: planner/rollout/guard_checks.go
   was: "\tcase permit.settled || permit.checked:"
   is: "\tcase permit.settled || !permit.healthy || permit.checked:"
+  tests: [planner/fleet]
+- bug: a repair stops a replica that the quorum needs
+  file: planner/check_needed.go
+  was: "\t\tif verdict.Needed == participation.Yes {"
+  is: "\t\tif verdict.Needed == participation.Yes && b.plan.Destroys {"
+  tests: [planner/fleet]
+- bug: the guard does not check again whether a sick replica is needed
+  file: planner/check_needed.go
+  was: "\t\treturn ps.running.PassedHealthCheck"
+  is: "\t\treturn true"
+  tests: [planner/fleet]
+- bug: a replica whose query fails counts as stopped
+  file: internal/participation/participation.go
+  was: "\tcase isStopped(state, pod, e.Hooks.Voting.ContainerName()):"
+  is: "\tcase isStopped(state, pod, e.Hooks.Voting.ContainerName()), e.IsQueried && r.votes == Unknown:"
+  tests: [planner/fleet]
+- bug: a standby is stopped although commits need it, because the voters keep their quorum
+  file: internal/participation/verdict.go
+  was: "\tif votes.Needed == No || commits.Needed == Yes {\n\t\treturn commits"
+  is: "\tif votes.Needed == Unknown && commits.Needed == Yes {\n\t\treturn commits"
+  tests: [planner/fleet]
+- bug: the last copy of a write is given up
+  file: planner/check_needed.go
+  was: "verdict.Needed != participation.No {"
+  is: "verdict.Needed == participation.Yes {"
+  tests: [planner/fleet]
+- bug: RollingUpdate is restored without the partition
+  file: planner/rollout/step_update_out_of_order.go
+  was: "setReplicasAndPartition(ctx, seen, sts, sts.Replicas, sts.Replicas)"
+  is: "setReplicasAndPartition(ctx, seen, sts, sts.Replicas, 0)"
+  tests: [planner/fleet]
+- bug: a stale plan overwrites another operator's settings
+  file: planner/check_approval.go
+  was: "\t\tif !now.Unless && (!hadValue || !getsValue) {"
+  is: "\t\tif now.Unless && (!hadValue || !getsValue) {"
   tests: [planner/fleet]
