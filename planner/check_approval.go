@@ -33,10 +33,30 @@ func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
 	if !s.Promise.InForce && ps.isInstallationUnfinished() {
 		return nil
 	}
+	// Without the live values, the user has approved the topology. That covers them unless another topology was applied since.
+	if s.lacksConfiguration() && (s.Basis.Applied == "" || s.Basis.Applied == ps.lastAppliedDigest(s.Digest)) {
+		return nil
+	}
 	return s.settingDrift(lists.Filter(fresh.Settings, func(c SettingChange) bool {
 		return c.Step == configureStep().ID ||
 			slices.ContainsFunc(s.Settings, func(saved SettingChange) bool { return saved.Step == c.Step })
 	}))
+}
+
+// lacksConfiguration reports whether the plan was saved offline, or by a role that may not query the database.
+func (s *SavedPlan) lacksConfiguration() bool {
+	return s.Basis.Offline || slices.Contains(s.Notes, noteConfigurationNotCompared)
+}
+
+// lastAppliedDigest returns what the latest run has applied, apart from the runs of one plan.
+func (ps *planState) lastAppliedDigest(ignoredPlan string) string {
+	runs, _ := regions.KnownRuns(ps.clusterStates, ps.Now) // every cluster has a copy of each run
+	for _, run := range runs {
+		if run.Sets != "" && (run.Plan != ignoredPlan || ignoredPlan == "") {
+			return run.Sets
+		}
+	}
+	return ""
 }
 
 // settingDrift returns the changes that the plan does not show. A setting may have any value that the plan passes through, and an old value

@@ -19,8 +19,14 @@ const hintAcceptOutage = "If you accept an outage, re-run the command with --exp
 func (ps *planState) participationOf(layout regions.Layout) participation.View {
 	return participation.Observe(participation.Evidence{
 		Hooks: ps.Profile.Hooks, Layout: layout, States: ps.clusterStates, Health: ps.Health,
-		Reports: ps.Participation, IsQueried: ps.Evidence.IsKnown(evidence.Participation),
+		Reports: ps.Participation, IsQueried: ps.Evidence.IsKnown(evidence.Participation) || ps.failsToQueryParticipation(),
 	})
+}
+
+// failsToQueryParticipation reports whether a run is denied the queries. A role that may only delete retained volumes never had them.
+func (ps *planState) failsToQueryParticipation() bool {
+	status := ps.Evidence[evidence.Participation].Status
+	return ps.running != nil && !ps.running.Plan.Discards && (status == evidence.Failed || status == evidence.Forbidden)
 }
 
 // stoppedReplicas returns the replicas that a step stops or takes the volume of, whether or not they are ready.
@@ -168,7 +174,7 @@ func (ps *planState) findPod(id regions.ReplicaID) *regions.PodState {
 func (b *planBuilder) holdBackNeededReplica(s Step, targets []regions.ReplicaID, verdict participation.Verdict) {
 	message, hint := "stopping "+joinIDs(targets)+" would cause an outage: "+verdict.Reason, "wait until the replica is healthy"
 	if len(verdict.Lacking) > 0 {
-		hint = "recover " + joinIDs(verdict.Lacking) + " first; `quorate status` shows how"
+		hint = "bring " + joinIDs(verdict.Lacking) + " back first; `quorate status` shows how"
 	}
 	if s.Traits().Replicas == EffectRestarts && !s.Payload.Replaces && !s.Payload.LoseDisk {
 		hint += ". " + hintAcceptOutage
@@ -193,9 +199,16 @@ func refuseLastCopies(ps *planState, b *planBuilder, steps []Step) {
 			continue
 		}
 		if verdict := b.participationAt(ps, s).JudgeVolumes(s.Payload.Targets); verdict.Needed != participation.No {
-			b.holdBackUndecided(s, checkLastCopy, "the volume may have the only copy of some data: "+verdict.Reason)
+			b.holdBackUndecided(s, checkLastCopy, describeDataLoss(s)+" may cause DATA LOSS: "+verdict.Reason)
 		}
 	}
+}
+
+func describeDataLoss(s Step) string {
+	if len(s.Payload.Discards) > 0 {
+		return "deleting a retained volume"
+	}
+	return "replacing the volume of " + joinIDs(s.Payload.Targets)
 }
 
 // holdBackUndecided defers a step whose evidence shows neither that it is safe nor that it is unsafe, unless the user accepts the risk.

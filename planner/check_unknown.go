@@ -51,8 +51,8 @@ func judgesItsEvidence(check string) bool {
 // Hint returns the way forward.
 func (u UnknownResult) Hint() string {
 	if u.isUndecided() {
-		return "recover the other replicas first; `quorate status` shows how. If you accept that risk, re-run the command with " +
-			"--assume-safe " + u.Check
+		return "bring the other replicas back first; `quorate status` shows how. If you accept that risk, re-run the command " +
+			"with --assume-safe " + u.Check
 	}
 	fix := "fix that cause and re-run the command"
 	switch {

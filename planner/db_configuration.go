@@ -11,6 +11,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
+// noteConfigurationNotCompared also identifies such a plan once it is saved, so it must not change.
+const noteConfigurationNotCompared = "the database's configuration was not compared with the topology, because that runs a command in the " +
+	"replicas"
+
 // comparesConfiguration reports whether an apply queries the configuration that the database stores. A new database gets it from
 // hooks.init, or from the next apply.
 func (ps *planState) comparesConfiguration() bool {
@@ -47,7 +51,7 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 		b.deferStepUntil(configuredStep(), "the configuration could not be compared with the topology: "+regions.SafeLine(result.Cause),
 			"the running replicas can be queried")
 	case result.Status == evidence.Forbidden:
-		b.addNote("the database's configuration was not compared with the topology, because that runs a command in the replicas")
+		b.addNote(noteConfigurationNotCompared)
 	}
 	if len(reports.Loading()) > 0 {
 		step := configureStep()
@@ -101,7 +105,7 @@ func restartForConfiguration(ps *planState, b *planBuilder) {
 		})
 		if deferred {
 			b.deferStep(step, "an earlier restart for the configuration is deferred")
-		} else if deferred = !b.checkSurvivalGoal(step); !deferred {
+		} else if deferred = b.deferIfVolumeAtRisk(ps.findPool(id), step) || !b.checkSurvivalGoal(step); !deferred {
 			b.chainDisruption(step)
 			addHealthCheck(ps, b, step.ID)
 			addSoak(b, step.ID, ps.soakDuration(i))

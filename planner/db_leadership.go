@@ -137,9 +137,12 @@ func planPreferredLeader(ps *planState, b *planBuilder) {
 			Why: "spec.preferredLeaderRegions; if the move fails, the run only warns",
 		}
 		if reason := b.checkOptionalStep(ps, step); reason != "" {
-			b.addNote("the leader is not moved to " + preferred[0] + ": " + reason + ". Once that is resolved, run `quorate switchover " +
-				preferred[0] + "`")
-			return // without the record, the next apply tries again
+			retry := "switchover " + preferred[0]
+			if changed { // without the record, the next apply tries again
+				retry = "apply"
+			}
+			b.addNote("the leader is not moved to " + preferred[0] + ": " + reason + ". Once that is resolved, run `quorate " + retry + "`")
+			return
 		}
 		b.insertBarrier(indexBeforeCompletion(p.Steps), step)
 	}

@@ -115,11 +115,15 @@ func restoreUpdateStrategy(b *planBuilder, p *pool, before string) string {
 	if len(p.needsReplace)+len(p.joins) > 0 || slices.ContainsFunc(p.outdatedOrdinals(), isBeingRecreated) {
 		return before
 	}
-	return b.addStep(Step{
+	return b.addStep(restoreStrategyStep(p), before)
+}
+
+func restoreStrategyStep(p *pool) Step {
+	return Step{
 		ID: p.cluster.name + "/hold/" + p.name, Kind: KindPartition, Cluster: p.cluster.name, Region: p.cluster.region,
 		Summary: fmt.Sprintf("Restore updateStrategy RollingUpdate and the pinned partition of StatefulSet %s/%s", p.cluster.name, p.name),
-		Why:     "an interrupted repair has switched it to OnDelete", Payload: Payload{Pool: p.name, Partition: new(p.live.Replicas)},
-	}, before)
+		Why:     "a repair has switched it to OnDelete", Payload: Payload{Pool: p.name, Partition: new(p.live.Replicas)},
+	}
 }
 
 // isStateConfigMapOutdated reports whether the apply would change the cluster's state ConfigMap.

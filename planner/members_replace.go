@@ -251,6 +251,9 @@ func (r replacement) replaceVolumeThenRemove(b *planBuilder) {
 
 // verifyRecovery waits until the database is fully replicated, unless other replicas are down or unreachable.
 func (r replacement) verifyRecovery(b *planBuilder) {
+	if r.pool.live != nil && r.pool.live.Repairing && !r.partOfAll {
+		b.chainStep(restoreStrategyStep(r.pool))
+	}
 	b.markRecovered(r.id())
 	if down := (healthPrecondition{}).downReplicas(r.planState, b); len(down) > 0 {
 		b.addNote("the database will still be degraded after this run, because other replicas are down: " + joinWithAnd(down) +

@@ -152,8 +152,8 @@ func updateStrategy(sts map[string]any) string {
 // RollingUpdate without a partition would restart pods immediately.
 func refuseOnDeleteStrategy(_ *planState, b *planBuilder, s *targetCluster) {
 	for _, p := range s.pools {
-		if p.live == nil || !p.live.OnDelete || p.live.Repairing && isApply(b.plan, Step{}) {
-			continue
+		if p.live == nil || !p.live.OnDelete || p.live.Repairing && (isApply(b.plan, Step{}) || isRecovery(b.plan, Step{})) {
+			continue // a recovery restores the strategy when it stops the replicas
 		}
 		if p.live.Repairing {
 			b.addRefusal(Refusal{

@@ -32,7 +32,18 @@ func (ps *planState) isSick(id regions.ReplicaID) bool {
 
 // restartsWithoutHealthCheck reports whether the user has confirmed that no replica can be healthy before it restarts.
 func (ps *planState) restartsWithoutHealthCheck() bool {
-	return ps.Health.FailsEverywhere && slices.Contains(ps.AssumeSafe, checkHealth) || ps.ExpectsOutage && ps.trustsExpiredCA()
+	isConfirmed := ps.Health.FailsEverywhere && slices.Contains(ps.AssumeSafe, checkHealth) || ps.ExpectsOutage && ps.trustsExpiredCA()
+	return isConfirmed && !ps.changesMemberAddresses()
+}
+
+// changesMemberAddresses reports whether restarted replicas reach the others only if the database can first update its member list.
+func (ps *planState) changesMemberAddresses() bool {
+	changesTLS := func(p *pool) bool {
+		return p.live != nil && p.anyPodRunsTemplate(func(running map[string]any) bool {
+			return tlsLevelOf(ps.Topology, running) != tlsLevelOf(ps.Topology, p.template)
+		})
+	}
+	return ps.Profile.Members.Address != nil && (len(ps.replicasWithLocalHostnames()) > 0 || slices.ContainsFunc(ps.allPools(), changesTLS))
 }
 
 // IsUnhealthy reports whether a step's ready target is still sick. in must have the evidence of the database's health.
@@ -149,14 +160,17 @@ func checkHealthEverywhere(ps *planState, b *planBuilder, steps []Step) {
 	case ps.trustsExpiredCA() && len(ps.replicasChangingTrust()) > 0 && !ps.ExpectsOutage:
 		b.addRefusal(Refusal{
 			Code: codeExpiredCA, Hint: hintAcceptOutage,
-			Message: "the CA has expired, and the replicas load a new one only when they start. They must restart without health checks, " +
-				"and the database is unavailable until a majority has restarted",
+			Message: "the CA has expired, and the replicas load the new CA certificate only at startup. They must restart without health " +
+				"checks, and the database is unavailable until a majority has restarted",
 		})
+	case ps.Health.FailsEverywhere && ps.changesMemberAddresses():
+		b.addNote("the health check fails on every replica (" + problem + "), which blocks all restarts. It cannot be overridden while the " +
+			"replicas' names or TLS settings change, so fix the cause first")
 	case ps.Health.FailsEverywhere && slices.Contains(ps.AssumeSafe, checkHealth):
 		b.addUnknown(UnknownResult{Check: checkHealth, Evidence: evidence.Health, Status: evidence.Failed, Cause: problem, Assumed: true})
 	case ps.Health.FailsEverywhere && !ps.restartsWithoutHealthCheck():
-		b.addNote("the health check fails on every replica (" + problem + "), and no healthy replica restarts until it passes. If the " +
-			"restarts are the fix, re-run the command with --assume-safe " + checkHealth)
+		b.addNote("the health check fails on every replica (" + problem + "), which blocks all restarts. If restarting with this " +
+			"topology fixes that cause, re-run the command with --assume-safe " + checkHealth)
 	}
 }
 

@@ -56,6 +56,9 @@ type Baseline struct {
 	// CleanUp and DropTombstones are the tombstoned clusters that the user named.
 	CleanUp        []string `json:"clean_up,omitempty"`
 	DropTombstones []string `json:"drop_tombstones,omitempty"`
+	// Applied is the digest of the StatefulSets and the database configuration of the latest run (regions.RunRecord.Sets). It is set only
+	// if the plan could not compare the configuration.
+	Applied string `json:"applied,omitempty"`
 	// Rebuilt has the clusters that the user declared rebuilt, with the UIDs that the user was shown.
 	Rebuilt map[string]string `json:"rebuilt,omitempty"`
 	// LoseDisk is the replica that the user asked to restart with an empty volume.
@@ -91,7 +94,11 @@ type RenderedDigest struct {
 func Save(p *Plan, in Input) *SavedPlan {
 	plan := *p
 	plan.FormatVersion, plan.Request, plan.Down = SavedVersion, nil, nil // the file has neither
-	return &SavedPlan{Plan: &plan, Basis: newBaseline(in)}
+	saved := &SavedPlan{Plan: &plan, Basis: newBaseline(in)}
+	if saved.lacksConfiguration() {
+		saved.Basis.Applied = newPlanState(in).lastAppliedDigest("")
+	}
+	return saved
 }
 
 func newBaseline(in Input) Baseline {

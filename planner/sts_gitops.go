@@ -120,8 +120,8 @@ func refuseReconciledRepair(ps *planState, b *planBuilder, p *pool, s Step) {
 	switch controller, name := p.gitOpsController(), p.cluster.name+"/"+p.name; {
 	case controller == "":
 	case ps.GitOpsSuspended:
-		addNoteOnce(b, fmt.Sprintf("resume %s for StatefulSet %s only after this run is complete and the new overlay is committed",
-			controller, name))
+		addNoteOnce(b, fmt.Sprintf("resume %s for StatefulSet %s only after an apply has finished without deferred steps, and the "+
+			"new overlay is committed", controller, name))
 	default:
 		b.addRefusal(Refusal{
 			Code: codeGitOpsNotSuspended, Cluster: p.cluster.name, Step: s.ID,

@@ -22,20 +22,31 @@ func (c Collector) participation(ctx context.Context, in planner.Input, _ *plann
 	return outcome{func(in *planner.Input) { in.Participation = reports }, err}
 }
 
-// health finds the fewest ready replicas without which the health check passes. Missing copies and an exceeded quota are no replica's
-// fault, so it ignores them.
+// health repeats a failed health check, so that one lost query makes no replica count as sick.
 func (c Collector) health(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
-	states := StatesToReport(in)
 	if in.Profile.Hooks.Gate == nil {
 		return outcome{err: errNotInProfile}
 	}
+	health, err := c.attributeHealth(ctx, in)
+	if err == nil && (health.FailsEverywhere || len(health.Unhealthy) > 0) {
+		first := health
+		if health, err = c.attributeHealth(ctx, in); !first.FailsEverywhere {
+			health.Unhealthy = lists.Filter(health.Unhealthy, func(id regions.ReplicaID) bool { return slices.Contains(first.Unhealthy, id) })
+		}
+	}
+	return outcome{func(in *planner.Input) { in.Health = health }, err}
+}
+
+// attributeHealth finds the fewest ready replicas without which the health check passes. Missing copies and an exceeded quota are no
+// replica's fault, so it ignores them.
+func (c Collector) attributeHealth(ctx context.Context, in planner.Input) (health participation.Health, _ error) {
+	states := StatesToReport(in)
 	responses, _, err := c.queryHealth(ctx, in.EffectiveProfile().Hooks, states)
 	if err != nil {
-		return outcome{err: err}
+		return health, err
 	}
 	ready := lists.FlatMap(states, c.Database.ReadyPods)
 	evaluateWithout := func(excused []dbclient.Pod) []string { return evaluateReadyPods(in, states, responses, ready, excused) }
-	var health participation.Health
 	if problems := evaluateWithout(nil); len(problems) > 0 {
 		excused := ready
 		for _, pod := range slices.Concat(ready, ready) { // the first pass finds the replicas whose reports clear the others
@@ -49,7 +60,7 @@ func (c Collector) health(ctx context.Context, in planner.Input, _ *planner.Plan
 			health.Unhealthy = lists.Map(excused, func(pod dbclient.Pod) regions.ReplicaID { return pod.ID })
 		}
 	}
-	return outcome{store: func(in *planner.Input) { in.Health = health }}
+	return health, nil
 }
 
 // evaluateReadyPods tolerates the problems of the excused replicas and of those that are not ready. It also ignores what an excused

@@ -121,6 +121,9 @@ func Observe(e Evidence) View {
 		}
 		v.replicas[m.ID] = r
 	}
+	if !e.IsQueried && !v.HasQuorum() { // a ready pod does not show that a quorum works
+		return v.edited(v.selectIDs(votesWithout(nil)), func(r *replica) { r.votes = Unknown })
+	}
 	return v
 }
 

@@ -224,6 +224,14 @@ func (f *testSimulator) followAdviceAfterFailedQuery(k commandCase, s hazardScen
 			f.clearQueryFaults()
 			f.mustRun(f.prepareSwitchover(k.target, c.work.Topology.Spec.PreferredLeaderRegions[0], "advised"))
 		}
+		if note := regexp.MustCompile("the leader is not moved.* run `quorate (\\w+) ?(.*)`").FindStringSubmatch(
+			strings.Join(c.plan.Notes, "\n")); note != nil && advice == "" {
+			if f.clearQueryFaults(); note[1] == "apply" {
+				f.mustApply(k.target, "advised")
+			} else {
+				f.mustRun(f.prepareSwitchover(k.target, note[2], "advised"))
+			}
+		}
 		if advice == "" || strings.HasPrefix(advice, "deferred") && !strings.Contains(advice, "re-run the command with --assume-safe") {
 			break
 		}

@@ -304,7 +304,8 @@ func hazardsByCheck() map[string]hazard {
 				})
 			},
 			impossible: func(s hazardScene) string {
-				return unless(strings.Count(s.work.Topology.Spec.Image, ".") >= 2, "the image's tag has no full version")
+				_, tag, _ := strings.Cut(s.work.Topology.Spec.Image, ":")
+				return unless(strings.Count(tag, ".") >= 2, "the image's tag has no full version")
 			},
 		},
 		"data-version": {

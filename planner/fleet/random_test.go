@@ -167,8 +167,10 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 	if w.image == imageBroken {
 		return
 	}
-	if w.database == "postgres" { // a restart in place is refused, not deferred, while a PVC is terminating
-		h.discardTerminatingPVCs(w, id+"-early")
+	if w.database == "postgres" { // no apply replaces a lost volume
+		for _, lost := range h.prepareApply(w, id+"-lost").plan.ToReplace {
+			h.mustRun(h.prepareReplace(w, lost, id+"-replace"))
+		}
 	}
 	if h.sicknessOf != nil {
 		time.Sleep(2 * time.Minute)

@@ -29,6 +29,11 @@ func (f *testSimulator) discardTerminatingPVCs(w testTopology, run string) (disc
 	for _, name := range f.clusterNames() {
 		for _, pvc := range f.clusters[name].pvcStates() {
 			_, ordinal, _ := regions.ParsePVCName(pvc.Name, []string{"bank"})
+			if pvc.Terminating && w.database == "postgres" { // a voter cannot rejoin with an empty volume
+				f.mustRun(f.prepareReplace(w, replicaIn(name, ordinal), run+"-"+name))
+				discarded++
+				break
+			}
 			if pvc.Terminating {
 				f.mustRun(f.prepareDiscardVolume(w, replicaIn(name, ordinal), run+"-"+name+"-"+pvc.Name))
 				discarded++

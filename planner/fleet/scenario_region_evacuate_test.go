@@ -41,8 +41,11 @@ func (f *testSimulator) assertEvacuated(w testTopology, cluster string) {
 	time.Sleep(5 * time.Second)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c := f.clusters[cluster]
-	if len(c.pods) > 0 || len(c.pvcs) != w.replicas[cluster] || f.currentLeader().Cluster == cluster {
+	c, volumes := f.clusters[cluster], 1
+	if w.database == "postgres" {
+		volumes = 2 // the sidecar has its own
+	}
+	if len(c.pods) > 0 || len(c.pvcs) != w.replicas[cluster]*volumes || f.currentLeader().Cluster == cluster {
 		f.t.Errorf("%d pods and %d volumes remain in %s, and the leader is %s", len(c.pods), len(c.pvcs), cluster, f.currentLeader())
 	}
 }

@@ -178,7 +178,7 @@ func TestKilledOutOfOrderUpdateRestartsNoHealthyPod(t *testing.T) {
 					f.takeOverLeases = true
 					f.mustRun(f.prepareApply(cured, "again"))
 					f.assertConverged(cured)
-					f.readLocked(func() { assert.Check(f.t, !f.clusters["east"].statefulSets["bank"].spec.onDelete) })
+					assert.Check(f.t, !f.isOnDelete())
 				}
 			}
 		}

@@ -47,6 +47,19 @@ func TestStalePlanKeepsAnotherOperatorsConfiguration(t *testing.T) {
 			_, drift = planner.ReplanSaved(saved, f.observeInput(planned, "stale"))
 			assert.Check(f.t, slices.ContainsFunc(drift, func(d planner.Drift) bool { return d.Code == "setting" }), "%v", drift)
 		}
+		scenarios[change+" in a plan of a role that cannot query"] = func(f *testSimulator) {
+			f.installWithLeader(w)
+			f.forbidExec()
+			rules := w.withEdit(func(t *regions.Topology) { t.Spec.ClientAuthentication = []string{"hostssl all all all reject"} })
+			c := f.prepareApply(rules, "saved")
+			saved := planner.Save(c.plan, c.input)
+			f.clearQueryFaults()
+			_, drift := planner.ReplanSaved(saved, f.observeInput(rules, "unchanged"))
+			assert.Assert(f.t, len(drift) == 0, "%v", drift)
+			f.mustApply(other, "other")
+			_, drift = planner.ReplanSaved(saved, f.observeInput(rules, "stale"))
+			assert.Check(f.t, slices.ContainsFunc(drift, func(d planner.Drift) bool { return d.Code == "setting" }), "%v", drift)
+		}
 	}
 	scenarios["a saved plan that was applied already"] = func(f *testSimulator) {
 		f.installWithLeader(w)

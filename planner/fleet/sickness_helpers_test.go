@@ -123,6 +123,15 @@ func (f *testSimulator) failArchiving() {
 	})
 }
 
+func (f *testSimulator) forbidExec() {
+	f.mutateLocked(func() { f.queries.exec = func([]string, *rollout.ExecResult) error { return rollout.ErrForbidden } })
+}
+
+func (f *testSimulator) isOnDelete() (is bool) {
+	f.readLocked(func() { is = f.clusters["east"].statefulSets["bank"].spec.onDelete })
+	return is
+}
+
 func isDeferredBy(p *planner.Plan, check string) bool {
 	return slices.ContainsFunc(p.Held, func(h planner.DeferredStep) bool { return h.Check == check })
 }

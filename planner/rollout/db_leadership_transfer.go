@@ -37,7 +37,7 @@ type leadershipTransfer struct {
 // on what the step repairs, so a failure only warns: the safety checks have shown that the others can elect a leader.
 func (h leadershipTransfer) ensureNotLeader(ctx context.Context, seen clusterSnapshot) error {
 	err := h.transferUntilFollower(ctx, seen)
-	if err == nil || ctx.Err() != nil || !h.step.Payload.Repairs && isReady(seen, h.target) {
+	if err == nil || ctx.Err() != nil || isReady(seen, h.target) && !h.disruptionGuard().isTargetUnhealthy(ctx) {
 		return err
 	}
 	h.emitNote(fmt.Sprintf("skipping the leadership transfer, because %s is sick: %v", h.target, err))

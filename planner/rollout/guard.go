@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
@@ -170,6 +171,9 @@ func (g disruptionGuard) prepareDisruption(ctx context.Context, fresh clusterSna
 		if err := prepare(ctx, fresh); err != nil {
 			return fresh, nil, err
 		}
+		if _, isNeeded := in.Evidence[evidence.Participation]; isNeeded { // a leadership transfer may have taken minutes
+			in = g.collectEvidence(ctx, check, fresh)
+		}
 	}
 	blocksEvictions := g.needsEvictionBlock(targets)
 	if blocksEvictions {
@@ -311,7 +315,7 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 		return repair, nil
 	}
 	if g.repairsSickTargets(v, targets) {
-		return repair, g.run.plan.NodeWaitConditions(g.step, v.sortedStates())
+		return repair, append(g.describeUnverifiedStarts(v, targets), g.run.plan.NodeWaitConditions(g.step, v.sortedStates())...)
 	}
 	if g.step.Traits().Calm {
 		check.TakesDown, check.RestoresService = targets, countRequested(v, targets) == 0

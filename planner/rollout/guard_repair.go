@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/planner"
@@ -30,6 +31,25 @@ func (g disruptionGuard) isRecovery(v clusterSnapshot, targets []regions.Replica
 func (g disruptionGuard) repairsSickTargets(v clusterSnapshot, targets []regions.ReplicaID) bool {
 	return g.step.Payload.Repairs && (g.policy.isUnhealthy || areAllUnready(v, targets)) &&
 		(g.updatesWithoutQuorum() || !awaitsLowerOrdinal(v, g.step.Payload.Targets[0]))
+}
+
+// describeUnverifiedStarts gives the other replicas time to rejoin after a restart, if no query can show whether they have.
+func (g disruptionGuard) describeUnverifiedStarts(v clusterSnapshot, targets []regions.ReplicaID) (out []string) {
+	if !slices.Contains(g.run.plan.AssumedSafe, "needed-replica") {
+		return nil
+	}
+	for _, state := range v.sortedStates() {
+		for _, pod := range state.Pods {
+			changed := pod.DownSince
+			if pod.Ready {
+				changed = pod.ReadySince
+			}
+			if !slices.Contains(targets, pod.ID) && g.run.Now().Sub(changed) < min(time.Minute, g.waitTimeout()/2) {
+				out = append(out, pod.ID.String()+" to have time to rejoin the database, because a quorum may need it")
+			}
+		}
+	}
+	return out
 }
 
 // isTargetUnhealthy queries the database if the target of a repair is ready.

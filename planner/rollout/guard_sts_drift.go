@@ -50,8 +50,9 @@ func (x *planExecution) plannedTemplate(cluster string, sts *regions.StatefulSet
 
 // ignoresOverlays reports whether the plan leaves the pod templates as they are, even if the topology has other ones.
 func ignoresOverlays(plan *planner.Plan) bool {
-	return !plan.HasStep(func(t planner.Traits) bool {
-		return t.Overlay || t.Replicas == planner.EffectRestarts || t.Replicas == planner.EffectAdds
+	return !slices.ContainsFunc(plan.Steps, func(s planner.Step) bool {
+		t := s.Traits()
+		return t.Overlay || !s.Payload.Replaces && (t.Replicas == planner.EffectRestarts || t.Replicas == planner.EffectAdds)
 	})
 }
 

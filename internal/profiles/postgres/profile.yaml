@@ -330,7 +330,8 @@ hooks:
         select case when not pg_is_in_recovery() then 'leader' when exists (select from pg_stat_wal_receiver) then 'follower'
         else 'detached' end
       - >-
-        select application_name || case when pg_current_wal_flush_lsn() - flush_lsn <= 67108864 then '' else ' lagging' end
+        select application_name || case when pg_current_wal_flush_lsn() - case current_setting('synchronous_commit')
+        when 'remote_apply' then replay_lsn else flush_lsn end <= 67108864 then '' else ' lagging' end
         from pg_stat_replication where state = 'streaming' and not pg_is_in_recovery()
     timeout: 10s
 
