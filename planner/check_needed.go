@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"maps"
 	"slices"
 
 	"quorate.dev/quorate/internal/evidence"
@@ -150,7 +151,11 @@ func refuseNeededReplicas(ps *planState, b *planBuilder, steps []Step) {
 	}
 	for _, s := range lists.Filter(steps, ps.mayStopServingReplica) {
 		targets := ps.stoppedReplicas(s)
-		verdict := b.participationAt(ps, s).JudgeStop(targets)
+		view := b.participationAt(ps, s)
+		if s.Payload.Replaces { // the target is away for a whole copy of the data, so commits must not rest on an unready follower
+			view = view.WithoutSubstitutes(slices.Collect(maps.Keys(DownReplicas(ps.clusterStates)))...)
+		}
+		verdict := view.JudgeStop(targets)
 		if verdict.Needed == participation.Yes {
 			b.holdBackNeededReplica(s, targets, verdict)
 			return // the later steps depend on it

@@ -44,6 +44,11 @@ func (v View) Doubting(ids ...regions.ReplicaID) View {
 	})
 }
 
+// WithoutSubstitutes returns a view in which some followers cannot take over the acknowledgements of another.
+func (v View) WithoutSubstitutes(ids ...regions.ReplicaID) View {
+	return v.edited(ids, func(r *replica) { r.isCurrent = r.isCurrent && r.isLeader })
+}
+
 func (v View) edited(ids []regions.ReplicaID, edit func(*replica)) View {
 	v.replicas = maps.Clone(v.replicas)
 	for _, id := range ids {

@@ -41,6 +41,11 @@ func TestUnreadyReplicaIsNotStoppedWhileNeeded(t *testing.T) {
 			f.sickenUntilRestarted(sickReplicas{west0: unreadyButServing, north0: unreadyAndDown}) // all three sidecars vote
 			f.assertHeldBack(f.prepareReplace(pg, west0, "replace"), "needed-replica")
 		},
+		"an unready standby does not stand in during a replacement": func(f *testSimulator) {
+			f.installWithLeader(pg)
+			f.sickenUntilRestarted(sickReplicas{west0: unreadyButServing, north0: unreadyButServing})
+			f.assertHeldBack(f.prepareReplace(pg, west0, "replace"), "needed-replica")
+		},
 		"a sidecar's vote counts although the server has crashed": func(f *testSimulator) {
 			f.installWithLeader(pg)
 			f.loseRegion(pg, "north")
