@@ -37,6 +37,7 @@ func (ps *planState) stoppedReplicas(s Step) []regions.ReplicaID {
 	switch {
 	case s.Disruptive():
 		return s.Disrupts
+	case ps.isOldVolumeGone(s):
 	case t.PreparesRemoval && t.Replicas == EffectStops, givesUpVolume(s), s.Payload.Replaces && removesRunningMember:
 		return s.Payload.Targets
 	}
@@ -47,6 +48,20 @@ func (ps *planState) stoppedReplicas(s Step) []regions.ReplicaID {
 func givesUpVolume(s Step) bool {
 	t := s.Traits()
 	return s.Payload.LoseDisk && t.Destroys || s.Payload.Replaces && (t.KeepsDisks || t.Final != "" && !s.Payload.KeepsDisk)
+}
+
+// isOldVolumeGone reports whether the step continues a replacement whose replica no longer has the volume that was marked.
+func (ps *planState) isOldVolumeGone(s Step) bool {
+	if !s.Payload.Replaces || s.Traits().Final != "" {
+		return false
+	}
+	state := findClusterState(ps.clusterStates, s.Cluster)
+	if state == nil {
+		return false
+	}
+	change := state.Record.MembershipChangeOf(s.Payload.Targets[0])
+	return change != nil && len(change.Disks) > 0 &&
+		!slices.ContainsFunc(change.Disks, func(old regions.RetainedVolumeRef) bool { return old.FindPVC(*state) != nil })
 }
 
 func stopsNoReplica(_ *Plan, s Step) bool {
@@ -93,7 +108,7 @@ func (ps *planState) mayGiveUpLastCopy(s Step) bool {
 	}
 	id := s.Payload.Targets[0]
 	state := findClusterState(ps.clusterStates, id.Cluster)
-	return !ps.isCoveredByHealthCheck(s) && ps.DeclaredLost != id && state != nil &&
+	return !ps.isCoveredByHealthCheck(s) && ps.DeclaredLost != id && state != nil && !ps.isOldVolumeGone(s) &&
 		slices.ContainsFunc(replicaPVCs(*state, id), MayHoldIntactData)
 }
 

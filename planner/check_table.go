@@ -151,7 +151,8 @@ func safetyChecks() []safetyCheck {
 			name: checkNeededReplica, effects: effectTakesDown | effectGivesUpVolume | effectRemovesMember, beforeStep: true,
 			evidence: neededReplicaEvidence, evaluate: refuseNeededReplicas, waitsOn: []string{checkNeededReplica},
 			exemptions: []exemption{
-				destroy, recovery, cleanUp, removed, {acceptsOutage, "the user has accepted an outage with --expect-unavailable"},
+				destroy, recovery, cleanUp, removed,
+				{acceptsOutage, "the user has accepted an outage with --expect-unavailable"},
 				{isPlannedOutage, "an evacuation or a drill needs a healthy database, or finishes what the user has begun"},
 				{stopsNoReplica, "`survival-goal` covers the removal of a member that keeps running"},
 			},

@@ -18,14 +18,7 @@ func repairReplicas(ps *planState, b *planBuilder) {
 	}
 	due, restarted := ps.outdatedReplicas(), startMissingWithoutQuorum(ps, b)
 	due.stuck = b.repairableReplicas(due)
-	others := updateCrashingReplicas(ps, b, due.stuck)
-	crashing := len(due.stuck) - len(others) // the repairs that do not wait for readiness
-	for _, r := range others {
-		soakBeforeRepair(ps, b, r.replica, slices.Index(due.stuck, r))
-		if !repairReplica(ps, b, r) {
-			crashing++
-		}
-	}
+	crashing := repairStuckReplicas(ps, b, due.stuck)
 	if restarted+crashing > 0 {
 		awaitQuorumRecovery(ps, b)
 	}
@@ -48,6 +41,19 @@ func repairReplicas(ps *planState, b *planBuilder) {
 		together := max(0, crashing-1) // those have had no soak of their own
 		addSoak(b, "before", ps.soakDuration(ps.countUnverifiedUpdates(unverified)+due.countUpdatedByRepair()-together-1))
 	}
+}
+
+// repairStuckReplicas returns how many of the repairs do not wait for readiness.
+func repairStuckReplicas(ps *planState, b *planBuilder, stuck []stuckReplica) int {
+	others := updateCrashingReplicas(ps, b, stuck)
+	unawaited := len(stuck) - len(others)
+	for _, r := range others {
+		soakBeforeRepair(ps, b, r.replica, slices.Index(stuck, r))
+		if !repairReplica(ps, b, r) {
+			unawaited++
+		}
+	}
+	return unawaited
 }
 
 // countUnverifiedUpdates counts the replicas that an interrupted run updated without a final health check. The last of them may be that

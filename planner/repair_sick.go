@@ -3,18 +3,15 @@ package planner
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
 
 // This file decides which replicas are sick. A plan restarts those first, and without waiting for the health check that they fail.
-
-// startupGrace is how long a running pod that is not ready counts as starting.
-const startupGrace = time.Minute
 
 const codeExpiredCA = "expired-ca"
 
@@ -26,7 +23,7 @@ func (ps *planState) isSick(id regions.ReplicaID) bool {
 	case pod.IsUp():
 		return slices.Contains(ps.Health.Unhealthy, id) || ps.restartsWithoutHealthCheck()
 	default:
-		return pod.Running() && !pod.Ready && (ps.Now.Sub(pod.DownSince) >= startupGrace || ps.restartsWithoutHealthCheck())
+		return pod.Running() && !pod.Ready && (ps.Now.Sub(pod.DownSince) >= replicas.StartupGrace || ps.restartsWithoutHealthCheck())
 	}
 }
 

@@ -8,6 +8,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
+// StartupGrace is how long a running pod that is not ready counts as starting.
+const StartupGrace = time.Minute
+
 // IsStuck reports whether a pod is down and recreating it may fix that: its container cannot start, or it is not on its StatefulSet's
 // current revision. A pod that is only starting is not stuck, because it may be serving by the time it is deleted. Either argument
 // may be nil.

@@ -51,8 +51,11 @@ func sicknessTrials() (out []sicknessTrial) {
 			return f.prepareEvacuate(file, "r-north", id)
 		}})
 	for _, patient := range []sicknessTrial{
-		{file: postgresTopology(), patient: west0}, {file: postgresTopology(), patient: east0}, {file: threeMemberEtcd(), patient: west0},
-		{file: withoutUpdateSurvivalGoal(fiveMemberEtcd()), patient: east0}, {file: fiveNodeCockroach(), patient: east0},
+		{file: postgresTopology(), patient: west0},
+		{file: postgresTopology(), patient: east0},
+		{file: threeMemberEtcd(), patient: west0},
+		{file: withoutUpdateSurvivalGoal(fiveMemberEtcd()), patient: east0},
+		{file: fiveNodeCockroach(), patient: east0},
 	} {
 		for _, patient.sickness = range []string{"unready", "sidecar", "lagging", "hung", "down", "crashing"} {
 			for _, patient.besides = range []string{nothingElse, regionIsLost, anotherIsDown, everyReplicaHasIt} {

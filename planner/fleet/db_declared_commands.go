@@ -43,7 +43,6 @@ func (d *fakeDeclared) affectedCluster(queried regions.ReplicaID, argv []string)
 // execCommand answers from the replica's own state where a real database could, and otherwise needs a leader.
 func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	pod := d.sim.clusters[id.Cluster].pods[id.Pod()]
-	own := pod.dataVolume.member
 	switch verb := simulatedVerb(argv); {
 	case verb == "" && !d.canConnect(id, argv):
 		return timeoutResult()
@@ -58,6 +57,15 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 		return rollout.ExecResult{Stdout: d.versions.limited(d.versions.current)}
 	case verb == verbIdentity:
 		return d.reportIdentity(id, argv)
+	default:
+		return d.execAsMember(id, pod.dataVolume.member, argv)
+	}
+	return rollout.ExecResult{}
+}
+
+// execAsMember runs the commands whose result depends on the member's place in the database.
+func (d *fakeDeclared) execAsMember(id regions.ReplicaID, own *databaseMember, argv []string) rollout.ExecResult {
+	switch verb := simulatedVerb(argv); {
 	case isVoteCommand(argv):
 		return d.reportVote(own)
 	case verb == verbAcknowledgements:
@@ -73,7 +81,6 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 	default:
 		return d.execWithQuorum(id, verb, argv[2:])
 	}
-	return rollout.ExecResult{}
 }
 
 // reportIdentity prints the name of the replica that a connection to the command's host reaches.

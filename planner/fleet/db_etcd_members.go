@@ -134,13 +134,17 @@ func (d *fakeEtcd) removeMember(queried regions.ReplicaID, e *databaseMember) ro
 		d.sim.reportViolation("%s was removed while a majority of the other members had lost their data: an acknowledged write could "+
 			"be lost", e.replica)
 	}
+	d.checkLeaderNotRemoved(e)
+	d.removeFromMembership(e)
+	return rollout.ExecResult{Stdout: "Member " + e.hexID() + " removed from cluster " + d.id + "\n"}
+}
+
+func (d *fakeEtcd) checkLeaderNotRemoved(e *databaseMember) {
 	serving := len(d.corrupt) == 0 && d.sim.hasSuccessor() // during the alarm an election interrupts no writes
 	if reported, found := d.leaderReports[e.replica]; serving && d.leader == e.replica && (!found || reported.isLeader ||
 		d.sim.since(reported.at) > 2*time.Second) {
 		d.sim.reportViolation("%s was removed while it was the leader", e.replica)
 	}
-	d.removeFromMembership(e)
-	return rollout.ExecResult{Stdout: "Member " + e.hexID() + " removed from cluster " + d.id + "\n"}
 }
 
 // checkVolumeDiscard checks that no current member's volume is discarded, because the others rely on the writes that it has acknowledged.

@@ -174,7 +174,11 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 	}
 	if h.sicknessOf != nil {
 		time.Sleep(2 * time.Minute)
-		_ = h.runApply(w, id+"-sick") // it times out if it has to start the sick replica with the old template first
+		// These time out if they have to start the sick replica with the old template.
+		for _, atRisk := range h.prepareApply(w, id+"-risk").plan.DisksAtRisk {
+			_ = h.prepareDiscardVolume(w, atRisk, id+"-discard").executePlan()
+		}
+		_ = h.runApply(w, id+"-sick")
 	}
 	h.mustApply(w, id+"-calm")
 	if h.discardTerminatingPVCs(w, id) > 0 {

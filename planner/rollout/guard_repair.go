@@ -3,9 +3,9 @@ package rollout
 import (
 	"context"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -29,8 +29,16 @@ func (g disruptionGuard) isRecovery(v clusterSnapshot, targets []regions.Replica
 // repairsSickTargets reports whether the step was planned as a repair, and its target is still sick. A pod that OrderedReady would not
 // recreate is deleted only if the database has no quorum anyway.
 func (g disruptionGuard) repairsSickTargets(v clusterSnapshot, targets []regions.ReplicaID) bool {
-	return g.step.Payload.Repairs && (g.policy.isUnhealthy || areAllUnready(v, targets)) &&
+	return g.step.Payload.Repairs && (g.policy.isUnhealthy || areAllUnready(v, targets) && !g.releasesStartingPod(v)) &&
 		(g.updatesWithoutQuorum() || !awaitsLowerOrdinal(v, g.step.Payload.Targets[0]))
+}
+
+// releasesStartingPod reports whether the step would lower the partition for a pod that may be serving when the controller deletes it.
+func (g disruptionGuard) releasesStartingPod(v clusterSnapshot) bool {
+	id := g.step.Payload.Targets[0]
+	pod := planner.FindPod(v.states[id.Cluster], id)
+	return g.step.Payload.Partition != nil && !g.step.Payload.OutOfOrder && !g.updatesWithoutQuorum() && !isReplicaStuck(v, id) &&
+		(pod == nil || !pod.Running() || g.run.Now().Sub(pod.DownSince) < replicas.StartupGrace)
 }
 
 // describeUnverifiedStarts gives the other replicas time to rejoin after a restart, if no query can show whether they have.
@@ -44,7 +52,7 @@ func (g disruptionGuard) describeUnverifiedStarts(v clusterSnapshot, targets []r
 			if pod.Ready {
 				changed = pod.ReadySince
 			}
-			if !slices.Contains(targets, pod.ID) && g.run.Now().Sub(changed) < min(time.Minute, g.waitTimeout()/2) {
+			if !slices.Contains(targets, pod.ID) && g.run.Now().Sub(changed) < min(replicas.StartupGrace, g.waitTimeout()/2) {
 				out = append(out, pod.ID.String()+" to have time to rejoin the database, because a quorum may need it")
 			}
 		}
