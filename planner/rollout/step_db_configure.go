@@ -84,16 +84,26 @@ func (c configureStep) performStep(ctx context.Context) error {
 		if err := c.journalIntent(ctx, c.step.Summary, seen); err != nil {
 			return err
 		}
-		id, hook := reports[0].Replica, dbconfig.WithDesired(c.run.Profile.Configuration.Apply, c.run.Topology)
-		result, err := c.databaseClient().runHook(ctx, id, hook)
-		if err == nil && !result.Succeeded(hook) {
+		return c.storeThroughAny(ctx, reports)
+	})
+}
+
+// storeThroughAny tries one replica after another, because the first may be the one that the run repairs.
+func (c configureStep) storeThroughAny(ctx context.Context, reports dbconfig.Reports) (first error) {
+	hook := dbconfig.WithDesired(c.run.Profile.Configuration.Apply, c.run.Topology)
+	for _, report := range reports {
+		result, err := c.databaseClient().runHook(ctx, report.Replica, hook)
+		if err == nil && result.Succeeded(hook) {
+			return c.journalWrite("database", "")
+		}
+		if err == nil {
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, describeCommandFailure(result))
 		}
-		if err != nil {
-			return fmt.Errorf("cannot store the configuration through %s: %w", id, err)
+		if first == nil {
+			first = fmt.Errorf("cannot store the configuration through %s: %w", report.Replica, err)
 		}
-		return c.journalWrite("database", "")
-	})
+	}
+	return first
 }
 
 func (c configureStep) verifyStep(ctx context.Context) error {
