@@ -12,8 +12,8 @@ import (
 )
 
 // noteConfigurationNotCompared also identifies such a plan once it is saved, so it must not change.
-const noteConfigurationNotCompared = "the database's configuration was not compared with the topology, because that runs a command in the " +
-	"replicas"
+const noteConfigurationNotCompared = "the database's configuration was not compared with the topology, because that runs a command " +
+	"in the replicas"
 
 // comparesConfiguration reports whether an apply queries the configuration that the database stores. A new database gets it from
 // hooks.init, or from the next apply.

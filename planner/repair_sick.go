@@ -161,8 +161,8 @@ func checkHealthEverywhere(ps *planState, b *planBuilder, steps []Step) {
 				"checks, and the database is unavailable until a majority has restarted",
 		})
 	case ps.Health.FailsEverywhere && ps.changesMemberAddresses():
-		b.addNote("the health check fails on every replica (" + problem + "), which blocks all restarts. It cannot be overridden while the " +
-			"replicas' names or TLS settings change, so fix the cause first")
+		b.addNote("the health check fails on every replica (" + problem + "), which blocks all restarts. It cannot be overridden while " +
+			"the replicas' names or TLS settings change, so fix the cause first")
 	case ps.Health.FailsEverywhere && slices.Contains(ps.AssumeSafe, checkHealth):
 		b.addUnknown(UnknownResult{Check: checkHealth, Evidence: evidence.Health, Status: evidence.Failed, Cause: problem, Assumed: true})
 	case ps.Health.FailsEverywhere && !ps.restartsWithoutHealthCheck():

@@ -31,7 +31,8 @@ func (c Collector) health(ctx context.Context, in planner.Input, _ *planner.Plan
 	if err == nil && (health.FailsEverywhere || len(health.Unhealthy) > 0) {
 		first := health
 		if health, err = c.attributeHealth(ctx, in); !first.FailsEverywhere {
-			health.Unhealthy = lists.Filter(health.Unhealthy, func(id regions.ReplicaID) bool { return slices.Contains(first.Unhealthy, id) })
+			wasUnhealthy := func(id regions.ReplicaID) bool { return slices.Contains(first.Unhealthy, id) }
+			health.Unhealthy = lists.Filter(health.Unhealthy, wasUnhealthy)
 		}
 	}
 	return outcome{func(in *planner.Input) { in.Health = health }, err}
