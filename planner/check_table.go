@@ -160,7 +160,8 @@ func safetyChecks() []safetyCheck {
 		{
 			name: checkLastCopy, effects: effectGivesUpVolume | effectRemovesMember, beforeStep: true, evidence: lastCopyEvidence,
 			evaluate: refuseLastCopies, exemptions: []exemption{
-				destroy, recovery, {isDeclaredLost, "the user has declared the volume lost"},
+				destroy, recovery,
+				{isDeclaredLost, "the user has declared the volume lost"},
 				{keepsAllData, "the database has removed the member, and its volume is retained"},
 			},
 		},
