@@ -241,7 +241,7 @@
   was: "\tif votes.Needed == No || commits.Needed == Yes {\n\t\treturn commits"
   is: "\tif votes.Needed == Unknown && commits.Needed == Yes {\n\t\treturn commits"
   tests: [planner/fleet]
-- bug: the last copy of a write is given up
+- bug: the volume with the last copy of a write is replaced or deleted
   file: planner/check_needed.go
   was: "verdict.Needed != participation.No {"
   is: "verdict.Needed == participation.Yes {"
