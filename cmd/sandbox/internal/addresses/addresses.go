@@ -4,7 +4,7 @@
 // All addresses are in 198.18.0.0/15, which RFC 2544 (section C.2.2) and RFC 6890 reserve for benchmarking, so they do not conflict with
 // real networks. Each sandbox uses one of its eight /18 blocks. The /24 subnets of a block are, by index:
 //
-//	0       hosts on the bridge: .1 is the bridge (this machine), .2 the simulated load balancer,
+//	0       hosts on the bridge: .1 is the bridge (this machine), .2 the simulated load balancer, .3 the delay line,
 //	        .16·(c+1) the control plane of cluster c, .16·(c+1)+1+n its node n, and .128+k client host k
 //	1+c     Service IPs of cluster c: .1 is the API server and .10 the cluster DNS
 //	8+8c+n  pods of node n of cluster c; the enclosing /21 is the cluster's pod CIDR
@@ -152,6 +152,9 @@ func (p Plan) firstPodSubnet(cluster int) int {
 
 // LoadBalancerHostIP returns the address of the host that runs the simulated load balancer and its DNS server.
 func (p Plan) LoadBalancerHostIP() netip.Addr { return p.addressAt(0, 2) }
+
+// DelayLineHostIP returns the address of the host that adds latency and bandwidth limits.
+func (p Plan) DelayLineHostIP() netip.Addr { return p.addressAt(0, 3) }
 
 // AllLoadBalancersCIDR returns the range that contains the load balancer addresses of all clusters.
 func (p Plan) AllLoadBalancersCIDR() netip.Prefix {

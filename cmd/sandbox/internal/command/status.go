@@ -30,6 +30,7 @@ type sandboxStatus struct {
 	Runtime      string                   `json:"runtime,omitempty"`
 	ClientHosts  []clusters.HostStatus    `json:"outside,omitempty"`
 	Partitions   []state.NetworkPartition `json:"partitions,omitempty"`
+	Links        []state.NetworkLink      `json:"links,omitempty"`
 	Network      string                   `json:"network,omitempty"` // contains all IPv4 addresses of the sandbox
 	PodNetwork   string                   `json:"pod_network,omitempty"`
 	LoadBalancer *loadBalancerStatus      `json:"load_balancer,omitempty"`
@@ -89,6 +90,7 @@ func (a *app) readStatus(ctx context.Context) (sandboxStatus, error) {
 	if spec.Runtime == state.RuntimeContainers {
 		status.Runtime, status.ClientHosts, status.Partitions = spec.Runtime, clientHostStatuses(spec), spec.Partitions
 		status.Network, status.PodNetwork, status.LoadBalancer = spec.Network, spec.PodNetwork, a.describeLoadBalancer(spec)
+		status.Links = spec.Links
 	} else if status.SimulatorRunning, err = daemon.IsRunning(a.dir); err != nil {
 		return status, err
 	} else {

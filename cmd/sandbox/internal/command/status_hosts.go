@@ -51,6 +51,9 @@ func (d sandboxStatus) writeHostsAndPartitions(table io.Writer) {
 	if len(d.Partitions) == 0 {
 		fmt.Fprintln(table, "partition: none")
 	}
+	for _, link := range d.Links {
+		fmt.Fprintf(table, "link: %s and %s, RTT %s, bandwidth %s\n", link.A, link.B, link.RTT, link.Bandwidth)
+	}
 }
 
 func orDash(text string) string {

@@ -77,7 +77,7 @@ func (m Manager) Up(ctx context.Context, spec *state.Spec, progressOut io.Writer
 	return errors.Join(err, <-clientHostsErr, m.startSimulatedLoadBalancer(ctx, spec, layout))
 }
 
-// ensureNetwork creates the bridge and this machine's routes and firewall rules, and returns the host layout.
+// ensureNetwork creates the bridge, the links and this machine's routes and firewall rules, and returns the host layout.
 func (m Manager) ensureNetwork(ctx context.Context, spec *state.Spec) (hosts.Layout, error) {
 	layout, err := hosts.NewLayout(spec)
 	if err != nil {
@@ -85,6 +85,11 @@ func (m Manager) ensureNetwork(ctx context.Context, spec *state.Spec) (hosts.Lay
 	}
 	if err := m.bridgeNetwork().EnsureBridge(layout.Plan); err != nil {
 		return layout, fmt.Errorf("create network %s for sandbox %s: %w", spec.Network, spec.Name, err)
+	}
+	if len(spec.Links) > 0 {
+		if err := m.ApplyLinks(ctx, spec); err != nil {
+			return layout, err
+		}
 	}
 	return layout, errors.Join(m.bridgeNetwork().AddMachineRoutes(layout), m.bridgeNetwork().EnsureForwardRules(ctx))
 }

@@ -22,6 +22,7 @@ const (
 	Node         Kind = "node"
 	Client       Kind = "outside"
 	LoadBalancer Kind = "load balancer"
+	DelayLine    Kind = "delay line"
 )
 
 // Host is one emulated host.

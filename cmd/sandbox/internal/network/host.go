@@ -64,7 +64,7 @@ func (n Network) configureHostNetwork(ctx context.Context, layout hosts.Layout, 
 			return err
 		}
 	}
-	return ApplyPartitionRules(ctx, layout, host, pid)
+	return errors.Join(ApplyPartitionRules(ctx, layout, host, pid), n.RedirectDelayedFlows(layout, host))
 }
 
 // addLocalRoute makes all addresses of a network local to a host, so that it replies to ARP requests for them and can listen on them.

@@ -44,6 +44,7 @@ type Spec struct {
 	Network     string             `json:"network,omitempty"`    // the sandbox's address block; see package addresses
 	ClientHosts []string           `json:"outside,omitempty"`    // in address order
 	Partitions  []NetworkPartition `json:"partitions,omitempty"` // currently active
+	Links       []NetworkLink      `json:"links,omitempty"`
 
 	PodNetwork           string               `json:"pod_network,omitempty"`   // empty means PodNetworkFlat
 	LoadBalancer         string               `json:"load_balancer,omitempty"` // empty means none
@@ -139,7 +140,7 @@ func (s *Spec) FindCluster(name string) (Cluster, error) {
 }
 
 // EqualIgnoringAllocations reports whether both specs have the same clusters and options. It ignores allocated ports and networks, the
-// directory of compiled binaries, LightControlPlane, client hosts, partitions and LoadBalancerSettings.
+// directory of compiled binaries, LightControlPlane, client hosts, partitions, links and LoadBalancerSettings.
 func (s *Spec) EqualIgnoringAllocations(other *Spec) bool {
 	return s.hasSameKubernetes(other) && s.FeatureGates == other.FeatureGates && s.Runtime == other.Runtime &&
 		s.Nodes == other.Nodes && s.QuorateBinary == other.QuorateBinary &&
