@@ -51,7 +51,7 @@ func (a *app) linuxCommands() []*cobra.Command {
 	return []*cobra.Command{
 		c.newPartitionCommand(), c.newHealCommand(), c.newKillCommand(), c.newRunCommand(), c.newLoadImageCommand(),
 		c.newLoadDatabaseCommand(), c.newClientHostExecCommand(), c.newNodeInitCommand(), c.newPrivilegeProbeCommand(),
-		c.newLoadBalancerCommand(), c.newLinkCommand(),
+		c.newLoadBalancerCommand(), c.newLinkCommand(), c.newProvisionerCommand(),
 	}
 }
 

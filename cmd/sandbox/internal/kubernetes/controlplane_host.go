@@ -9,6 +9,9 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 )
 
+// ProvisionerCommandName is the hidden sandbox command that provisions the volumes of the StorageClass "sized".
+const ProvisionerCommandName = "provisioner"
+
 // etcd listens on loopback in the control plane's own network namespace, so the default ports are always free.
 const (
 	etcdClientURL = "http://127.0.0.1:2379"
@@ -40,7 +43,10 @@ func (c Cluster) controlPlaneComponents(host hosts.Host) []hostinit.Component {
 		}
 		all = append(all, component)
 	}
-	return all
+	return append(all, hostinit.Component{
+		Name: ProvisionerCommandName, Args: []string{"/proc/self/exe", ProvisionerCommandName, c.Dir.Path, host.Name},
+		WaitForAPIServer: c.apiServerDependency(),
+	})
 }
 
 // apiServerDependency identifies the API server for components that must wait for it.

@@ -158,7 +158,7 @@ func TestConfigureControlPlaneHost(t *testing.T) {
 	}
 	for _, component := range config.Components {
 		gates := slices.Contains(component.Args, "--feature-gates=MaxUnavailableStatefulSet=false")
-		if want := component.Name != "etcd"; gates != want {
+		if want := strings.HasPrefix(component.Name, "kube-"); gates != want {
 			t.Errorf("%s is given feature gates: %t", component.Name, gates)
 		}
 		for _, arg := range component.Args {
@@ -189,7 +189,7 @@ func TestRenderBootstrapManifests(t *testing.T) {
 	for _, name := range []string{
 		"ConfigMap/quorate-sandbox", "StorageClass/standard", "StorageClass/fast-ssd", "Node/euw1-n0", "Node/euw1-n1",
 		"ServiceAccount/coredns", "ClusterRole/system:coredns", "ClusterRoleBinding/system:coredns", "ConfigMap/coredns",
-		"Service/kube-dns", "Deployment/coredns",
+		"Service/kube-dns", "Deployment/coredns", "StorageClass/sized",
 	} {
 		if found[name] == nil {
 			t.Errorf("%s is missing", name)

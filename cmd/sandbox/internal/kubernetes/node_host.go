@@ -147,7 +147,8 @@ func (c Cluster) ConfigureHost(host hosts.Host) (hostinit.HostConfig, error) {
 	var err error
 	if host.Kind == hosts.ControlPlane {
 		config.Components, config.VolumeDir = c.controlPlaneComponents(host), volumes.Target
-		err = c.controlPlaneConfig(host).WriteKubeconfigs()
+		// The loop devices of the previous run may now belong to other volumes, so no kubelet may follow the links to them.
+		err = errors.Join(os.RemoveAll(c.Dir.DevicesDir(host.Name)), c.controlPlaneConfig(host).WriteKubeconfigs())
 	} else {
 		config.IPForward, config.Sysctls, config.SysctlDir = true, kubeletGlobalSysctls(), filepath.Join(dir, "sysctls")
 		config.Components = c.nodeComponents(host)

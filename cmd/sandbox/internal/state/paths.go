@@ -148,6 +148,9 @@ func (d Dir) CredentialsDir(cluster string) string {
 // VolumesDir returns the directory of a cluster's PVs in the containers runtime. All of its nodes share it.
 func (d Dir) VolumesDir(cluster string) string { return filepath.Join(d.Path, "volumes", cluster) }
 
+// DevicesDir returns the directory of the symbolic links to the block devices of a cluster's sized volumes.
+func (d Dir) DevicesDir(cluster string) string { return filepath.Join(d.HostDir(cluster), "devices") }
+
 // ImagesDir returns the directory of image archives that nodes import at startup.
 func (d Dir) ImagesDir() string { return filepath.Join(d.Path, "images") }
 

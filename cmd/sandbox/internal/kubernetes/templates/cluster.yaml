@@ -17,6 +17,14 @@ metadata: {name: fast-ssd}
 provisioner: kubernetes.io/host-path
 reclaimPolicy: Delete
 volumeBindingMode: WaitForFirstConsumer
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: sized}
+provisioner: sandbox.quorate.dev/sized
+reclaimPolicy: Delete
+volumeBindingMode: WaitForFirstConsumer
+allowVolumeExpansion: true
 {{- range .Nodes}}
 ---
 # The Node is created before its kubelet starts, so that the kubelet finds its pod CIDR.
