@@ -3,6 +3,7 @@
 package containers
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -20,6 +21,7 @@ import (
 // The ZooKeeper example profile runs a real ensemble in three regions while a client writes continuously.
 func TestZooKeeperProfileLifecycle(t *testing.T) {
 	d := newZooKeeperDeployment(t)
+	t.Cleanup(d.logServersIfFailed)
 	d.mustRunAndLog("apply", "--auto-approve")
 	d.expectVoters("10", "20", "30")
 	d.startWriter()
@@ -56,6 +58,17 @@ func (d *zooKeeperDeployment) mustKubectl(cluster string, args ...string) string
 	r := d.sandbox.kubectl(d.t, cluster, append([]string{"--namespace", zooKeeperNamespace}, args...)...)
 	assert.Assert(d.t, r.Code == 0, "kubectl %q: %s%s", args, r.Stdout, r.Stderr)
 	return r.Stdout
+}
+
+func (d *zooKeeperDeployment) logServersIfFailed() {
+	if !d.t.Failed() {
+		return
+	}
+	ctx, options := context.WithoutCancel(d.t.Context()), &corev1.PodLogOptions{TailLines: new(int64(150))}
+	for _, cluster := range clusterNames {
+		log, _ := d.sandbox.clients[cluster].CoreV1().Pods(zooKeeperNamespace).GetLogs("zk-0", options).DoRaw(ctx)
+		d.t.Logf("%s/zk-0:\n%s", cluster, log)
+	}
 }
 
 // expectVoters reads the configuration with `quorate client`, independently of the profile's member list.

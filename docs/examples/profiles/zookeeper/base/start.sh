@@ -15,6 +15,17 @@ has_data() { compgen -G '/data/db/version-2/snapshot.*' >/dev/null; }
 is_voter() { [ -f "$members" ] && grep -qF "$self:2888:3888:participant" "$members"; }
 other_members() { tr , '\n' <<<"$QUORATE_MEMBERS" | sed "/^server\.$QUORATE_REPLICA_ID=/d"; }
 
+# A server that starts while a member's name does not resolve can miss the first election, and keep looking for the leader.
+# Opening a UDP socket resolves the name, and sends nothing.
+wait_for_names() {
+  for host in $(sed -E 's/^[^=]*=([^:]*).*/\1/' "$1"); do
+    until (: >"/dev/udp/$host/3888") 2>/dev/null || [ "$SECONDS" -ge 120 ]; do
+      echo "Waiting for $host to resolve"
+      sleep 2
+    done
+  done
+}
+
 mkdir -p /data/conf /data/db
 members=
 if [ -f "$config" ]; then members=$(sed -n 's/^dynamicConfigFile=//p' "$config"); fi
@@ -31,6 +42,7 @@ elif has_data; then
 elif [ "$QUORATE_MEMBER_STATE" = bootstrapping ]; then
   members=$initial_members
   tr , '\n' <<<"$QUORATE_MEMBERS" >"$members"
+  wait_for_names "$members"
   # With db.autocreate=false, an empty server votes only if this file exists. ZooKeeper deletes it.
   touch /data/db/initialize
 else
