@@ -44,6 +44,7 @@ type templateValues struct {
 	// Restricted selects that Pod Security level. With OpenShift, the namespace assigns the pods' UID.
 	Restricted, OpenShift bool
 	NonRoot               bool // the pods never run as root
+	ProfileRevision       int  // spec.profileRevision, or 0
 
 	GeneratedSecret string                   // the Secret with the profile's generatedSecrets
 	ArchiveSecret   string                   // spec.archive.secret, if any
@@ -153,6 +154,7 @@ func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
 		NonRoot:      p.Topology.NonRoot,
 		Sidecars:     sidecarTemplateValues(t, p),
 
+		ProfileRevision: t.Spec.ProfileRevision,
 		GeneratedSecret: regions.GeneratedSecretName(t.Metadata.Name), ArchiveSecret: cmp.Or(t.Spec.Archive, &regions.Archive{}).Secret,
 	}
 }

@@ -18,13 +18,17 @@ func (p *Plan) overwriteDrift(fresh *Plan) (out []Drift) {
 	for _, change := range fresh.Objects {
 		isChanged := func(ref regions.ObjectRef) bool { return sameObjectNamespaceOptional(ref, change.Object) }
 		isWritten := slices.ContainsFunc(p.Steps, func(s Step) bool {
-			return s.Cluster == change.Cluster && s.Traits().Overlay && slices.ContainsFunc(s.Payload.Objects, isChanged)
+			isHere := s.Cluster == change.Cluster && s.Traits().Overlay ||
+				s.ID == scriptsStepID && slices.Contains(s.Payload.Peers, change.Cluster)
+			return isHere && slices.ContainsFunc(s.Payload.Objects, isChanged)
 		})
 		if isWritten && change.Action == ActionUpdate {
 			out = append(out, (&SavedPlan{Plan: p}).objectDrift(change)...)
 		}
 	}
-	return append(out, p.settingDrift(lists.Filter(fresh.Settings, func(c SettingChange) bool { return p.findStep(c.Step) != nil }))...)
+	return append(out, p.settingDrift(lists.Filter(p.settingsToCompare(fresh), func(c SettingChange) bool {
+		return p.findStep(c.Step) != nil
+	}))...)
 }
 
 // savedSettingDrift is settingDrift for a saved plan, whose run also has the steps that were not saved. The first releases saved no
@@ -37,7 +41,7 @@ func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
 	if s.lacksConfiguration() && (s.Basis.Applied == "" || s.Basis.Applied == ps.lastAppliedDigest(s.Digest)) {
 		return nil
 	}
-	return s.settingDrift(lists.Filter(fresh.Settings, func(c SettingChange) bool {
+	return s.settingDrift(lists.Filter(s.settingsToCompare(fresh), func(c SettingChange) bool {
 		return c.Step == configureStep().ID ||
 			slices.ContainsFunc(s.Settings, func(saved SettingChange) bool { return saved.Step == c.Step })
 	}))
@@ -82,11 +86,15 @@ func (p *Plan) settingDrift(changes []SettingChange) (out []Drift) {
 // UnapprovedConfiguration describes the first change to the database's configuration that the plan does not show, or returns "". The
 // engine calls it just before it stores the configuration, since the database's own tools do not take the deployment lock.
 func (p *Plan) UnapprovedConfiguration(changes []dbconfig.Change) string {
-	drift := p.settingDrift(lists.Map(changes, func(c dbconfig.Change) SettingChange {
+	all := lists.Map(changes, func(c dbconfig.Change) SettingChange {
 		change := toSettingChange(c)
 		change.Step = configureStep().ID
 		return change
-	}))
+	})
+	if !slices.ContainsFunc(changes, dbconfig.Change.LowersRetention) {
+		all = p.withoutNewDefaults(all)
+	}
+	drift := p.settingDrift(all)
 	if len(drift) == 0 || !p.Promise.InForce {
 		return ""
 	}

@@ -21,6 +21,7 @@ func harmlessSteps() map[string]string {
 		"no plan contains it":                 {KindDNS, KindApprove, KindHook},
 		"it only creates what is missing":     {KindNamespace, KindCreateLoadBalancers},
 		"it restarts no replica":              {KindCredentials, KindMemberList, KindPartition, HookReload, HookCertificates, HookSecret},
+		"it tests and reverts its change":     {HookScripts},
 		"it restores service":                 {KindHeal, KindCancelRemoval, HookRestored},
 		"it stops if a database exists":       {KindInit},
 		"no replica is reached through it":    {KindSwitchDNS, KindDeleteLoadBalancers},

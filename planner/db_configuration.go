@@ -53,8 +53,11 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 	case result.Status == evidence.Forbidden:
 		b.addNote(noteConfigurationNotCompared)
 	}
-	if len(reports.Loading()) > 0 {
+	if len(reports.Loading()) > 0 || len(reports) > 0 && b.updatesScripts() {
 		step := configureStep()
+		if step.Payload.Provisional = b.updatesScripts() && ps.comparedWithOldScripts(); step.Payload.Provisional {
+			step.Why += "; the new scripts may also change their own defaults"
+		}
 		step.Payload.LowersRetention = slices.ContainsFunc(reports.Changes(), dbconfig.Change.LowersRetention)
 		b.chainStep(step)
 	}
@@ -112,9 +115,22 @@ func restartForConfiguration(ps *planState, b *planBuilder) {
 		}
 	}
 	deferred = deferred || slices.ContainsFunc(b.plan.Held, func(h DeferredStep) bool { return h.Step == "configured" })
-	if ps.changesConfiguration() && !deferred {
+	if (ps.changesConfiguration() || b.plan.findStep(configureStep().ID) != nil) && !deferred {
 		b.chainStep(configuredStep())
 	}
+}
+
+// DescribePendingPodRestarts returns "" unless a replica that the plan does not restart reports that its container must start again.
+func (p *Plan) DescribePendingPodRestarts(reports dbconfig.Reports) string {
+	pending := dbconfig.Reports(lists.Filter(reports, func(r dbconfig.Report) bool {
+		return r.PodRestart != "" && !slices.ContainsFunc(p.Steps, func(s Step) bool {
+			return s.Traits().News != regions.ChangeConfiguration && slices.Contains(s.restartedReplicas(), r.Replica)
+		})
+	}))
+	if len(pending) == 0 {
+		return ""
+	}
+	return joinIDs(pending.Replicas()) + ": " + regions.SafeLine(pending[0].PodRestart) + "; run `quorate restart`"
 }
 
 func configurationSettingChanges(ps *planState, _ Payload) []SettingChange {

@@ -56,17 +56,20 @@ func (r Switchover) addStep(ps *planState, b *planBuilder) {
 	case len(b.plan.Refusals) > 0:
 	case !ps.initialised:
 		b.addRefusal(Refusal{Code: "not-installed", Message: "the database is not installed", Hint: "install it first: quorate apply"})
-	case !choice.HasLeader():
+	case !choice.HasLeader() && !choice.HasTarget():
 		b.addRefusal(ps.unknownLeaderRefusal())
 	case !choice.HasTarget():
 		b.addRefusal(rejectedTargetsRefusal(choice.Rejected))
 	case choice.Target == choice.Leader:
 		b.addNote(choice.Leader.String() + " is already the leader")
 	default:
-		region := ps.Topology.RegionOf(choice.Target.Cluster)
+		region, why := ps.Topology.RegionOf(choice.Target.Cluster), "the leader is "+choice.Leader.String()
+		if !choice.HasLeader() {
+			why = "no replica serves as the leader, and this one has every acknowledged write"
+		}
 		b.chainStep(Step{
 			ID: "switchover", Kind: KindSwitchover, Cluster: choice.Target.Cluster, Region: region,
-			Summary: "Transfer leadership to " + choice.Target.String(), Why: "the leader is " + choice.Leader.String(),
+			Summary: "Transfer leadership to " + choice.Target.String(), Why: why,
 			Payload: Payload{Asked: true, Targets: []regions.ReplicaID{choice.Target}},
 		})
 		if preferred := ps.Topology.Spec.PreferredLeaderRegions; len(preferred) > 0 && preferred[0] != region {
@@ -83,7 +86,9 @@ func (ps *planState) unknownLeaderRefusal() Refusal {
 		Hint: "run `quorate status`. If an election is in progress, re-run the command",
 	}
 	result := ps.Evidence[evidence.SwitchoverTarget]
-	if result.Cause != "" {
+	if rejected := ps.Leadership.Rejected; len(rejected) > 0 {
+		out.Message = "no reachable replica reports that it is the leader, and " + rejected[0].String()
+	} else if result.Cause != "" {
 		out.Message = "cannot query the replicas for the leader: " + regions.SafeLine(result.Cause)
 	}
 	if result.Status == evidence.Forbidden {

@@ -24,7 +24,7 @@ func applyClusterObjects(ps *planState, b *planBuilder, s *targetCluster) {
 		switch {
 		case ref.IsBuiltinKind("Namespace"):
 			namespaces = append(namespaces, ref)
-		case ref == b.postponedPeerLists[s.name]:
+		case ref == b.postponedPeerLists[s.name], ps.isScriptsObject(ref) && slices.Contains(b.postponedScripts, s.name):
 		case !isNewDNSServerDeployment(s, ref): // the DNS server starts once its credentials exist
 			rest = append(rest, ref)
 		}

@@ -26,6 +26,9 @@ func compareObjects(ps *planState, b *planBuilder) {
 		}
 		noteDeletedObjects(ps, b, s)
 		for _, o := range s.objects {
+			if ps.keepsScripts && ps.isScriptsObject(o.Ref) && o.Live != nil && ps.initialised {
+				continue
+			}
 			if !isRecreatedHookJob(o) {
 				refuseRejectedObject(ps, b, s, o)
 			}

@@ -28,6 +28,8 @@ type planBuilder struct {
 	memberListSteps map[*targetCluster]string
 	// postponedPeerLists has, for each cluster, the identity ConfigMap that is applied when the replicas are added or removed.
 	postponedPeerLists map[string]regions.ObjectRef
+	// postponedScripts are the clusters whose scripts a step of its own updates.
+	postponedScripts []string
 	// loadBalancers is nil until an operation needs it.
 	loadBalancers *plannedLoadBalancers
 	// barrier has the steps that all later steps depend on. afterBarrier has the steps that are known to depend on them.

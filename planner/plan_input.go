@@ -124,6 +124,8 @@ type Input struct {
 	Leadership leadership.Selection
 	// Configuration has the replicas' comparisons of the stored configuration with the topology's, if they were queried.
 	Configuration dbconfig.Reports
+	// OutdatedScripts are the running replicas that lack the desired files of the profile's scripts, if they were queried.
+	OutdatedScripts []regions.ReplicaID
 	// Archive has the replicas' status of the archive, and Survivors the positions of the replicas that remain in a recovery.
 	Archive, Survivors archive.Reports
 	// Health names the ready replicas that fail the health check, and Participation has the replicas' reports of their votes and
@@ -145,6 +147,9 @@ type Input struct {
 	Now time.Time
 	// ReplicasAt has, by cluster, the file:line at which the topology sets the replica count, for messages.
 	ReplicasAt map[string]string
+
+	// keepsScripts is set for a plan that was saved with other built-in scripts, whose update was therefore not reviewed.
+	keepsScripts bool
 }
 
 // Observation is the observed state of one cluster, or the reason why it could not be read.

@@ -31,7 +31,7 @@ func buildApplyRequest(in Input, request applyRequest, appliesDatabaseSettings b
 	last := []planningPass{takeFirstBackup, listDNSChanges}
 	return runPlanningPasses(ps.withMembershipChanges(), request,
 		slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
-		summariseRemoval, requireRemovalApproval, recordScaleInState, noteLostRegions, noteStaleConfig)
+		summariseRemoval, requireRemovalApproval, recordScaleInState, noteLostRegions, noteStaleConfig, notePendingPodRestarts)
 }
 
 // planningPass is one part of planning: it reads the planState and adds steps, notes or refusals to the planBuilder.
@@ -72,8 +72,9 @@ func existingDatabasePasses() []planningPass {
 func preparePhase() []planningPass {
 	return []planningPass{
 		scaleDownAt(scaleDownFirst), // before any template changes, while the other replicas still accept the departing ones
-		postponePeerListUpdates, applyObjects, noteStatefulSetStates, startDNSServers, prepareLoadBalancers, ensureCertificates,
-		createGeneratedSecret, checkFirstImages, checkNow(checkUpgradeVersions, checkDataVersion, checkQuota), recordDatabaseIDEarly,
+		postponePeerListUpdates, postponeScripts, applyObjects, updateScripts, noteStatefulSetStates, startDNSServers, prepareLoadBalancers,
+		ensureCertificates, createGeneratedSecret, checkFirstImages, checkNow(checkUpgradeVersions, checkDataVersion, checkQuota),
+		recordDatabaseIDEarly,
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/internal/scripts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -100,6 +101,7 @@ func (ps *planState) changedConfigByPool(s *targetCluster) map[string][]regions.
 	changedKeys := s.changedConfigKeys()
 	// Scaling changes the peer list, which is designed not to need a restart.
 	delete(changedKeys, [2]string{"ConfigMap", regions.IdentityConfigMapName(ps.Topology.Metadata.Name)})
+	delete(changedKeys, [2]string{"ConfigMap", scripts.Name(ps.Topology, ps.Profile.Scripts)}) // the replicas report what needs a restart
 	if len(changedKeys) == 0 {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -41,7 +42,9 @@ func (s *SavedPlan) OfflineDrift(in Input) []Drift {
 	}
 	for _, c := range in.Topology.OrderedClusters() {
 		if saved := s.findClusterBaseline(c.Name); saved != nil {
-			out = append(out, overlayDrift(c.Name, saved.Objects, comparableDigests(saved.Objects, in.Desired[c.Name]))...)
+			isCompared := func(o RenderedDigest) bool { return !in.isScriptsObject(o.Object) || !in.Profile.HasBuiltinManifests() }
+			out = append(out, overlayDrift(c.Name, lists.Filter(saved.Objects, isCompared),
+				lists.Filter(comparableDigests(saved.Objects, in.Desired[c.Name]), isCompared))...)
 		}
 	}
 	return out
@@ -130,7 +133,7 @@ func (b Baseline) withOptions(in Input) Input {
 	in.LeaveClaims, in.NewDisks, in.RestartToGrow, in.GitOpsSuspended = b.LeaveClaims, b.NewDisks, b.RestartToGrow,
 		b.GitOpsSuspended
 	in.SkipDataVolumeChecks, in.CleanUp, in.DropTombstones = b.SkipDataVolumeChecks, b.CleanUp, b.DropTombstones
-	in.AllowVotingChange = b.AllowVotingChange
+	in.AllowVotingChange, in.keepsScripts = b.AllowVotingChange, b.hasOtherScripts(in)
 	return in
 }
 

@@ -64,7 +64,7 @@ type Payload struct {
 	Trust     bool `json:"trust,omitempty"`
 	AskedAnew bool `json:"askedAnew,omitempty"`
 	// Peers are the clusters for which tokens are issued (credentials). The tokens are written directly to their Secret. Tokens for
-	// clusters outside the topology are always removed. For HookSecret, they are the clusters that get the Secret.
+	// clusters outside the topology are always removed. For HookSecret and HookScripts, they are the clusters that get the object.
 	Peers []string `json:"peers,omitempty"`
 	// Release releases the partition, and TakeBack pins it again (partition).
 	Release  bool `json:"release,omitempty"`
@@ -128,6 +128,8 @@ type Payload struct {
 	OutOfOrder bool `json:"outOfOrder,omitempty"`
 	// LowersRetention is set if the new configuration expires backups earlier (hook HookConfigure).
 	LowersRetention bool `json:"lowersRetention,omitempty"`
+	// Provisional is set if the plan's settings come from scripts that an earlier step replaces (hook HookConfigure).
+	Provisional bool `json:"provisional,omitempty"`
 	// MayBeFull lets the step proceed if the database's only problem is an exhausted data quota.
 	MayBeFull bool `json:"mayBeFull,omitempty"`
 	// Claim is the PVC to expand, and Size is its new request (grow).

@@ -104,6 +104,8 @@ const (
 	// HookCheckImage runs the profile's upgrade.imageCheck, and HookSecret writes its generatedSecrets.
 	HookCheckImage = "checkImage"
 	HookSecret     = "secret"
+	// HookScripts updates and tests the ConfigMap with the profile's scripts, in one cluster at a time.
+	HookScripts = "scripts"
 	// HookApproveProfile records the digest of a directory profile.
 	HookApproveProfile = "approveProfile"
 	// HookRestart records which pods to restart, and HookRestarted marks the restart as complete.
@@ -220,6 +222,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindHook, Hook: HookPromote, Everywhere: true, Rights: "restore", Open: "replaying the log"},
 	{Kind: KindHook, Hook: HookCheckImage, requirements: []payloadRequirement{requirePool}, Serves: true},
 	{Kind: KindHook, Hook: HookSecret, Everywhere: true},
+	{Kind: KindHook, Hook: HookScripts, Everywhere: true, News: regions.ChangeObjects, Open: "the kubelets' update of the files"},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
 	{Kind: KindHook, Hook: HookRestart, Serves: true, Everywhere: true, News: regions.ChangeRestarted},
 	{

@@ -51,6 +51,9 @@ type Spec struct {
 	Namespace string    `yaml:"namespace,omitempty" json:"namespace,omitempty"`
 	Storage   Storage   `yaml:"storage,omitempty" json:"storage,omitzero"`
 	Resources Resources `yaml:"resources,omitempty" json:"resources,omitzero"`
+	// ProfileRevision selects a later set of the profile's defaults and manifests. Only for profiles that have revisions. Default: 1.
+	// Changing it triggers a rolling restart.
+	ProfileRevision int `yaml:"profileRevision,omitempty" json:"profileRevision,omitempty"`
 	// Sidecars configures the further containers of the profile's manifests, by name. Changing an image or resources triggers a rolling
 	// restart.
 	Sidecars map[string]Sidecar `yaml:"sidecars,omitempty" json:"sidecars,omitempty"`
@@ -344,4 +347,7 @@ type Archive struct {
 	Secret string `yaml:"secret" json:"secret"`
 	// RetentionDays is how many days back a restore can go. Each backup deletes what is no longer needed for that.
 	RetentionDays int `yaml:"retentionDays" json:"retentionDays"`
+	// Processes is the number of files that archiving, a backup or a restore transfers at the same time. Default: set by the profile.
+	// Changing it restarts nothing.
+	Processes int `yaml:"processes,omitempty" json:"processes,omitempty"`
 }

@@ -19,6 +19,8 @@ const (
 	maxArchiveBytes  = 2 << 10
 )
 
+const maxArchiveProcesses = 64
+
 func (c databaseValidator) validateArchive() {
 	own, rules := c.t.Spec.Archive, c.t.ProfileFacts().Archive
 	switch {
@@ -43,6 +45,10 @@ func (c databaseValidator) validateRepository(own *Archive, rules *hooks.Archive
 	if own.RetentionDays < 1 || own.RetentionDays > maxRetentionDays {
 		c.errorf(archivePath+".retentionDays", codeInvalidArchive, "set how many days back a restore must be able to go, such as 14",
 			"retentionDays must be from 1 to %d", maxRetentionDays)
+	}
+	if own.Processes < 0 || own.Processes > maxArchiveProcesses {
+		c.errorf(archivePath+".processes", codeInvalidArchive, "use about as many as the pod has CPUs", "processes must be from 1 to %d",
+			maxArchiveProcesses)
 	}
 	size := 0
 	for _, name := range slices.Sorted(maps.Keys(own.Repository)) {

@@ -23,12 +23,14 @@ const (
 	codeInvalidAuthentication = "invalid-client-authentication"
 	codeUnsupportedVersion    = "unsupported-version"
 	codeRegionMove            = "region-move-unfinished"
+	codeInvalidRevision       = "invalid-profile-revision"
 )
 
 func databaseCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{CodeUnsupportedLayout, SeverityError, "the profile requires another number of regions, or of replicas in a region"},
 		{codeRegionMove, SeverityWarning, "there is one region more than the profile's layout, which is allowed only during a move"},
+		{codeInvalidRevision, SeverityError, "the profile has no such revision"},
 		{codeInvalidParameter, SeverityError, "a database parameter is malformed or too long, or the profile refuses it"},
 		{codeInvalidAuthentication, SeverityError, "a client authentication rule is malformed, or the profile refuses it"},
 		{codeInvalidArchive, SeverityError, "spec.archive is incomplete, or the profile refuses one of its options"},
@@ -44,11 +46,23 @@ const maxConfigurationBytes = 8 << 10
 type databaseValidator struct{ validator }
 
 func (c databaseValidator) validate() {
+	c.validateRevision()
 	c.validateConfiguration()
 	c.validateSidecars()
 	c.validateRequiredLayout()
 	c.validateCommonNames()
 	c.validateArchive()
+}
+
+func (c databaseValidator) validateRevision() {
+	const path = "spec.profileRevision"
+	switch own, latest := c.t.Spec.ProfileRevision, c.t.ProfileFacts().Topology.Revision; {
+	case own == 0:
+	case latest == 0:
+		c.errorf(path, codeNotForProfile, "remove the field", "profile %q has no revisions", truncateForMessage(c.t.Spec.Profile))
+	case own < 1 || own > latest:
+		c.errorf(path, codeInvalidRevision, fmt.Sprintf("use %d, or upgrade quorate", latest), "%s must be from 1 to %d", path, latest)
+	}
 }
 
 const authenticationPath = "spec.clientAuthentication"

@@ -125,3 +125,17 @@ func TestArchiveIsValidated(t *testing.T) {
 	_, problems := regions.Parse([]byte(postgresTopology), "topology.yaml")
 	assert.Assert(t, slices.ContainsFunc(problems, func(p regions.Problem) bool { return p.Code == "no-archive" }))
 }
+
+func TestProfileRevisionAndArchiveProcesses(t *testing.T) {
+	t.Parallel()
+	const archive = "archive: {secret: s, retentionDays: 1, repository: {type: s3, path: /db}, processes: "
+	for field, want := range map[string]string{
+		"profileRevision: 1": "", "profileRevision: 2": "", "profileRevision: 3": "invalid-profile-revision",
+		"profileRevision: -1": "invalid-profile-revision", archive + "64}": "", archive + "65}": "invalid-archive",
+	} {
+		assert.Check(t, errorCodesOf(postgresTopology+"  "+field+"\n") == want, field)
+	}
+	etcd := strings.NewReplacer("profile: postgres", "profile: etcd", "sidecars: {etcd: {image: \"example.com/etcd:v3.6.16\"}}",
+		"profileRevision: 2").Replace(postgresTopology)
+	assert.Equal(t, errorCodesOf(etcd), "not-for-profile")
+}

@@ -46,14 +46,16 @@ func Reset(in planner.Input) planner.Input {
 	in.Room, in.RemovalCheck, in.Leadership = planner.Headroom{}, planner.RemovalCheck{}, leadership.Selection{}
 	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied = nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
-	in.Health, in.Participation = participation.Health{}, nil
+	in.Health, in.Participation, in.OutdatedScripts = participation.Health{}, nil, nil
 	return in
 }
 
 // Collect runs the queries, concurrently where they are independent. plan is the plan that needs them, or nil for an apply.
 func (c Collector) Collect(ctx context.Context, in planner.Input, plan *planner.Plan, kinds ...evidence.Kind) planner.Input {
 	// Other queries select their targets from these results.
-	first := lists.Filter(kinds, func(k evidence.Kind) bool { return k == evidence.Members || k == evidence.RetainedVolumes })
+	first := lists.Filter(kinds, func(k evidence.Kind) bool {
+		return k == evidence.Members || k == evidence.RetainedVolumes || k == evidence.Scripts
+	})
 	for _, kind := range first {
 		in = c.collectConcurrently(ctx, in, plan, []evidence.Kind{kind})
 	}

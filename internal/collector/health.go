@@ -55,9 +55,7 @@ func (c Collector) attributeHealth(ctx context.Context, in planner.Input) (healt
 				excused = fewer
 			}
 		}
-		if health.FailsEverywhere = len(excused) == len(ready); health.FailsEverywhere {
-			health.Problem = problems[0]
-		} else {
+		if health.FailsEverywhere, health.Problem = len(excused) == len(ready), problems[0]; !health.FailsEverywhere {
 			health.Unhealthy = lists.Map(excused, func(pod dbclient.Pod) regions.ReplicaID { return pod.ID })
 		}
 	}

@@ -64,7 +64,7 @@ func (c Collector) query(ctx context.Context, in planner.Input, plan *planner.Pl
 		evidence.VolumePermissions: c.volumePermissions, evidence.RetainedVolumes: c.retainedVolumes, evidence.Leadership: c.leadership,
 		evidence.SwitchoverTarget: c.leadership, evidence.Configuration: c.configuration, evidence.GeneratedSecret: c.generatedSecret,
 		evidence.Archive: c.archive, evidence.Survivors: c.survivors, evidence.Health: c.health,
-		evidence.Participation: c.participation,
+		evidence.Participation: c.participation, evidence.Scripts: c.scripts,
 	}[kind]
 	if query == nil {
 		return outcome{err: fmt.Errorf("quorate has no query for %s. Report this bug", kind)}
@@ -141,7 +141,7 @@ func (c Collector) leadership(ctx context.Context, in planner.Input, plan *plann
 			c, candidates = c.withProfileTimeouts(), append(candidates, request.Candidates(in.Topology))
 		}
 	}
-	choice := c.Database.SelectLeader(ctx, in.EffectiveProfile(), StatesToReport(in), candidates)
+	choice := c.Database.SelectSuccessor(ctx, in.EffectiveProfile(), StatesToReport(in), candidates)
 	return outcome{func(in *planner.Input) { in.Leadership = choice }, leadershipError(choice.Status)}
 }
 
@@ -160,7 +160,15 @@ func (c Collector) configuration(ctx context.Context, in planner.Input, _ *plann
 		return outcome{err: errNotInProfile}
 	}
 	reports, err := c.withProfileTimeouts().Database.CompareConfiguration(ctx, in.EffectiveProfile(), StatesToReport(in))
-	return outcome{func(in *planner.Input) { in.Configuration = reports }, err}
+	return outcome{func(in *planner.Input) { in.Configuration = reports.Overruling(in.OutdatedScripts) }, err}
+}
+
+func (c Collector) scripts(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
+	if in.Profile.Scripts == nil {
+		return outcome{err: errNotInProfile}
+	}
+	outdated, err := c.Database.OutdatedScripts(ctx, in, StatesToReport(planner.WithoutRemovedClusters(in)))
+	return outcome{func(in *planner.Input) { in.OutdatedScripts = outdated }, err}
 }
 
 // The seconds for which a plan and a status wait for the repository. A repository that hangs must not hide the rest of a status.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
@@ -30,6 +31,8 @@ type Status struct {
 	// Input has the member list, the reports, the replication rules and the placement. Its Evidence includes evidence.Health.
 	planner.Input
 	HealthProblems []string
+	// Diagnosis has the reports of the replicas that responded to hooks.diagnosis.
+	Diagnosis diagnosis.Reports
 }
 
 // IsHealthUnchecked reports whether the database has a health check that could not be run.
@@ -40,7 +43,20 @@ func (s Status) IsHealthUnchecked() bool {
 
 // ForStatus collects the evidence for a survival check. It does not retry, and does not repeat a query for the replication rules that ran
 // while the clusters were observed.
-func (c Collector) ForStatus(ctx context.Context, in planner.Input, limits StatusLimits) Status {
+func (c Collector) ForStatus(ctx context.Context, in planner.Input, limits StatusLimits) (out Status) {
+	var reports diagnosis.Reports
+	c.runBoth(func() { out = c.collectForSurvivalCheck(ctx, in, limits) }, func() {
+		if hook := in.EffectiveProfile().Hooks.Diagnosis; hook != nil {
+			var err error
+			reports, err = c.Database.Diagnose(ctx, *hook, StatesToReport(in))
+			c.Database.ReportQueryError(ctx, "diagnosis", "", err) // the health check covers a replica that does not respond
+		}
+	})
+	out.Diagnosis = reports
+	return out
+}
+
+func (c Collector) collectForSurvivalCheck(ctx context.Context, in planner.Input, limits StatusLimits) Status {
 	var kinds []evidence.Kind
 	if planner.NeedsMemberList(in) || planner.CanDetectCorruption(in) {
 		kinds = append(kinds, evidence.Members)

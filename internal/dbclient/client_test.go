@@ -65,3 +65,9 @@ func TestClientTimeoutReplacesTheHookTimeout(t *testing.T) {
 		assert.Assert(t, !out.Succeeded(hook))
 	}
 }
+
+func TestLastMessageSkipsHints(t *testing.T) {
+	t.Parallel()
+	assert.Equal(t, LastMessage("notice\npsql: error: connection refused\n\tIs the server running?\n"), "psql: error: connection refused")
+	assert.Equal(t, LastMessage("  indented\n"), "indented")
+}

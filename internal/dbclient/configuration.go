@@ -5,9 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/scripts"
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
@@ -17,16 +22,46 @@ func (c Client) CompareConfiguration(ctx context.Context, p kustomize.Profile, s
 	return queryRunning(ctx, c, states, dbconfig.WithDesired(p.Configuration.Compare, c.Topology), dbconfig.ParseReport)
 }
 
+// Diagnose runs hooks.diagnosis in every running replica, and returns the reports of those that responded.
+func (c Client) Diagnose(ctx context.Context, hook kustomize.Hook, states []regions.ClusterState) (diagnosis.Reports, error) {
+	return queryRunning(ctx, c, states, hook, diagnosis.ParseReport)
+}
+
+// ScriptChecksums returns the output of scripts.checksums.
+func (c Client) ScriptChecksums(ctx context.Context, spec *hooks.Scripts, pod Pod) (string, error) {
+	return c.query(ctx, pod, spec.Checksums)
+}
+
+// OutdatedScripts returns the running replicas that are known to lack the scripts in their cluster's desired objects.
+func (c Client) OutdatedScripts(ctx context.Context, in planner.Input, states []regions.ClusterState) ([]regions.ReplicaID, error) {
+	spec := in.Profile.Scripts
+	found, err := queryRunning(ctx, c, states, spec.Checksums, func(id regions.ReplicaID, stdout string) ([]regions.ReplicaID, error) {
+		if scripts.FilesOf(scripts.Find(in.Topology, spec, in.Desired[id.Cluster])).AreMounted(stdout) {
+			return nil, nil
+		}
+		return []regions.ReplicaID{id}, nil
+	})
+	return slices.Concat(found...), err
+}
+
+// RunningPods returns the cluster's pods whose database container runs, even if it is not ready.
+func (c Client) RunningPods(state regions.ClusterState) (pods []Pod) {
+	for _, pod := range state.Pods {
+		if pod.Container == regions.ContainerRunning && !pod.Terminating || pod.Running() {
+			pods = append(pods, c.PodOf(state, pod.ID))
+		}
+	}
+	return pods
+}
+
 func queryRunning[R any](ctx context.Context, c Client, states []regions.ClusterState, hook kustomize.Hook,
 	parse func(regions.ReplicaID, string) (R, error),
 ) ([]R, error) {
 	var pods []Pod
 	var ready []bool
 	for _, state := range states {
-		for _, pod := range state.Pods {
-			if pod.Container == regions.ContainerRunning && !pod.Terminating || pod.Running() {
-				pods, ready = append(pods, c.PodOf(state, pod.ID)), append(ready, pod.IsUp())
-			}
+		for _, pod := range c.RunningPods(state) {
+			pods, ready = append(pods, pod), append(ready, regions.FindPod(state, pod.ID).IsUp())
 		}
 	}
 	all, errs := make([]R, len(pods)), make([]error, len(pods))

@@ -38,12 +38,44 @@ func (c Client) queryLeader(ctx context.Context, query kustomize.LeaderQuery, po
 func (c Client) readLeaderReport(query kustomize.LeaderQuery, pod Pod, out answers.Output, err error) leadership.Report {
 	report := leadership.Report{ID: pod.ID, Err: err}
 	if err == nil && out.ExitCode != 0 {
-		text := strings.TrimSpace(out.Stderr + out.Stdout)
-		report.Err = fmt.Errorf("exit code %d: %s", out.ExitCode, regions.SafeLine(text[strings.LastIndexByte(text, '\n')+1:]))
+		report.Err = fmt.Errorf("exit code %d: %s", out.ExitCode, LastMessage(out.Stderr+out.Stdout))
 	} else if err == nil {
 		report.Leadership, report.Err = answers.ReadLeadership(query, out.Stdout, pod.Host, c.Port)
 	}
 	return report
+}
+
+// LastMessage returns the last line of a command's output that is not indented. An indented one, such as a hint of psql, continues it.
+func LastMessage(output string) (message string) {
+	for line := range strings.Lines(strings.TrimSpace(output)) {
+		if text := strings.TrimSpace(line); text != "" && strings.HasPrefix(line, text) {
+			message = text
+		}
+	}
+	return regions.SafeLine(message)
+}
+
+// SelectSuccessor is SelectLeader for a switchover that the user requested. Without a leader, it chooses a candidate that may take over.
+func (c Client) SelectSuccessor(ctx context.Context, p kustomize.Profile, states []regions.ClusterState,
+	groups [][]regions.ReplicaID,
+) leadership.Selection {
+	choice, takeOver := c.SelectLeader(ctx, p, states, groups), p.Hooks.Handover.TakeOver
+	if takeOver == nil || slices.ContainsFunc(choice.Replicas, func(r leadership.Replica) bool { return r.IsLeader }) {
+		return choice
+	}
+	for _, pod := range lists.FlatMap(states, c.RunningPods) { // a follower without a leader may not be ready
+		if choice.HasTarget() || !slices.Contains(slices.Concat(groups...), pod.ID) {
+			continue
+		}
+		if out, err := c.RunHook(ctx, pod, takeOver.Check); err == nil && out.Succeeded(takeOver.Check) {
+			choice.Target = pod.ID
+		} else {
+			choice.Rejected = append(choice.Rejected, leadership.Rejection{
+				ID: pod.ID, Reason: "cannot take over: " + LastMessage(cmp.Or(out.Failure, out.Stderr+out.Stdout)),
+			})
+		}
+	}
+	return choice
 }
 
 // SelectLeader queries the ready replicas, and chooses a leader from the groups of candidates (see leadership.Status.Select).

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// FormatVersion is the version of Desired. Minor versions only add keys.
+// FormatVersion is the version of Desired. Minor versions only add keys, and are named only if one of those is set.
 const FormatVersion = "1.0"
 
 // Desired is the value of {configuration}.
@@ -31,6 +31,8 @@ type Desired struct {
 	// MemoryLimitBytes is the smallest memory limit in spec.resources and the clusters' overrides, or 0 if there is none.
 	MemoryLimitBytes int64            `json:"memoryLimitBytes"`
 	Archive          *regions.Archive `json:"archive,omitempty"`
+	// ProfileRevision is spec.profileRevision, if it is set.
+	ProfileRevision int `json:"profileRevision,omitempty"`
 }
 
 // placeholderStart matches a brace that can only be inside a JSON string, where it might be taken for a placeholder.
@@ -50,8 +52,13 @@ func WithJSON(hook hooks.Hook, placeholder string, value any) hooks.Hook {
 // DesiredOf returns a topology's configuration.
 func DesiredOf(t *regions.Topology) Desired {
 	t = regions.WithoutRemovedClusters(t)
-	d := Desired{FormatVersion, t.Spec.Parameters, append([]string{}, t.Spec.ClientAuthentication...), len(t.Replicas()), 0, 0, nil}
-	d.Archive = t.Spec.Archive
+	d := Desired{
+		FormatVersion: FormatVersion, Parameters: t.Spec.Parameters, Replicas: len(t.Replicas()), Archive: t.Spec.Archive,
+		ClientAuthentication: append([]string{}, t.Spec.ClientAuthentication...), ProfileRevision: t.Spec.ProfileRevision,
+	}
+	if d.ProfileRevision != 0 || d.Archive != nil && d.Archive.Processes != 0 {
+		d.FormatVersion = "1.1"
+	}
 	if d.Parameters == nil {
 		d.Parameters = map[string]string{}
 	}
@@ -77,6 +84,8 @@ type Report struct {
 	Loaded bool `json:"loaded"`
 	// Restarts are those that the replica needs in order to run with the desired configuration.
 	Restarts []Restart `json:"restarts"`
+	// PodRestart is optional, and says why the replica's container must start again. quorate only reports that.
+	PodRestart string `json:"podRestart,omitempty"`
 }
 
 // Change is one setting that differs. An empty value means that it is not set.
@@ -131,6 +140,25 @@ func ParseReport(id regions.ReplicaID, stdout string) (Report, error) {
 
 // Reports has one report for each replica that responded, in rollout order.
 type Reports []Report
+
+// Replicas returns the replicas that responded.
+func (rs Reports) Replicas() []regions.ReplicaID {
+	return lists.Map(rs, func(r Report) regions.ReplicaID { return r.Replica })
+}
+
+// Overruling drops the changes and problems that some replicas report, unless no other has responded. Their scripts are outdated, so they
+// compute another configuration.
+func (rs Reports) Overruling(outdated []regions.ReplicaID) Reports {
+	if len(lists.Difference(rs.Replicas(), outdated)) == 0 {
+		return rs
+	}
+	return lists.Map(rs, func(r Report) Report {
+		if slices.Contains(outdated, r.Replica) {
+			r.Changes, r.Problems = nil, nil
+		}
+		return r
+	})
+}
 
 // Changes returns the settings that any replica reports as different, sorted by name.
 func (rs Reports) Changes() []Change {

@@ -46,3 +46,12 @@ func TestIncompleteReportIsAnError(t *testing.T) {
 		assert.Check(t, (err == nil) == isValid, "%s: %v", text, err)
 	}
 }
+
+func TestDesiredWithRevision(t *testing.T) {
+	t.Parallel()
+	topology := &regions.Topology{Spec: regions.Spec{ProfileRevision: 2, Archive: &regions.Archive{Secret: "s3", Processes: 8}}}
+	assert.DeepEqual(t, WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}}, topology).Argv, []string{
+		`{"format_version":"1.1","parameters":{},"clientAuthentication":[],"replicas":0,"storageBytes":0,"memoryLimitBytes":0,` +
+			`"archive":{"repository":null,"secret":"s3","retentionDays":0,"processes":8},"profileRevision":2}`,
+	})
+}

@@ -23,6 +23,7 @@ const (
 	Leadership       Kind = "leadership"
 	SwitchoverTarget Kind = "switchover-target"
 	Configuration    Kind = "configuration"
+	Scripts          Kind = "scripts"
 	Archive          Kind = "archive"
 	Survivors        Kind = "survivor-positions"
 	Health           Kind = "database-health" // a run has its own health checks

@@ -49,6 +49,8 @@ type Definition[C, T, R any] struct {
 	Configuration *Configuration `yaml:"configuration"`
 	// Archive backs up to and restores from the repository of spec.archive.
 	Archive *Archive `yaml:"archive"`
+	// Scripts describes the ConfigMap with the files that the commands run.
+	Scripts *Scripts `yaml:"scripts"`
 	// Identity describes the replica IDs and the peer list that the database needs from spec.identity.
 	Identity     Identity `yaml:"identity"`
 	Certificates C        `yaml:"certificates"`
@@ -112,7 +114,9 @@ func (d Definition[C, T, R]) Validate() []error {
 	if h := d.Hooks.Init; h != nil {
 		errs = append(errs, h.WithPlaceholders(PlaceholderConfiguration, "").validate("hooks.init", d.SeedPort)...)
 	}
-	for fieldPath, h := range map[string]*Hook{"hooks.quorumRead": d.Hooks.Serves, "hooks.noQuorum": d.Hooks.NoQuorum} {
+	for fieldPath, h := range map[string]*Hook{
+		"hooks.quorumRead": d.Hooks.Serves, "hooks.noQuorum": d.Hooks.NoQuorum, "hooks.diagnosis": d.Hooks.Diagnosis,
+	} {
 		if h != nil {
 			errs = append(errs, h.validate(fieldPath, d.SeedPort)...)
 		}
@@ -126,7 +130,7 @@ func (d Definition[C, T, R]) Validate() []error {
 	errs = slices.Concat(errs, d.Layout.validate("layout"), validateSidecars("sidecars", d.Sidecars),
 		validateGeneratedSecrets("generatedSecrets", d.GeneratedSecrets), d.Configuration.validate("configuration", d.SeedPort),
 		d.Hooks.validateParticipationHooks(d.SeedPort), d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
-	errs = append(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort)...)
+	errs = slices.Concat(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort))
 	if g := d.Hooks.Gate; g != nil {
 		errs = append(errs, g.validate("hooks.healthCheck", d.SeedPort)...)
 	}

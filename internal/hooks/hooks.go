@@ -32,6 +32,9 @@ type Hooks struct {
 	// Acknowledgements is for a database whose commits need the leader and one follower, whatever the voters do. It prints the replica's
 	// role and, on the leader, the followers that can acknowledge commits. Like Who, it is not part of the digest.
 	Acknowledgements *Hook `yaml:"acknowledgements" json:"-"`
+	// Diagnosis prints a replica's warnings and volume usage, and whether the database accepts writes, for `quorate status`. It also runs
+	// in replicas that are not ready. Like Who, it is not part of the digest.
+	Diagnosis *Hook `yaml:"diagnosis" json:"-"`
 	// Stores reads disk usage, for a database that re-replicates lost data.
 	Stores *DiskUsageQuery `yaml:"diskUsage"`
 	// Space reads each member's data size, for a database with a storage quota.

@@ -74,14 +74,17 @@ type ImageCheck struct {
 	// Current is optional. It runs in a replica, and its value becomes {target} in Run. In an installation, {target} is empty.
 	Current *Hook `yaml:"current"`
 	// Run runs in a temporary pod with the new image, without volumes or variables. If it fails, its last output is the reason.
+	// It may use {configuration}.
 	Run Hook `yaml:"run"`
+	// Scripts are keys of the ConfigMap that `scripts` describes. Their desired contents become further arguments of Run.
+	Scripts []string `yaml:"scripts"`
 }
 
 func (c *ImageCheck) validate(fieldPath string, port int) []error {
 	if c == nil {
 		return nil
 	}
-	errs := c.Run.validateWithTarget(fieldPath+".run", port)
+	errs := c.Run.WithPlaceholders(PlaceholderConfiguration, "").validateWithTarget(fieldPath+".run", port)
 	if c.Run.HTTP != nil || c.Run.Container != "" {
 		errs = append(errs, errors.New(fieldPath+`.run: supports only "argv" and "timeout"`))
 	}

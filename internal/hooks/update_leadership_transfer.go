@@ -17,6 +17,16 @@ type LeadershipTransfer struct {
 	Move Hook `yaml:"transfer"`
 	// MaxLag is the highest replication lag of a switchover's target, in the query's PositionUnit. Without it, the lag is only shown.
 	MaxLag *int64 `yaml:"maxLag" json:"-"`
+	// TakeOver lets `quorate switchover` work while no replica reports that it is the leader. It is optional.
+	TakeOver *TakeOver `yaml:"takeOver" json:"-"`
+}
+
+// TakeOver makes a follower the leader while the leader's server is down. Both commands run in that follower's pod.
+type TakeOver struct {
+	// Check changes nothing, and fails with the reason unless the replica has every acknowledged write and can serve.
+	Check Hook `yaml:"check"`
+	// Run must check that again.
+	Run Hook `yaml:"run"`
 }
 
 // CanTransfer reports whether the profile has a command that moves leadership.
@@ -117,6 +127,9 @@ func (h *LeadershipTransfer) validate(fieldPath string, port int) []error {
 	errs := h.Ask.validate(fieldPath+".query", port)
 	if h.MaxLag != nil && (*h.MaxLag < 0 || h.Ask.Position == "") {
 		errs = append(errs, errors.New(fieldPath+`.maxLag: requires "query.position", and must not be negative`))
+	}
+	if t := h.TakeOver; t != nil {
+		errs = slices.Concat(errs, t.Check.validate(fieldPath+".takeOver.check", port), t.Run.validate(fieldPath+".takeOver.run", port))
 	}
 	if h.CanTransfer() {
 		errs = append(errs, h.Move.validateWithTarget(fieldPath+".transfer", port)...)

@@ -70,7 +70,7 @@ func ParseAcknowledgements(stdout string) (Role, map[regions.ReplicaID]bool, err
 type Health struct {
 	// Unhealthy are the replicas without which the check passes.
 	Unhealthy []regions.ReplicaID
-	// FailsEverywhere is set instead if the check shows no replica to be healthy. Problem is then its first problem.
+	// FailsEverywhere is set instead if the check shows no replica to be healthy. Problem is its first problem in either case.
 	FailsEverywhere bool
 	Problem         string
 }

@@ -175,9 +175,11 @@ func (v *userProfileValidator) validatePrerequisites() {
 		"hooks.quota.inOwnStatus":        h.Space != nil && h.Space.InOwnStatus,
 		"archive":                        v.Archive != nil, "configuration": v.Configuration != nil,
 		"members.startupState": m.StartupState, "members.initialStateVariable": m.InitialStateVariable,
+		"scripts": v.Scripts != nil, "upgrade.imageCheck.scripts": v.Upgrade.ImageCheck != nil && len(v.Upgrade.ImageCheck.Scripts) > 0,
 	}
 	for _, rule := range [][]string{
 		{"hooks.noQuorum", "hooks.quorumRead"},
+		{"upgrade.imageCheck.scripts", "scripts"},
 		{"archive", "configuration", "hooks.clusterID", "hooks.noQuorum", "members.startupState"},
 		{"hooks.quota.inOwnStatus", "hooks.ownStatus"},
 		{"hooks.ownStatus", "hooks.quorumRead", "hooks.noQuorum", "members.list"},

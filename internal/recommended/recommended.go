@@ -4,6 +4,7 @@ package recommended
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
@@ -31,6 +32,10 @@ func Missing(t *regions.Topology) []Setting {
 	s, profile, dnsServer := t.Spec, t.ProfileFacts(), t.InClusterDNSServer()
 	builtinManifests := profile.BringsManifests && s.Base == ""
 	return lists.Filter([]Setting{
+		{
+			Parent: "spec", Field: "profileRevision", Value: strconv.Itoa(profile.Topology.Revision), effect: rollingRestart,
+			Reason: profile.Topology.RevisionSummary, missing: s.ProfileRevision == 0 && profile.Topology.Revision > 1,
+		},
 		{
 			Parent: "spec", Field: "dataChecks", Value: regions.DataChecksEnabled, effect: rollingRestart,
 			Reason:  "The replicas compare their data to detect corruption.",

@@ -59,6 +59,8 @@ type SurvivalFacts struct {
 	Initialised, WrongCluster, DatabaseIDConflict bool
 	// Corrupt and NoSpace are the database's alarms.
 	Corrupt, NoSpace bool
+	// NotWritable is set if a replica reports that no leader accepts writes.
+	NotWritable bool
 
 	// Unreachable are the unreachable clusters. HasUnplannedOutage is set if one of them is not evacuated.
 	Unreachable        []string
@@ -139,6 +141,7 @@ func (f SurvivalFacts) toleranceRules() []checkRule {
 	}
 	return []checkRule{
 		{f.Quorum.Verdict == quorum.Lost, GoalNotMet, "no-quorum", "the database has no quorum"},
+		{f.NotWritable, GoalNotMet, "not-writable", "the database has no leader that accepts writes"},
 		{f.NoSpace, GoalNotMet, "no-space", "the database has reached its storage quota and rejects writes"},
 		{
 			isPlacementUnknown && !f.HasDownReplicas && !f.HasEvacuation && !f.meetsGoal(f.Optimistic),

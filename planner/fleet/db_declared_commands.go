@@ -46,7 +46,9 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 	switch verb := simulatedVerb(argv); {
 	case verb == "" && !d.canConnect(id, argv):
 		return timeoutResult()
-	case verb == "": // a connectivity check or a certificate reload
+	case verb == "", verb == verbSelfTest: // the first is a connectivity check or a certificate reload
+	case verb == verbChecksums:
+		return d.listChecksums(pod)
 	case slices.Contains([]string{verbInit, verbCompare, verbConfigure, verbRestart}, verb):
 		return d.execConfiguration(pod, verb, parseDesired(argv[len(argv)-1]))
 	case verb == verbArchive:

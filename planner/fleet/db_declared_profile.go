@@ -61,7 +61,7 @@ func withSimulatedCommands(p kustomize.Profile) kustomize.Profile {
 		if p.Configuration = simulatedConfiguration(p.Configuration); p.Configuration != nil && p.Hooks.Init != nil {
 			p.Hooks.Init = simulatedHook(p.Hooks.Init, verbInit, hooks.PlaceholderConfiguration)
 		}
-		p.Archive = simulatedArchive(p.Archive)
+		p.Archive, p.Scripts = simulatedArchive(p.Archive), simulatedScripts(p.Scripts)
 		if check := p.Upgrade.ImageCheck; check != nil {
 			p.Upgrade.ImageCheck = &hooks.ImageCheck{Run: check.Run}
 		}
@@ -210,6 +210,7 @@ func assumedBehaviour(t *regions.Topology, p kustomize.Profile) []string {
 		{p.Upgrade.Version != nil || p.Upgrade.Finalization != nil, "the data has the version of the oldest replica's image"},
 		{p.Configuration != nil, "the parameters are valid, and each needs a restart"},
 		{p.Upgrade.ImageCheck != nil, "the image passes its check"},
+		{p.Scripts != nil, "new scripts pass their self-test"},
 		{t.Spec.Archive != nil, "the repository responds, and a backup takes seconds"},
 		{p.Members.Drain != nil, "draining a member takes about a minute"},
 		{p.Members.CanRemove(), "removing a member takes effect at once"},

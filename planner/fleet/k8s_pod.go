@@ -43,7 +43,8 @@ type fakePod struct {
 	dataVolume        *fakePV           // nil until the container starts
 	backOff           time.Duration     // the current restart delay
 	parameters        map[string]string // those with which the server became ready
-	discardApproved   bool              // the user approved discarding its volume
+	scripts           mountedScripts
+	discardApproved   bool // the user approved discarding its volume
 }
 
 func (p *fakePod) isUp() bool {

@@ -168,7 +168,13 @@ func TestProfileDeclarationsLimitChanges(t *testing.T) {
 			f.mustApply(w, "install")
 			moved := w.withNorthInAnotherCluster()
 			f.assertRefused(f.prepareApply(moved, "refused"), "breaks-promise")
-			f.mustApply(moved.withEdit(func(t *regions.Topology) { t.Spec.Survive.Failure = regions.FailureNone }), "within")
+			c := f.prepareApply(moved.withEdit(func(t *regions.Topology) { t.Spec.Survive.Failure = regions.FailureNone }), "within")
+			position := func(kind planner.Kind) int {
+				return slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool { return s.Kind == kind })
+			}
+			// Otherwise the new replica could acknowledge the commits of a leader in its own region.
+			assert.Assert(f.t, 0 <= position(planner.KindScaleDown) && position(planner.KindScaleDown) < position(planner.KindJoin))
+			f.mustRun(c)
 			f.mustApply(moved, "goal")
 			f.assertMembersConverged(w.withNorthInAnotherCluster(), -1)
 		},

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -203,7 +203,4 @@ func (h leadershipTransfer) leaderCandidates(ctx context.Context, seen clusterSn
 }
 
 // lastLine returns the last line of a command's output. Clients print log lines before the actual error.
-func lastLine(text string) string {
-	text = strings.TrimSpace(text)
-	return regions.SafeLine(text[strings.LastIndexByte(text, '\n')+1:])
-}
+func lastLine(text string) string { return dbclient.LastMessage(text) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -81,6 +82,10 @@ func (c configureStep) performStep(ctx context.Context) error {
 		if unapproved := c.run.plan.UnapprovedConfiguration(reports.Changes()); unapproved != "" {
 			return stalePlanError(unapproved)
 		}
+		if c.step.Payload.Provisional {
+			names := lists.Map(reports.Changes(), func(change dbconfig.Change) string { return change.Name + "=" + change.After })
+			c.emitNote("with the new scripts, the changes are " + regions.SafeLine(strings.Join(names, ", ")))
+		}
 		if err := c.journalIntent(ctx, c.step.Summary, seen); err != nil {
 			return err
 		}
@@ -119,6 +124,11 @@ func (c checkConfiguredStep) verifyStep(ctx context.Context) error {
 	return c.pollReports(ctx, func(reports dbconfig.Reports) error {
 		if restarts := reports.Restarts(); len(restarts) > 0 {
 			return unplannedRestartError(restarts[0])
+		}
+		if pending := c.run.plan.DescribePendingPodRestarts(reports); pending != "" {
+			e := c.run.newStepEvent(EventNote, c.step, "warning: "+pending)
+			e.Code = diagnosis.CodeRestartPending
+			c.run.emitEvent(e)
 		}
 		return nil
 	})

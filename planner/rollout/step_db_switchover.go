@@ -64,8 +64,12 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 		if seen, unread = s.run.observeAll(ctx, s.run.activeClusters()); unread != nil {
 			return false
 		}
-		choice = s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), candidates)
-		return choice.HasLeader()
+		selectLeader := s.databaseClient().client().SelectLeader
+		if s.step.Payload.Asked {
+			selectLeader = s.databaseClient().client().SelectSuccessor
+		}
+		choice = selectLeader(ctx, s.run.Profile, seen.sortedStates(), candidates)
+		return choice.HasLeader() || choice.HasTarget()
 	})
 	switch pause := s.run.describePause(seen); {
 	case err != nil:
@@ -78,13 +82,33 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 	case pause != "":
 		return choice, errors.New(pause)
 	}
-	transfer := leadershipTransfer{stepBase: s.stepBase, target: choice.Leader}
-	err = transfer.runTransferCommand(ctx, seen, choice.Target.String(), choice.Of(choice.Target).Member)
+	err = s.runCommand(ctx, seen, choice)
 	isLeading := func(ctx context.Context) bool { return s.isLeading(ctx, seen, choice.Target) }
 	if err != nil && !isLeading(ctx) { // the command may time out although leadership has moved
-		return choice, fmt.Errorf("cannot transfer leadership from %s to %s: %w", choice.Leader, choice.Target, err)
+		return choice, fmt.Errorf("cannot transfer leadership to %s: %w", choice.Target, err)
 	}
 	return choice, s.retryDuringElection(ctx, choice.Target.String()+" to become the leader and serve requests", isLeading)
+}
+
+// runCommand runs in the leader's pod, or in the target's if there is no leader.
+func (s switchoverStep) runCommand(ctx context.Context, seen clusterSnapshot, choice leadership.Selection) error {
+	to := choice.Target.String()
+	if choice.HasLeader() {
+		transfer := leadershipTransfer{stepBase: s.stepBase, target: choice.Leader}
+		return transfer.runTransferCommand(ctx, seen, to, choice.Of(choice.Target).Member)
+	}
+	if err := s.journalIntent(ctx, "let "+to+" take over", seen); err != nil {
+		return err
+	}
+	hook := s.run.Profile.Hooks.Handover.TakeOver.Run
+	result, err := s.databaseClient().runHook(ctx, choice.Target, hook)
+	if err == nil && !result.Succeeded(hook) {
+		err = fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
+	}
+	if err != nil {
+		return err
+	}
+	return s.journalWrite("leadership of "+to, "")
 }
 
 // isLeading reports whether most replicas follow the target, and a read that needs a quorum succeeds on it.

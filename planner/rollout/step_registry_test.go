@@ -24,9 +24,9 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 		},
 		Members:       kustomize.Members{List: &kustomize.MemberTable{}, Drain: &hooks.Drain{}},
 		Upgrade:       kustomize.Upgrade{Finalization: &kustomize.Finalization{}, ImageCheck: &hooks.ImageCheck{}},
-		Configuration: &hooks.Configuration{}, Archive: &hooks.Archive{},
+		Configuration: &hooks.Configuration{}, Archive: &hooks.Archive{}, Scripts: &hooks.Scripts{},
 	}}}
-	x.Secrets, x.Images = struct{ GeneratedSecrets }{}, struct{ ImageRunner }{}
+	x.Secrets, x.Images, x.ConfigMaps = struct{ GeneratedSecrets }{}, struct{ ImageRunner }{}, struct{ ConfigMapReader }{}
 	for _, kind := range planner.AllTraits() {
 		if kind.Kind == planner.KindHook && kind.Hook == "" {
 			continue // a hook of another quorate version

@@ -3,9 +3,12 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/scripts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -41,9 +44,13 @@ func (c checkImageStep) performStep(ctx context.Context) error {
 		return err
 	}
 	host := c.databaseClient().declaredHost(regions.ReplicaID{Cluster: cluster, Pool: c.step.Payload.Pool})
-	argv, err := check.Run.CommandFor(host, c.run.Profile.SeedPort, current)
+	argv, err := dbconfig.WithDesired(check.Run, c.run.Topology).CommandFor(host, c.run.Profile.SeedPort, current)
 	if err != nil {
 		return err
+	}
+	files := scripts.FilesOf(scripts.Find(c.run.Topology, c.run.Profile.Scripts, c.run.Desired[cluster]))
+	for _, name := range check.Scripts {
+		argv = append(argv, strings.ReplaceAll(files[name], "$", "$$")) // the kubelet expands variables in a container's command
 	}
 	if err := c.journalIntent(ctx, c.step.Summary, clusterSnapshot{}); err != nil {
 		return err

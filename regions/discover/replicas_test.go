@@ -7,6 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
 )
 
 func TestReplicaDistribution(t *testing.T) {
@@ -53,4 +54,17 @@ func TestRequiredLayoutSetsReplicas(t *testing.T) {
 		[]Facts{newClusterFacts("a1", "a"), newClusterFacts("b1", "b")}, nil)
 	assert.DeepEqual(t, lists.Map(p.Clusters, func(c ProposedCluster) int { return c.Replicas }), []int{1, 1})
 	assert.Equal(t, len(p.Problems.Errors()), 1, "%v", p.Problems)
+}
+
+func TestPostgresGetsLatestRevisionAndSizedParameters(t *testing.T) {
+	p := Propose(newTestChoices(func(c *Choices) { c.Profile, c.PreferProfileReplicas, c.Size = "postgres", true, "200Gi" }),
+		[]Facts{newClusterFacts("a1", "a"), newClusterFacts("b1", "b"), newClusterFacts("c1", "c")}, nil)
+	topology, problems := regions.Parse(p.Text, "topology.yaml")
+	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
+	assert.Equal(t, topology.Spec.ProfileRevision, 2)
+	assert.Equal(t, topology.Spec.Resources.Limits["memory"], "8Gi")
+	assert.DeepEqual(t, topology.Spec.Parameters, map[string]string{
+		"shared_buffers": "2048MB", "effective_cache_size": "6144MB", "maintenance_work_mem": "409MB", "max_wal_size": "8192MB",
+		"min_wal_size": "2048MB",
+	})
 }

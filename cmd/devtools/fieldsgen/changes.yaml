@@ -26,11 +26,13 @@ spec.sidecars:
       - {name: us-east1, clusters: [{name: use1, replicas: 1, zones: [us-east1-b], dnsServers: [10.96.0.53], podCIDRs: [10.1.0.0/16]}]}
       - {name: us-west1, clusters: [{name: usw1, replicas: 1, zones: [us-west1-a], dnsServers: [10.96.0.53], podCIDRs: [10.2.0.0/16]}]}
       - {name: europe-west1, clusters: [{name: euw1, replicas: 1, zones: [europe-west1-b], dnsServers: [10.96.0.53], podCIDRs: [10.3.0.0/16]}]}
+spec.profileRevision: {to: 2, with: *postgres, later: restarts}
 spec.parameters: {to: {max_connections: "200"}, with: *postgres, later: restarts, but: if a parameter needs it}
 spec.clientAuthentication: {to: [hostssl all all all cert], with: *postgres, later: free}
 spec.archive: {to: &archive {secret: shop-archive, retentionDays: 14, repository: {type: s3, path: /shop}}, with: *postgres, later: restarts}
 spec.archive.repository: {to: {type: s3, path: /other}, with: &archived {<<: *postgres, spec.archive: *archive}, later: free}
 spec.archive.retentionDays: {to: 30, with: *archived, later: free}
+spec.archive.processes: {to: 8, with: *archived, later: free}
 spec.archive.secret: {to: other-archive, with: *archived, later: restarts}
 spec.namespace: {to: databases, later: never}
 spec.storage.size: {to: 200Gi, later: free, but: but shrinking requires new volumes}

@@ -95,6 +95,8 @@ func layerRules() []layerRule {
 		{"internal/dbconfig", layerPure, []string{"regions", "internal/hooks"}},
 		{"internal/archive", layerPure, []string{"regions", "internal/hooks", "internal/dbconfig"}},
 		{"internal/sharedsecret", layerPure, nil},
+		{"internal/scripts", layerPure, []string{"regions", "internal/hooks"}},
+		{"internal/diagnosis", layerPure, []string{"regions"}},
 		{"internal/ownership", layerPure, []string{"regions", "planner"}},
 		{"internal/safety", layerPure, []string{"regions", "planner", "internal/quorum", "internal/evidence"}},
 		{"planner/access", layerPure, []string{"regions"}},

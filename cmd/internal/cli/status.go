@@ -122,7 +122,8 @@ func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, obser
 	status.HealthUnchecked = collected.IsHealthUnchecked() || len(status.ProfileNotApprovedIn) > 0
 	status.Corruption = planner.FindCorruption(in)
 	status.CompareVolumes(w.Desired)
-	status.DiskUsage = <-usage
+	status.DiskUsage = (<-usage).WithMeasurements(collected.Diagnosis)
+	status.AddDiagnosis(collected.Diagnosis)
 	in.Tombstoned = waitForTombstones()
 	status.AddTombstones(in)
 	status.HasRunExited = func(run string) bool { return a.session.HasLocalRunExited(w.Topology.Metadata.Name, run) }

@@ -53,6 +53,7 @@ type Facts struct {
 	Fenced            *ProblemWithHint // clusters that a recovery has stopped for good
 	Corrupt           *ProblemWithHint // the database has raised a corruption alarm
 	NoSpace           *ProblemWithHint // the database rejects writes because it is out of space
+	NotWritable       *ProblemWithHint // a replica reports that no leader accepts writes
 	HighUsage         *ProblemWithHint // a disk or the database's quota is nearly full
 	Volumes           *VolumeMismatch
 
@@ -61,6 +62,7 @@ type Facts struct {
 	CertificateWarning string // certificates that expire soon
 	UnfinalizedUpgrade string // an upgrade that can still be rolled back
 	OtherProblem       string // the first of any other problems
+	Warning            string // the first warning that a replica reports
 	SkippedChecks      string
 	RestoreCommands    string // commands that restore the evacuated regions
 }
@@ -81,6 +83,8 @@ type DownReplica struct {
 	PodReady bool
 	// DiagnosticCommand is a command that the user can run to find the cause.
 	DiagnosticCommand string
+	// Next is the replica's own advice, if it reports a cause.
+	Next string
 }
 
 // ReplicaShortfall is a cluster with fewer replicas than the topology specifies.

@@ -46,6 +46,9 @@ func describeNoQuorum(f Facts) (summary, next string) {
 		return "the database is not running: its StatefulSets and pods were deleted in all clusters, for example by `quorate destroy`",
 			"run `quorate plan` to see how to start it again, or `quorate destroy --delete-data NAME` to delete its data too"
 	}
+	if f.isNotWritable() { // its voters respond, so a recovery is not the next step
+		return describeNotWritable(f)
+	}
 	summary, next = "the database has no quorum: "+f.formatDegradationCauses(), f.recoveryHint()
 	if len(f.Unreachable) > 0 {
 		summary += "; " + f.formatUnreachableClusters()
@@ -58,6 +61,19 @@ func describeNoQuorum(f Facts) (summary, next string) {
 			recoverCommand(lost) + "`, which may lose the latest writes. See " + quorum.Guide
 	}
 	return summary, next + ". If a quorum of replicas cannot be recovered, see " + quorum.Guide
+}
+
+func (f Facts) isNotWritable() bool { return f.NotWritable != nil && !f.hasActiveRun(Installing) }
+
+func describeNotWritable(f Facts) (summary, next string) {
+	summary = "the database accepts no writes: " + f.NotWritable.Summary
+	if len(f.Down) > 0 {
+		summary += "; " + f.formatDownReplicas()
+	}
+	if len(f.Unreachable) > 0 {
+		summary += "; " + f.formatUnreachableClusters()
+	}
+	return summary, f.NotWritable.Next
 }
 
 func recoverCommand(lost []string) string { return "quorate recover --lost " + strings.Join(lost, ",") }

@@ -27,6 +27,7 @@ const (
 	NoQuorum            Code = "no-quorum"
 	PendingDataLoss     Code = "data-goes"
 	NoSpace             Code = "no-space"
+	NotWritable         Code = "not-writable"
 	SurvivalGoalNotMet  Code = "exposed"
 	ClustersUnreachable Code = "silent"
 	CertificateProblem  Code = "certificates"
@@ -81,6 +82,7 @@ func statesByPriority() []stateRule {
 		{Corrupt, SeverityCritical, func(f Facts) bool { return f.Corrupt != nil }, describeCorruption}, // no pod is ready despite quorum
 		{NoQuorum, SeverityCritical, func(f Facts) bool { return f.hasVerdict(quorum.Lost) }, describeNoQuorum},
 		{PendingDataLoss, SeverityCritical, func(f Facts) bool { return f.PendingDataLoss != "" }, describePendingDataLoss},
+		{NotWritable, SeverityCritical, Facts.isNotWritable, describeNotWritable},
 		{QuorumUnknown, SeverityCritical, Facts.isQuorumUnknown, describeUnknownQuorum},
 		{ClusterFenced, SeverityCritical, func(f Facts) bool { return f.Fenced != nil }, func(f Facts) (string, string) {
 			return f.Fenced.Summary, f.Fenced.Next
@@ -108,7 +110,7 @@ func statesByPriority() []stateRule {
 		{MemberListInvalid, SeverityCritical, func(f Facts) bool { return f.MemberList != nil }, describeMemberListProblem},
 		{ReplicasDown, SeverityWarning, func(f Facts) bool { return len(f.Down) > 0 }, describeReplicasDown},
 		{RegionEvacuated, SeverityWarning, func(f Facts) bool { return len(f.Evacuated) > 0 }, describeEvacuatedRegion},
-		{NeedsAttention, SeverityWarning, func(f Facts) bool { return f.OtherProblem != "" }, describeOtherProblem},
+		{NeedsAttention, SeverityWarning, func(f Facts) bool { return f.OtherProblem+f.Warning != "" }, describeOtherProblem},
 		{
 			VolumesOutOfSync, SeverityWarning, func(f Facts) bool { return f.Volumes != nil && !f.Volumes.LowPriority },
 			describeVolumeMismatch,

@@ -32,6 +32,6 @@ func StatusLabel(code Code, severity Severity) string {
 		SplitBrain:         "SplitBrain", QuorumUnknown: "Unknown", QuorumRepaired: labelDegraded, DatabaseIDChanged: labelCritical,
 		RestoreUnfinished: "Incomplete", ClusterFenced: "Fenced", Code(RestoringData): "Restoring",
 		TombstoneReachable: labelWarning, TombstoneListed: labelOutOfSync,
-		Code(Applying): "Applying",
+		Code(Applying): "Applying", NotWritable: "Unavailable",
 	}[code]
 }

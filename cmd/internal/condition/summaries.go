@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,7 +86,7 @@ func describeEvacuatedRegion(f Facts) (summary, next string) {
 }
 
 func describeOtherProblem(f Facts) (summary, next string) {
-	return fmt.Sprintf("%s, but %s", f.formatReadyCount(), f.OtherProblem), ""
+	return fmt.Sprintf("%s, but %s", f.formatReadyCount(), cmp.Or(f.OtherProblem, f.Warning)), ""
 }
 
 func describePaused(f Facts) (summary, next string) {
@@ -233,7 +234,16 @@ func (f Facts) recoveryHint() string {
 		return "run `quorate rollback` to revert the failed run. To continue instead, fix the cause and " + f.IncompleteRun.resumeHint()
 	case f.IncompleteRun != nil:
 		return "fix the cause, then " + f.IncompleteRun.resumeHint()
-	case len(f.Down) == 1 && f.Down[0].RunningNotReady:
+	}
+	return f.downReplicaHint()
+}
+
+func (f Facts) downReplicaHint() string {
+	if at := slices.IndexFunc(f.Down, func(d DownReplica) bool { return d.Next != "" }); at >= 0 &&
+		!slices.ContainsFunc(f.Down, func(d DownReplica) bool { return !d.RunningNotReady && !d.PodReady }) { // a stopped one comes first
+		return f.Down[at].Next
+	}
+	if len(f.Down) == 1 && f.Down[0].RunningNotReady {
 		return "if the replica is stuck, run `quorate restart " + f.Down[0].Replica + "`"
 	}
 	if command := f.diagnosticCommand(); command != "" {

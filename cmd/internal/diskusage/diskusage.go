@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -104,6 +106,31 @@ func BuildReport(t *regions.Topology, hooks kustomize.Hooks, observations []Clus
 	if r.Remediation != nil && len(r.Remediation.Defragment) > 0 {
 		r.Remediation.LivenessSeconds = planner.LivenessWindowSeconds(t, profile, states)
 	}
+	return r
+}
+
+// WithMeasurements adds the usage that replicas have measured in their pods, where the report has none. r may be nil.
+func (r *Report) WithMeasurements(reports diagnosis.Reports) *Report {
+	if r == nil {
+		return nil
+	}
+	for _, d := range reports {
+		v := d.Volume
+		if v == nil || v.CapacityBytes <= 0 || v.UsedBytes < 0 ||
+			slices.ContainsFunc(r.Disks, func(u ReplicaUsage) bool { return u.ID == d.Replica }) {
+			continue
+		}
+		r.Disks = append(r.Disks, ReplicaUsage{
+			ID: d.Replica, Used: v.UsedBytes, Capacity: v.CapacityBytes, Percent: cappedPercent(v.UsedBytes, v.CapacityBytes),
+		})
+		for i, u := range r.Unknown {
+			if u.Kind == KindDisk {
+				r.Unknown[i].Replicas = lists.Difference(u.Replicas, []regions.ReplicaID{d.Replica})
+			}
+		}
+	}
+	r.Unknown = slices.DeleteFunc(r.Unknown, func(u MissingUsage) bool { return len(u.Replicas) == 0 })
+	slices.SortStableFunc(r.Disks, compareFullestFirst)
 	return r
 }
 

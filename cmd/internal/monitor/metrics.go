@@ -116,6 +116,7 @@ func deploymentMetrics(s Snapshot, check safety.SurvivalCheck) []*dto.MetricFami
 		m.addExpiryTimes(s.Topology, state)
 	}
 	m.addLeadership(s.Topology, s.Status.Leadership)
+	m.addDiagnosis(s.Status)
 	m.addLastBackup(s)
 	m.addArchive(s.Status)
 	m.addLastDrill(s)
@@ -197,6 +198,17 @@ func (m *metricSet) addLeadership(t *regions.Topology, l *view.LeadershipStatus)
 			m.add("quorate_replication_lag", "The leader's position in the replicated log, minus the replica's.", float64(*r.Lag),
 				labels(r.ID, "unit", l.LagUnit)...)
 		}
+	}
+}
+
+func (m *metricSet) addDiagnosis(s *view.Status) {
+	if s.Writable != nil {
+		m.add("quorate_database_writable", "1 if the database has a leader that accepts writes. Absent while no replica knows.",
+			oneIf(*s.Writable))
+	}
+	for _, w := range s.Warnings {
+		m.add("quorate_replica_warning", "1 for each warning that a replica reports.", 1, "cluster", w.Replica.Cluster,
+			"replica", w.Replica.Pod(), "code", w.Code)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
@@ -101,6 +102,7 @@ spec:
 		Quotas:  []diskusage.ReplicaUsage{{ID: first, Used: 10, Capacity: 20}},
 		Unknown: []diskusage.MissingUsage{{Kind: diskusage.KindDisk, Replicas: []regions.ReplicaID{{Cluster: "b", Pool: "db"}}}},
 	}
+	status.AddDiagnosis(diagnosis.Reports{{Writable: new(true), Findings: []diagnosis.Finding{{Replica: first, Code: "recent-crash"}}}})
 	status.SingleCopy, status.Archive = archive.CommitsBlocked, &view.ArchiveStatus{
 		Known: true, Failing: true, WaitingBytes: 32, FreeBytes: 30, Gap: true,
 		Ranges: []archive.Range{{From: time.Unix(100, 0), To: time.Unix(200, 0)}},

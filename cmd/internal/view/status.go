@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
@@ -56,6 +57,11 @@ type Status struct {
 	HealthProblems []string `json:"unwell,omitempty"`
 	// UnreadySidecars names the container whose log explains why a running replica is not ready, unless it is the database's.
 	UnreadySidecars map[regions.ReplicaID]string `json:"-"`
+	// Writable is omitted unless a replica reports whether the database accepts writes. NotWritableCause says why it does not.
+	Writable         *bool              `json:"writable,omitempty"`
+	NotWritableCause *diagnosis.Finding `json:"not_writable_cause,omitempty"`
+	// Warnings are the replicas' findings. They never affect Check.
+	Warnings []diagnosis.Finding `json:"warnings,omitempty"`
 	// Corruption is omitted unless the database has an active corruption alarm.
 	Corruption *planner.Corruption `json:"corruption,omitempty"`
 	// MembershipChanges are in progress. Replacements are the replicas that can only return as new members.

@@ -103,6 +103,17 @@ func allStatusCases() map[string]statusCase {
 			s.topology.Spec.Survive.Failure = regions.FailureZone
 			s.markNotReady("usw1", 2)
 		}},
+		"not-writable": {condition.NotWritable, (*statusFixture).reportFullPrimary},
+		"replica-cut-off": {condition.SurvivalGoalNotMet, func(s *statusFixture) {
+			s.markNotReady("usw1", 2)
+			s.reportFindings(findingIn("usw1", "cut-off", "its etcd member cannot reach the others", "check the network"))
+		}},
+		"replica-warnings": {condition.NeedsAttention, func(s *statusFixture) {
+			for _, cluster := range []string{"use1", "usw1"} {
+				s.reportFindings(findingIn(cluster, "restart-pending", "it lacks a fix", "run `quorate restart`"))
+			}
+			s.reportFindings(findingIn("euw1", "recent-crash", "its server has crashed", "see `quorate logs euw1/bank-2`"))
+		}},
 		"evacuated": {condition.RegionEvacuated, func(s *statusFixture) { s.evacuateFirstRegion(0) }},
 		"attention": {
 			condition.NeedsAttention,

@@ -14,7 +14,7 @@ func (s *Status) CheckSurvival() safety.SurvivalCheck {
 	return safety.CheckSurvival(safety.SurvivalFacts{
 		Topology: s.topology, Tolerance: s.tolerance, Replication: s.Replication,
 		Initialised: f.Initialised, WrongCluster: f.ClusterMismatch != "", DatabaseIDConflict: s.databaseIDConflict != nil,
-		Corrupt: f.Corrupt != nil, NoSpace: f.NoSpace != nil,
+		Corrupt: f.Corrupt != nil, NoSpace: f.NoSpace != nil, NotWritable: f.NotWritable != nil,
 		Unreachable: s.unreachableClusterNames(), HasUnplannedOutage: len(f.Unreachable) > 0,
 		HasDownReplicas: len(f.Down)+len(f.Missing) > 0, HasEvacuation: len(f.Evacuated) > 0,
 		Run: runKindOf(f.ActiveRun), WaitingFor: s.runActivity(f).WaitingFor,

@@ -125,6 +125,9 @@ func (p statusPage) deploymentDetails() []string {
 			out = append(out, p.paintUnlessInSummary(ansiYellow, problem))
 		}
 	}
+	for _, warning := range p.describeWarnings() {
+		out = append(out, p.paintUnlessInSummary(ansiYellow, p.addFileFlag(warning)))
+	}
 	if p.Upgrade != nil && p.State != condition.UpgradeUnfinalized {
 		out = append(out, p.Upgrade.describeRollbackWindow())
 	}

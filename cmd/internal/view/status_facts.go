@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -72,7 +73,7 @@ func (s *Status) collectFacts() condition.Facts {
 		f.ActiveRun = &condition.RunProgress{Operation: condition.RestoringData, StartedBy: f.ActiveRun.StartedBy} // no other run can start
 	}
 	f.Quorum, f.UnfinishedRestore, f.Fenced = quorumSection{s}.collectFacts(), s.Restore.describeUnfinished(), s.describeFencedClusters()
-	f.OtherProblem = s.firstOtherProblem(f)
+	f.OtherProblem, f.NotWritable, f.Warning = s.firstOtherProblem(f), s.describeNotWritable(), cmp.Or(s.describeWarnings()...)
 	return f
 }
 
@@ -125,6 +126,9 @@ func (s *Status) addReplicaFacts(f *condition.Facts, m ReplicaStatus) {
 		down.Since, down.RunningNotReady = pod.DownSince, pod.Running() && !pod.Ready
 	}
 	down.DiagnosticCommand = s.kubectlDebugCommand(m.ID, down.RunningNotReady || down.PodReady)
+	if warning := s.firstWarningOf(m.ID); warning != nil {
+		down.Reason, down.Next = warning.Message, warning.Next
+	}
 	f.Down = append(f.Down, down)
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -32,6 +33,7 @@ type statusFixture struct {
 	diskUsage         *diskusage.Report
 	corrupt           *planner.Corruption
 	reports           []regions.ReplicaReport
+	diagnosis         diagnosis.Reports
 	omitsTombstoned   bool // the topology file does not list the tombstoned clusters
 }
 
@@ -158,6 +160,7 @@ func (s *statusFixture) buildStatus() *Status {
 	out.CanRebuild = s.topology.UsesMemberList()
 	out.AddEvidence(in.Reports, nil)
 	out.AddTombstones(in)
+	out.AddDiagnosis(s.diagnosis)
 	out.CompareVolumes(s.desired)
 	if !s.skipDNSCheck {
 		out.CheckDNSRecords(func(string) ([]string, error) { return []string{"10.0.0.1"}, nil })

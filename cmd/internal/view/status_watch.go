@@ -43,7 +43,7 @@ func (w *StatusWatcher) ShowStatus(s *Status) error {
 	normalised := *s
 	normalised.omitTimeDependent, normalised.DiskUsage = true, s.DiskUsage.PeakPercentagesOnly()
 	normalised.LastBackup, normalised.Leadership = s.LastBackup.withoutAge(), s.Leadership.withoutLag()
-	normalised.Archive = s.Archive.withoutSizes()
+	normalised.Archive, normalised.Warnings = s.Archive.withoutSizes(), withoutMessages(s.Warnings)
 	text, err := w.renderForComparison(&normalised)
 	if err != nil || text == w.last {
 		return err

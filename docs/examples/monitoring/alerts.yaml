@@ -15,6 +15,17 @@ groups:
           summary: Database {{ $labels.quorate_deployment }} has no quorum.
           runbook_url: https://git.example.com/quorate/docs/runbooks/quorum-lost.md#quorum-is-lost
 
+      # A recovered database without a standby has its own alert.
+      - alert: QuorateNotWritable
+        expr: |
+          max by (quorate_deployment) (quorate_database_writable) == 0
+            unless on (quorate_deployment) (quorate_quorum_state{state="lost"} == 1 or quorate_single_copy == 1)
+        for: 1m
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: Database {{ $labels.quorate_deployment }} accepts no writes.
+          runbook_url: https://git.example.com/quorate/docs/guides/postgres.md#troubleshooting
+
       - alert: QuorateSplitBrain
         expr: max by (quorate_deployment) (quorate_state_info{state="split-brain"}) == 1
         for: 1m
@@ -89,7 +100,7 @@ groups:
       - alert: QuorateCriticalState
         expr: |
           max by (quorate_deployment, state) (
-            quorate_state_info{level="critical", state!~"split-brain|no-quorum|exposed|silent|unknown|quorum-unknown"}
+            quorate_state_info{level="critical", state!~"split-brain|no-quorum|not-writable|exposed|silent|unknown|quorum-unknown"}
           ) == 1
         for: 5m
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
@@ -107,6 +118,15 @@ groups:
           summary: >-
             A volume of {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} is {{ $value | humanizePercentage }} full.
           runbook_url: https://git.example.com/quorate/docs/guides/storage.md#expand-pvcs
+
+      # Exhausted connections, a crash, transaction ID age and others. Failing archiving has its own alert.
+      - alert: QuorateReplicaWarning
+        expr: max by (quorate_deployment, quorate_cluster, quorate_replica, code) (quorate_replica_warning{code!="archiving-fails"}) == 1
+        for: 5m
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: Replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} reports {{ $labels.code }}.
+          runbook_url: https://git.example.com/quorate/docs/guides/postgres.md#troubleshooting
 
       - alert: QuorateQuotaFilling
         expr: max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_quota_used_bytes / quorate_quota_limit_bytes) >= 0.8

@@ -320,6 +320,27 @@ tests:
           - {value: 1, labels: '{alertname="QuorateArchiveGap", deployment="other"}'}
           - {value: 1, labels: '{alertname="QuorateNoStandby", deployment="other"}'}
 
+  - name: a primary crashes, and then accepts no writes; another database fails over
+    interval: 1m
+    input_series:
+      - series: quorate_database_writable{quorate_deployment="bank"}
+        values: 1x10 0x10
+      - series: quorate_database_writable{quorate_deployment="other"}
+        values: 1x13 0 1x6
+      - series: quorate_replica_warning{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0", code="recent-crash"}
+        values: 1x20
+      - series: quorate_replica_warning{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0", code="archiving-fails"}
+        values: 1x20
+      - series: quorate_monitor_data_current{quorate_deployment="bank"}
+        values: 1x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+        exp_samples:
+          - {value: 1, labels: '{alertname="QuorateNotWritable", deployment="bank"}'}
+          - value: 1
+            labels: '{alertname="QuorateReplicaWarning", deployment="bank", quorate_cluster="use1", quorate_replica="bank-0", code="recent-crash"}'
+
   - name: one monitor is stale, and after 20 minutes the other one stops
     interval: 1m
     input_series:

@@ -4,6 +4,7 @@ kind: Topology
 metadata: {name: shop}
 spec:
   profile: postgres
+  profileRevision: 2
   image: quorate.test/postgres-patroni:17
   sidecars:
     etcd: {image: quorate.test/etcd:v3.6.16}

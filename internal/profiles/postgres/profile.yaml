@@ -3,6 +3,7 @@
 apiVersion: quorate.dev/v1alpha1
 kind: Profile
 name: postgres
+compatibleDigests: ["sha256:dbc2bde3848d0f1a60d14acc01fdc86ef1bf66b3376b68451d0180a4534cf3ee"] # 7c8976ed
 
 # A commit needs the primary and one standby, and a failover needs two etcd members: two of three pods in either case.
 model: quorum-group
@@ -17,6 +18,16 @@ topology:
   image: registry.example.com/postgres-patroni:17
   replicas: 3
   nonRoot: true
+  revision: 2
+  revisionSummary: >-
+    Standbys stay ready without a primary, the server drops dead clients, and archiving, backups and restores are parallel.
+  parameters:
+    - {name: shared_buffers, memoryPercent: 25, unit: MB}
+    - {name: effective_cache_size, memoryPercent: 75, unit: MB}
+    - {name: maintenance_work_mem, memoryPercent: 5, minMiB: 16, maxMiB: 1024, unit: MB}
+    # Crash recovery replays up to max_wal_size.
+    - {name: max_wal_size, storagePercent: 10, minMiB: 96, maxMiB: 8192, unit: MB}
+    - {name: min_wal_size, storagePercent: 2, minMiB: 48, maxMiB: 2048, unit: MB}
 
 layout:
   regions: 3
@@ -72,6 +83,15 @@ client:
   shell: true
   statement: --command=
   connectionString: postgresql://{endpoints}/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5
+
+scripts:
+  configMapSuffix: -scripts
+  checksums:
+    argv: [sh, -c, "cd /scripts/..data && sha256sum -- *"]
+    timeout: 15s
+  selfTest:
+    argv: [python3, /scripts/admin.py, self-test]
+    timeout: 1m
 
 configuration:
   compare:
@@ -152,15 +172,19 @@ upgrade:
         - |
           fail() { echo "$1" >&2; exit 1; }
           patroni=$(patroni --version 2> /dev/null) || fail "it has no Patroni. Build the image from docs/examples/postgres/Dockerfile"
-          python3 -c 'import psycopg2, patroni.dcs.etcd as e; e.DnsCachingResolver' 2> /dev/null ||
+          python3 -c 'import psycopg2, patroni.dcs.etcd' 2> /dev/null ||
             fail "its python3 cannot load Patroni 4 with python3-etcd and python3-psycopg2"
           printf '4.0.7\n%s\n' "${patroni#* }" | sort -CV || fail "it has $patroni, but failsafe mode with etcd needs 4.0.7 or newer"
           major=$(/usr/lib/postgresql/*/bin/postgres --version | sed 's/[^0-9]*\([0-9]*\).*/\1/')
           [ "${major:-0}" -ge 17 ] || fail "it needs exactly one PostgreSQL server in /usr/lib/postgresql, of version 17 or newer"
           [ "${1:-$major}" = "$major" ] || fail "it has PostgreSQL $major, but the data is from PostgreSQL $1, and major upgrades are not supported"
+          case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
+          cd /dev/shm && printf %s "$3" > fitness.py && printf %s "$4" > patches.py && python3 -Bc 'import patches; patches.check()'
         - check
         - "{target}"
+        - "{configuration}"
       timeout: 1m
+    scripts: [fitness.py, patches.py]
 
 # These are the commands of the etcd profile, which explains them.
 members:
@@ -294,6 +318,23 @@ hooks:
     transfer:
       argv: [python3, /scripts/admin.py, switchover, "{target}"]
       timeout: 2m
+    takeOver:
+      check:
+        argv:
+          - sh
+          - -c
+          - |
+            [ -e /scripts/leadership.py ] || { echo 'its scripts are too old. Run `quorate apply`, then `quorate restart`' >&2; exit 1; }
+            exec python3 /scripts/admin.py check-take-over
+        timeout: 20s
+      run:
+        argv: [python3, /scripts/admin.py, take-over]
+        timeout: 2m
+
+  # Earlier scripts have no such command.
+  diagnosis:
+    argv: [sh, -c, "[ ! -e /scripts/diagnosis.py ] || exec python3 /scripts/admin.py diagnose"]
+    timeout: 15s
 
   quorumRead:
     argv: [python3, /scripts/admin.py, quorum-read]

@@ -31,6 +31,7 @@ type workspace struct {
 	stateDir     string // quorate's XDG_STATE_HOME
 	topologyFile string // a file name in dir; empty: topology.yaml
 	clientHost   string // the sandbox host on which quorate runs; empty: this machine
+	program      string // the path of quorate; empty: the one under test
 }
 
 func newWorkspace(t *testing.T) workspace {
@@ -77,6 +78,7 @@ type topologySettings struct {
 	Clusters        []clusterSettings
 	// Template replaces topologyTemplate. The other fields are for postgresTemplate.
 	Template, Tag, Parameters, Authentication, MemoryLimit, Archive string
+	Revision                                                        int
 }
 
 // clusterSettings describes one cluster. The IPv6 fields are empty for an IPv4-only deployment.
@@ -242,7 +244,7 @@ func (d *workspace) quorateArgs(args ...string) []string {
 }
 
 func (d *workspace) quorateCommand(args ...string) *exec.Cmd {
-	argv := append([]string{binaryPaths.quorate}, d.quorateArgs(args...)...)
+	argv := append([]string{cmp.Or(d.program, binaryPaths.quorate)}, d.quorateArgs(args...)...)
 	if d.clientHost != "" {
 		argv = d.sandbox.sandboxCommand(append([]string{"run", "--at", d.clientHost, "--"}, argv...)...).Args
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -117,6 +118,7 @@ func TestPostgresRandomFaultsSecondHalf(t *testing.T) { runRandomRounds(t, 11) }
 func runRandomRounds(t *testing.T, firstSeed uint64) {
 	d := newPostgresDeployment(t, fmt.Sprint("random", firstSeed))
 	d.install()
+	d.addLatency()
 	c := d.startClient("application")
 	for seed := firstSeed; seed < firstSeed+10; seed++ {
 		random := rand.New(rand.NewPCG(seed, seed))
@@ -148,6 +150,49 @@ func runRandomRounds(t *testing.T, firstSeed uint64) {
 	expectNoLostCommit(c)
 }
 
+// addLatency gives the regions round trips of 20, 80 and 100 ms, and links of 100 Mbit/s.
+func (d *postgresDeployment) addLatency() {
+	d.sandbox.setLink(d.t, "eu1", "us1", 20*time.Millisecond, "100mbit")
+	d.sandbox.setLink(d.t, "eu1", "ap1", 80*time.Millisecond, "100mbit")
+	d.sandbox.setLink(d.t, "us1", "ap1", 100*time.Millisecond, "100mbit")
+}
+
+// Each round has one fault, which lasts until commits have resumed. No run of quorate helps.
+func TestPostgresRandomFaultsUnderLoad(t *testing.T) {
+	d := newPostgresDeployment(t, "loaded")
+	d.useRevision2()
+	d.writeTopology(func(s *topologySettings) { s.Storage = "4Gi" })
+	d.install()
+	d.addLatency()
+	c := d.startClient("application")
+	for seed := range uint64(10) {
+		random, primary := rand.New(rand.NewPCG(seed, seed)), d.primaryCluster()
+		fault, load := []string{"full", "region", "partition", "server", "pod"}[seed%5], []string{"bulk", "clone"}[seed%2]
+		victim := []string{primary, primary, d.clusters()[random.IntN(3)]}[random.IntN(3)]
+		c.beginPhase(fmt.Sprintf("%d: %s, %s %s", seed, load, fault, victim))
+		t.Logf("seed %d: %s in %s during a %s; the primary is in %s", seed, fault, victim, load, primary)
+		d.startLoad(load, primary)
+		time.Sleep(time.Duration(1000+random.IntN(4000)) * time.Millisecond)
+		end := d.beginFault(fault, victim)
+		c.waitForWrites(20)
+		end()
+		d.waitUntilHealthy()
+	}
+	expectNoLostCommit(c)
+}
+
+// startLoad starts an insert of 150 MB, or has the asynchronous standby copy the primary again.
+func (d *postgresDeployment) startLoad(load, primary string) {
+	d.t.Helper()
+	command := `psql -U postgres -c "drop table if exists bulk" -c "create table bulk as select repeat('x', 1000)
+		from generate_series(1, 150000)"`
+	if load == "clone" {
+		command = "patronictl reinit --force postgres " + d.query(primary, "select application_name from pg_stat_replication "+
+			"where sync_state = 'async'")
+	}
+	d.mustRunInPod(primary, command+" > /dev/null 2>&1 &")
+}
+
 func (d *postgresDeployment) randomCommand(random *rand.Rand, seed uint64) []string {
 	standby := lists.Difference(d.clusters(), []string{d.primaryCluster()})[random.IntN(2)]
 	commands := [][]string{
@@ -162,18 +207,30 @@ func (d *postgresDeployment) randomCommand(random *rand.Rand, seed uint64) []str
 
 // injectFault returns once the fault has ended.
 func (d *postgresDeployment) injectFault(fault, cluster string, duration time.Duration) {
+	defer d.beginFault(fault, cluster)()
+	if fault == "partition" || fault == "region" {
+		time.Sleep(duration)
+	}
+}
+
+func (d *postgresDeployment) beginFault(fault, cluster string) (end func()) {
 	switch fault {
 	case "partition":
 		d.isolate(cluster)
-		time.Sleep(duration)
-		d.sandbox.mustRunSandboxCLI(d.t, "heal")
+		return func() { d.sandbox.mustRunSandboxCLI(d.t, "heal") }
 	case "region":
 		d.stopClusters(cluster)
-		time.Sleep(duration)
-		d.startClusters(cluster)
+		return func() { d.startClusters(cluster) }
+	case "full":
+		d.fillVolume(cluster)
+		eventually(d.t, "the replica is not the primary", func() string {
+			return strings.Trim(d.query(cluster, "select pg_is_in_recovery()"), "t")
+		})
+		return func() { d.mustRunInPod(cluster, "rm /data/filler") }
 	case "server":
 		d.inPod(cluster, killServer) // the run may have stopped it
 	case "pod":
 		d.sandbox.kubectl(d.t, cluster, "-n", d.settings.Name, "delete", "pod", d.firstPodName(), "--grace-period=1", "--wait=false")
 	}
+	return func() {}
 }

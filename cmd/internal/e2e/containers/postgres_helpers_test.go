@@ -30,6 +30,9 @@ spec:
   resources: {requests: {cpu: {{.CPU}}, memory: 256Mi}, limits: {memory: {{or .MemoryLimit "1Gi" -}} }}
   parameters: { {{- .Parameters -}} }
   clientAuthentication: [{{.Authentication}}]
+{{- with .Revision}}
+  profileRevision: {{.}}
+{{- end}}
 {{- with .Archive}}
   archive: {{.}}
 {{- end}}
@@ -78,7 +81,7 @@ func asPostgres(from *etcdDeployment) *postgresDeployment {
 	return d
 }
 
-// postgresRoot returns the root file system with a version from conda-forge, or with Debian's if version is empty.
+// postgresRoot returns the root file system with a version from conda-forge, with Debian's if version is empty, or with the newest.
 func postgresRoot(t *testing.T, version string) string {
 	t.Helper()
 	rootfs, err := subprocess.Output(exec.CommandContext(t.Context(), "../../../../.ci/postgres-image", version))

@@ -12,6 +12,7 @@ import (
 // Real PostgreSQL runs under restricted Pod Security and least-privilege roles, while an independent client commits continuously.
 func TestPostgresLifecycle(t *testing.T) {
 	admin := newPostgresDeployment(t, "shop")
+	admin.writeTopology(func(s *topologySettings) { s.Revision = 2 })
 	admin.restrictNamespaces("apply", "volumes", "sql")
 	d := &postgresDeployment{etcdDeployment: admin.withRoles("apply", "volumes"), rootfs: admin.rootfs}
 	d.applyAndReadConnectionString()
@@ -40,8 +41,10 @@ func TestPostgresLifecycle(t *testing.T) {
 	expectNoLostCommit(c)
 }
 
-// The script runs in the image's root file system, without a network.
-func TestPostgresRestoreHistories(t *testing.T) {
+func TestPostgresRestoreHistories(t *testing.T) { runArchiveHistories(t, "") }
+
+// runArchiveHistories runs the script in the image's root file system, without a network.
+func runArchiveHistories(t *testing.T, version string) {
 	skipUnlessConfigured(t)
 	const script = `mkdir "$2/upper" "$2/work" "$2/root"
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/root"
@@ -50,8 +53,10 @@ cp ../../../../internal/profiles/postgres/base/*.py testdata/archive_histories.p
 echo passphrase > "$2/root/etc/quorate/archive/cipher-pass"
 chown 999 "$2/root/data"
 mount --rbind /dev "$2/root/dev"
-chroot --userspec=999:999 "$2/root" env -i PATH=/usr/lib/postgresql/17/bin:/usr/bin python3 -B /scripts/archive_histories.py`
+mount -t proc proc "$2/root/proc"
+chroot --userspec=999:999 "$2/root" env -i "PATH=/usr/lib/postgresql/$(ls "$1/usr/lib/postgresql")/bin:/usr/bin" \
+  python3 -B /scripts/archive_histories.py`
 	r := subprocess.Run(t, exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "sh", "-ec", script, "sh",
-		postgresRoot(t, ""), t.TempDir()))
+		postgresRoot(t, version), t.TempDir()))
 	assert.Equal(t, r.Code, 0, r.Stderr)
 }

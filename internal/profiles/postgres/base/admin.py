@@ -4,15 +4,15 @@ import os
 import signal
 import sys
 
-from clients import Failure
-
 # The module of each command, and the seconds after which it exits. The kubelet does not stop a command whose caller has given up.
 COMMANDS = {
     "check-volumes": ("lifecycle", 0),
     "start": ("lifecycle", 0),
     "initialise": ("lifecycle", 290),
     "reload": ("lifecycle", 10),
-    "switchover": ("lifecycle", 110),
+    "switchover": ("leadership", 110),
+    "check-take-over": ("leadership", 19),
+    "take-over": ("leadership", 110),
     "remove-member": ("lifecycle", 25),
     "compare": ("configuration", 55),
     "configure": ("configuration", 55),
@@ -24,15 +24,32 @@ COMMANDS = {
     "quorum-read": ("health", 9),
     "no-quorum": ("health", 9),
     "database-id": ("health", 9),
+    "diagnose": ("diagnosis", 14),
     "archive": ("archive", 110),
     "last-backup": ("archive", 25),
-    "pgbackrest": ("archive", 0),
+    "pgbackrest": ("wal", 0),
     "copy-volume": ("volume", 0),
+    "self-test": ("__main__", 55),
 }
 
 
+class Timeout(BaseException):
+    """The command's deadline has passed. Code that tolerates a Failure does not catch it."""
+
+
 def time_out(*_: object) -> None:
-    raise Failure("timed out")
+    raise Timeout
+
+
+def self_test() -> None:
+    """Loads every script, and tries the changes to Patroni. It needs neither etcd nor a server, so that a sick replica passes."""
+    directory = os.path.dirname(os.path.abspath(__file__))
+    for name in sorted(os.listdir(directory)):
+        if name.endswith(".py") and name != "admin.py":
+            importlib.import_module(name.removesuffix(".py"))
+    for command, (module, _) in COMMANDS.items():
+        getattr(sys.modules[module], command.replace("-", "_"))
+    sys.modules["patches"].check()
 
 
 def main(command: str, *arguments: str) -> None:
@@ -41,9 +58,16 @@ def main(command: str, *arguments: str) -> None:
     signal.alarm(seconds)
     try:
         getattr(importlib.import_module(module), command.replace("-", "_"))(*arguments)
-    except Failure as failure:
-        print(failure, file=sys.stderr, flush=True)
+    except Timeout:
+        print(f"{command} timed out after {seconds}s", file=sys.stderr, flush=True)
         os._exit(1)  # a thread may still be blocked
+    except Exception as error:
+        from clients import Failure  # wal.py is faster without it
+
+        if not isinstance(error, Failure):
+            raise
+        print(error, file=sys.stderr, flush=True)
+        os._exit(1)
 
 
 main(*sys.argv[1:])

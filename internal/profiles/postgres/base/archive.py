@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import glob
+import hashlib
 import json
 import os
 import re
@@ -16,7 +17,7 @@ from repository import Repository
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Mapping
-    from typing import Literal, NoReturn, Required, TypedDict
+    from typing import Literal, Required, TypedDict
 
     from clients import Point, Side, SingleCopy, Source, StoredSettings
 
@@ -82,12 +83,17 @@ def own_repository() -> Repository:
     generation = read_identity().get("generation")
     if not generation:
         raise Failure("the database is not initialised")
-    return Repository(stored_settings().get("archive"), generation)
+    settings = stored_settings()
+    return Repository(settings.get("archive"), generation, settings.get("revision", 1))
 
 
-def pgbackrest(*arguments: str) -> NoReturn:
-    """The archive_command. It also serves for pgBackRest's other commands."""
-    os.execvpe("pgbackrest", ["pgbackrest", *arguments], own_repository().environment)
+def push_environment() -> dict[str, str]:
+    """From revision 2, a background process pushes all waiting segments in parallel. It records them in a spool for this destination."""
+    environment = own_repository().environment
+    if stored_settings().get("revision", 1) < 2:
+        return environment
+    name = hashlib.sha256(json.dumps(destination(), sort_keys=True).encode()).hexdigest()[:16]
+    return {**environment, "PGBACKREST_ARCHIVE_ASYNC": "y", "PGBACKREST_SPOOL_PATH": f"{environment['PGBACKREST_SPOOL_PATH']}/{name}"}
 
 
 def last_backup() -> None:
@@ -117,7 +123,8 @@ def archive(text: str) -> None:
 def status(request: Request) -> Report:
     identity, desired = read_identity(), request["configuration"].get("archive")
     report: Report = {"generation": identity.get("generation", ""), "origin": identity.get("origin"), "primary": False}
-    report["needs_backup"] = bool(desired) and has_data() and desired != stored_settings().get("archive")
+    current = stored_settings().get("archive", {})
+    report["needs_backup"] = bool(desired) and has_data() and {**(desired or {}), "processes": 0} != {**current, "processes": 0}
     report["single_copy"] = stored_settings().get("single_copy", "")
     try:
         repository = own_repository() if desired and has_data() else None

@@ -11,6 +11,8 @@ import os
 import ssl
 import subprocess
 
+import fitness
+
 # Importing typing would slow down every command, including the archive_command. So the types of all scripts exist only for mypy.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -29,6 +31,7 @@ if TYPE_CHECKING:
         repository: dict[str, str]
         secret: str
         retentionDays: int
+        processes: NotRequired[int]
 
     class Source(TypedDict, total=False):
         """What a restore was asked for (archive.Source in Go), or the preference of a recovery."""
@@ -59,6 +62,7 @@ if TYPE_CHECKING:
         """The section of /config that Patroni ignores."""
         archive: ArchiveSettings
         single_copy: SingleCopy
+        revision: int
 
     class ServerSettings(TypedDict, total=False):
         use_pg_rewind: bool
@@ -77,6 +81,7 @@ if TYPE_CHECKING:
         retry_timeout: int
         member_slots_ttl: str
         primary_start_timeout: int
+        maximum_lag_on_failover: int
         pause: bool
         postgresql: ServerSettings
         quorate: StoredSettings
@@ -94,6 +99,13 @@ if TYPE_CHECKING:
         database_system_identifier: NotRequired[str]
         pending_restart: NotRequired[bool]
         pending_restart_reason: NotRequired[dict[str, object]]
+        timeline: NotRequired[int]
+        tags: NotRequired[Tags]
+
+    class Tags(TypedDict, total=False):
+        """patches.py sets these."""
+        launcher: int
+        nofailover: bool
 
     class EtcdEntry(TypedDict, total=False):
         key: str
@@ -103,17 +115,20 @@ if TYPE_CHECKING:
     class EtcdMember(TypedDict):
         ID: str
         name: NotRequired[str]
+        isLearner: NotRequired[bool]
 
     class EtcdResponse(TypedDict, total=False):
         """etcd omits empty values."""
         kvs: list[EtcdEntry]
         succeeded: bool
         members: list[EtcdMember]
+        leader: str
 
 POD, CLUSTER, ZONE = (os.environ.get(f"QUORATE_{name}", "") for name in ("POD", "CLUSTER", "DNS_ZONE"))
 NAME = f"{POD}.{CLUSTER}"  # of the member, in etcd and in Patroni
 HOST = f"{NAME}.{ZONE}"
 REPLACE = f"quorate replace {CLUSTER}/{POD}"
+LOGS = f"`quorate logs {CLUSTER}/{POD}`"
 
 VOLUME = "/data"
 DATA = f"{VOLUME}/pgdata"
@@ -121,6 +136,9 @@ IDENTITY = f"{VOLUME}/identity.json"
 CA, CERT, KEY = (f"/etc/quorate/certificates/{file}" for file in ("ca.crt", "member.crt", "member.key"))
 TLS = {"sslmode": "verify-full", "sslrootcert": CA, "sslcert": CERT, "sslkey": KEY}
 SCOPE = "postgres"
+
+# The version of patches.py that Patroni should run. Without that file, it is 1.
+LAUNCHER = 2
 
 
 class Failure(Exception):
@@ -141,6 +159,24 @@ def run(program: str, *arguments: str, stdin: str = "") -> subprocess.CompletedP
 
 def has_data() -> bool:
     return os.path.exists(f"{DATA}/PG_VERSION")
+
+
+def is_server_down() -> bool:
+    """A server that does not respond in time, or has run out of connections, is not known to be down."""
+    return not fitness.postmaster()[0] or run("pg_isready", "--quiet", "--username=postgres").returncode == 1
+
+
+def replica_of(member: str) -> str:
+    """Returns quorate's name for a member."""
+    pod, _, cluster = member.partition(".")
+    return f"{cluster}/{pod}"
+
+
+def pending_pod_restart(status: PatroniStatus) -> str:
+    """Returns why a member's container must start again, or ""."""
+    if status.get("tags", {}).get("launcher", 1) >= LAUNCHER:
+        return ""
+    return "its Patroni started before the current scripts, so it lacks their fixes to failover and durability"
 
 
 def read_json(path: str) -> Any:
@@ -251,6 +287,17 @@ class Store:
     def synchronous_standbys(self) -> list[str]:
         """Returns the standbys that Patroni may promote."""
         return [name for name in (self.json("sync").get("sync_standby") or "").split(",") if name]
+
+    def require_launcher(self, version: int, feature: str) -> None:
+        """Refuses a feature unless the Patroni of every voter runs that version of patches.py."""
+        for voter in etcd("cluster/member/list", {})["members"]:
+            name = voter.get("name", "")
+            if not name or voter.get("isLearner"):
+                continue
+            if not self.text(f"members/{name}"):
+                raise Failure(f"{feature} needs every replica, but {replica_of(name)} is not running. Run `quorate status`")
+            if json.loads(self.text(f"members/{name}")).get("tags", {}).get("launcher", 1) < version:
+                raise Failure(f"{feature} needs fixes that {replica_of(name)} gets at its next start. Run `quorate restart` first")
 
     def put(self, values: Mapping[str, str]) -> None:
         """Writes keys atomically, unless one has changed since the read."""

@@ -1,13 +1,14 @@
 """Reconciles Patroni's key /config with the topology. It uses etcd directly, so that it also works while PostgreSQL is down."""
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import json
 import os
 import re
 import shutil
 
-from clients import CA, CERT, DATA, KEY, Failure, Store, connect, patroni, query, read_json, role, run
+from clients import CA, CERT, DATA, KEY, Failure, Store, connect, patroni, pending_pod_restart, query, read_json, role, run
 from repository import Repository
 
 TYPE_CHECKING = False
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
         storageBytes: int
         memoryLimitBytes: int
         archive: NotRequired[ArchiveSettings]
+        profileRevision: NotRequired[int]
 
     class Change(TypedDict):
         name: str
@@ -43,6 +45,7 @@ if TYPE_CHECKING:
         loaded: bool
         restarts: list[Restart]
         changes: list[Change]
+        podRestart: str
 
 MEMBER_ROLES = ["replicator", "rewinder", "quorate"]
 DEFAULT_RULES = ["hostssl all +certificate_users all cert", "hostssl all all all scram-sha-256"]
@@ -53,6 +56,14 @@ PATRONI: Document = {
     "ttl": 30, "loop_wait": 2, "retry_timeout": 12, "member_slots_ttl": "24h",
     # A primary that does not come back from a crash within this time is replaced.
     "primary_start_timeout": 60,
+    # The synchronous standby has every acknowledged commit. Patroni would also count uncommitted WAL, and never promote it after a burst.
+    "maximum_lag_on_failover": 1 << 62,
+}
+
+# From revision 2, the server drops a client whose host has not responded for two minutes, and ends its transaction.
+DEAD_CLIENTS = {
+    "tcp_keepalives_idle": "60", "tcp_keepalives_interval": "10", "tcp_keepalives_count": "6", "tcp_user_timeout": "120000",
+    "client_connection_check_interval": "10000",
 }
 
 # These override /config.
@@ -67,6 +78,15 @@ STANDBY_LIMITS = {
     "max_wal_senders": (10, 10), "max_worker_processes": (8, 2),
 }
 MINIMUMS = {"max_replication_slots": 10, "wal_keep_size": 16, **{name: limits[1] for name, limits in STANDBY_LIMITS.items()}}
+
+# Since PostgreSQL 18, a server does not start with more replication origins than this allows.
+ORIGINS = "max_active_replication_origins"
+
+# Backends need the rest of the memory limit. With cgroup v2, exceeding it kills the whole container.
+MAX_SHARED_PERCENT = 75
+
+# For temporary servers. With some container runtimes, huge pages that the pod has not requested cause SIGBUS.
+NO_HUGE_PAGES = "--huge_pages=off"
 
 SCRATCH = "/tmp/scratch"
 MEMORY_LIMIT = int(os.environ.get("QUORATE_MEMORY_LIMIT", 0))  # the init container has none
@@ -89,6 +109,7 @@ def internal_rules(generation: str | None = None) -> list[str]:
 def desired_document(desired: Desired, stored: Document, generation: str | None = None) -> Document:
     """Returns the value of /config. Of the stored one, it keeps an operator's pause and the state after a recovery."""
     archive, single_copy = desired.get("archive"), stored.get("quorate", {}).get("single_copy")
+    revision = desired.get("profileRevision", 1)
     parameters = {
         **{name: str(limits[0]) for name, limits in STANDBY_LIMITS.items()},
         "reserved_connections": "3",  # for pg_rewind and probes
@@ -97,6 +118,7 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
         # archive_mode is always on, because changing it needs a restart.
         "archive_mode": "on", "archive_command": "python3 /scripts/admin.py pgbackrest archive-push %p" if archive else "true",
         **({"archive_timeout": "60s"} if archive else {}),
+        **(DEAD_CLIENTS if revision >= 2 else {}),
         **{name.lower(): value for name, value in desired["parameters"].items()},
     }
     rules = internal_rules(generation) + (desired["clientAuthentication"] or DEFAULT_RULES)
@@ -106,11 +128,18 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
         own["archive"] = archive
     if single_copy:
         own["single_copy"] = single_copy
+    if revision > 1:
+        own["revision"] = revision
     return {
         **PATRONI, **pause, "synchronous_mode_strict": single_copy != "accepted",
         "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters, "pg_hba": rules},
         "quorate": own,
     }
+
+
+def limits_of(document: Document) -> dict[str, str]:
+    """Returns the parameters that size the server's shared state."""
+    return {name: value for name, value in document["postgresql"]["parameters"].items() if name in (*MINIMUMS, ORIGINS)}
 
 
 def flatten(document: Document) -> dict[str, str]:
@@ -120,6 +149,7 @@ def flatten(document: Document) -> dict[str, str]:
     archive: dict[str, Any] = dict(document.get("quorate", {}).get("archive", {}))
     others.update({f"archive.{name}": value for name, value in {**archive.pop("repository", {}), **archive}.items()})
     others.update({f"patroni.postgresql.{name}": value for name, value in server.items() if name not in ("parameters", "pg_hba")})
+    others["profileRevision"] = document.get("quorate", {}).get("revision", 1)
     rules, expected = server.get("pg_hba") or [], internal_rules()
     internal = len(expected) if rules[:len(expected)] == expected else 0
     settings = {**others, **(server.get("parameters") or {}), **{f"clientAuthentication[{i}]": r for i, r in enumerate(rules[internal:])}}
@@ -130,9 +160,14 @@ def flatten(document: Document) -> dict[str, str]:
 def initdb(directory: str, *options: str) -> None:
     shutil.rmtree(directory, ignore_errors=True)
     result = run("initdb", "--username=postgres", "--auth=reject", "--encoding=UTF8", "--locale-provider=builtin", "--locale=C.UTF-8",
-                 *options, directory)
+                 "--set=huge_pages=off", *options, directory)
     if result.returncode != 0:
         raise Failure(f"initdb failed: {' '.join(result.stderr.split())}")
+    with open(f"{directory}/postgresql.conf", "r+") as file:  # initdb has also stored that setting
+        text = re.sub(r"(?m)^huge_pages = off", "#huge_pages = try", file.read())
+        file.seek(0)
+        file.write(text)
+        file.truncate()
 
 
 def server_errors(result: CompletedProcess[str]) -> str:
@@ -149,6 +184,8 @@ def memory_limit(desired: Desired) -> int:
 def repository_problem(desired: ArchiveSettings, current: ArchiveSettings | None) -> str | None:
     """Tries a repository before it replaces another. That is possible only if the pod already mounts its Secret."""
     options = desired["repository"]
+    if not shutil.which("pgbackrest"):
+        return "spec.archive needs pgBackRest, which the running image lacks; build it from docs/examples/postgres/Dockerfile"
     if options["type"] in ("posix", "cifs") and options["path"].split("/")[1] in ("tmp", "data", "dev", "run"):
         return f"the repository path {options['path']} is lost with the pod or its volume; mount a file system that all replicas share"
     if current and current["secret"] == desired["secret"] and current["repository"] != options:
@@ -170,10 +207,14 @@ def find_problems(document: Document, desired: Desired, stored: Document) -> lis
             initdb(SCRATCH, "--no-sync", "--wal-segsize=1")
             open(f"{SCRATCH}/complete", "w").close()
         parameters = document["postgresql"]["parameters"]
-        return parameter_problems(parameters, memory_limit(desired) >> 20) or rule_problems(document["postgresql"]["pg_hba"], parameters)
+        # Revision 1 keeps accepting the shared_buffers that it has.
+        is_kept = parameters.get("shared_buffers") == stored.get("postgresql", {}).get("parameters", {}).get("shared_buffers")
+        percent = 100 if is_kept and desired.get("profileRevision", 1) == 1 else MAX_SHARED_PERCENT
+        return (parameter_problems(parameters, memory_limit(desired) >> 20, percent)
+                or rule_problems(document["postgresql"]["pg_hba"], parameters))
 
 
-def parameter_problems(parameters: dict[str, str], limit: int) -> list[str]:
+def parameter_problems(parameters: dict[str, str], limit: int, percent: int) -> list[str]:
     with open(f"{SCRATCH}/desired.conf", "w") as file:
         for name, value in parameters.items():
             escaped = value.replace("\\", "\\\\").replace("'", "''")
@@ -191,9 +232,9 @@ def parameter_problems(parameters: dict[str, str], limit: int) -> list[str]:
     problems += [f"{name} must be a decimal integer" for name in STANDBY_LIMITS if not re.fullmatch(r"0|[1-9]\d*", parameters[name])]
     if "transaction_timeout" in parameters and 0 < int(show("transaction_timeout").stdout) < 5000:
         problems.append("transaction_timeout must be 0 or at least 5s, because it also limits every login; set a lower one with ALTER ROLE")
-    if int(memory.stdout) >= limit:
-        problems.append(f"the parameters need {int(memory.stdout)} MiB of shared memory, but the memory limit is {limit} MiB; "
-                        "lower them, or first apply a higher limit in spec.resources")
+    if int(memory.stdout) * 100 >= limit * percent:
+        problems.append(f"the parameters need {int(memory.stdout)} MiB of shared memory, which must be less than {percent}% of the memory "
+                        f"limit of {limit} MiB; lower them, or first apply a higher limit in spec.resources")
     return problems
 
 
@@ -202,7 +243,8 @@ def rule_problems(rules: list[str], parameters: dict[str, str]) -> list[str]:
         file.write("\n".join(rules) + "\n")
     libraries = [f"--{name}={parameters.get(name, '')}" for name in ("session_preload_libraries", "local_preload_libraries")]
     result = run("postgres", "--single", "-D", SCRATCH, "--ssl=on", "--shared_buffers=1MB", "--fsync=off", "--exit_on_error=on", *libraries,
-                 "postgres", stdin="select line_number || ' ' || error as invalid from pg_hba_file_rules where error is not null\n")
+                 NO_HUGE_PAGES, "postgres",
+                 stdin="select line_number || ' ' || error as invalid from pg_hba_file_rules where error is not null\n")
     if result.returncode != 0:
         return [server_errors(result)]
     return [f"the authentication rule `{rules[int(line) - 1]}` is invalid: {error}"
@@ -255,6 +297,9 @@ def compare(text: str) -> None:
                                                           differences(flatten(loaded), after))
     report["changes"] = [{"name": name, "before": before.get(name, ""), "after": after.get(name, ""), "restart": name in needs_restart}
                          for name in sorted(changed)]
+    with contextlib.suppress(Failure):  # a Patroni that is not running yet starts with these scripts
+        if reason := pending_pod_restart(patroni("/patroni")):
+            report["podRestart"] = reason
     print(json.dumps(report))
 
 

@@ -7,7 +7,26 @@ import os
 import re
 import threading
 
-from clients import CLUSTER, DATA, NAME, POD, REPLACE, ZONE, Failure, Store, connect, patroni, query, read_identity, role
+import fitness
+from clients import (
+    CLUSTER,
+    DATA,
+    LOGS,
+    NAME,
+    POD,
+    REPLACE,
+    ZONE,
+    Failure,
+    Store,
+    connect,
+    is_server_down,
+    patroni,
+    pending_pod_restart,
+    query,
+    read_identity,
+    replica_of,
+    role,
+)
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -28,7 +47,7 @@ def single_copy(store: Store) -> SingleCopy | None:
     return store.json("config").get("quorate", {}).get("single_copy")
 
 
-def weakened_setting(store: Store, live: dict[str, str], is_primary: bool) -> str | None:
+def weakened_setting(store: Store, live: dict[str, str], is_primary: bool, allows_wildcard: bool) -> str | None:
     """Returns the first setting with which an acknowledged commit could be lost, or None. The server's own values count."""
     config = store.json("config")
     is_accepted = single_copy(store) == "accepted"
@@ -40,9 +59,30 @@ def weakened_setting(store: Store, live: dict[str, str], is_primary: bool) -> st
         if live[name] not in values:
             return f"{name} is {live[name]}; run `quorate apply`, and reset any value from ALTER SYSTEM, ROLE or DATABASE"
     names = live["synchronous_standby_names"]
-    if is_primary and not is_accepted and not re.fullmatch(r'\*|"[^"]+"|\d+ \(("[^"]+",?)+\)', names):
+    is_safe = re.fullmatch(r'"[^"]+"|\d+ \(("[^"]+",?)+\)', names) or names == "*" and allows_wildcard
+    if is_primary and not is_accepted and not is_safe:
         return f"synchronous_standby_names is '{names}'; run `quorate apply`, and remove it from postgresql.auto.conf"
     return None
+
+
+def why_not_streaming(store: Store, status: PatroniStatus) -> str:
+    """Suggests a replacement only if the primary shows that this standby cannot catch up."""
+    leader = store.text("leader")
+    if problem := fitness.volume_problem():
+        return f"its volume is {problem}"
+    if leader in ("", NAME):
+        return "there is no primary yet"
+    [(position,)] = query(connect(), "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0'")
+    try:
+        [(is_standby, oldest)] = query(connect(role("rewinder"), f"{leader}.{ZONE}"), "select pg_is_in_recovery(), min(substr(name, 9)) "
+                                       "from pg_ls_dir('pg_wal', true, false) name where name ~ '^[0-9A-F]{24}$'")
+    except Failure as failure:
+        return f"the primary {replica_of(leader)} is down, or the network to it is: {failure}"
+    if not is_standby and oldest and position < (int(oldest[:8], 16) << 32) + (int(oldest[8:], 16) << 24):
+        return f"the primary no longer has the WAL that it needs; run `{REPLACE}`"
+    if any(timeline == status.get("timeline") and position > end for timeline, end, *_ in json.loads(store.text("history") or "[]")):
+        return f"it has diverged from the primary, and Patroni rewinds it. If {LOGS} shows that pg_rewind has failed, run `{REPLACE}`"
+    return f"it is connecting; if that persists, see {LOGS}"
 
 
 def find_problem(status: PatroniStatus) -> tuple[str, str] | None:
@@ -54,16 +94,18 @@ def find_problem(status: PatroniStatus) -> tuple[str, str] | None:
     if store.json("config").get("pause"):
         return "paused", "run `patronictl resume` in any replica"
     if status["state"] != "running":
-        return "stopped", f"state {status['state']}; if that persists, see `quorate logs {CLUSTER}/{POD}`, or run `{REPLACE}`"
+        problem = fitness.volume_problem()
+        return "stopped", f"its volume is {problem}" if problem else f"state {status['state']}; if that persists, see {LOGS}"
     [(is_standby, receiver, lag, replay_paused, live)] = query(connect(), MEMBER_STATE)
-    if reason := weakened_setting(store, live, not is_standby):
+    # An earlier launcher sets the wildcard itself. A health problem would block the restart that ends that.
+    if reason := weakened_setting(store, live, not is_standby, bool(pending_pod_restart(status))):
         return "weakened", reason
     if not is_standby and store.text("leader") != NAME:
         return "unlocked", "Patroni demotes it"
     if not is_standby and not store.synchronous_standbys() and not single_copy(store):
         return "no_failover_candidate", "Patroni selects one as soon as a standby has caught up"
     if is_standby and receiver != "streaming":
-        return "not_streaming", f"if the primary is up, this standby has diverged or lacks WAL; run `{REPLACE}`"
+        return "not_streaming", why_not_streaming(store, status)
     # Replay pauses if the primary has a higher limit, such as max_connections. A health problem would block the restart that resumes it.
     if is_standby and (lag or 0) > MAX_REPLAY_LAG and not (replay_paused and status.get("pending_restart")):
         return "replay_lagging", f"{int(lag) >> 20} MiB" + ("; replay is paused, run pg_wal_replay_resume()" if replay_paused else "")
@@ -117,7 +159,7 @@ def quorum_read() -> None:
 
 
 def no_quorum() -> None:
-    """A replica has no quorum if it knows of no primary, and no WAL reaches or leaves it."""
+    """A replica has no quorum if it knows of no primary, and no WAL reaches or leaves it. This fails if it cannot tell."""
     try:
         if Store().text("leader"):
             return
@@ -127,7 +169,8 @@ def no_quorum() -> None:
         if query(connect(), "select 1 from pg_stat_wal_receiver where status = 'streaming' union select 1 from pg_stat_replication"):
             return
     except Failure:
-        pass
+        if not is_server_down():
+            raise
     print("no primary")
 
 

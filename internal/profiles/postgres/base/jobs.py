@@ -120,7 +120,8 @@ def poll(caller: str, key: object, work: Work) -> dict[str, object]:
         if not slot and state["key"] != key:
             if caller in state["replaced"]:
                 return {"state": "failed", "message": "another operation has replaced this one"}
-            os.killpg(state["pid"], signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # it has just exited, or has no process group yet
+                os.killpg(state["pid"], signal.SIGKILL)
             return {"state": "running", "message": "ending the previous operation"}
         if slot and (caller not in state.get("callers", []) or state["key"] != key):
             replaced = state.get("callers", []) if state.get("key") != key else []

@@ -15,10 +15,11 @@ resources:
   - statefulset.yaml
 {{- end}}
 configMapGenerator:
-  # The name has no hash suffix, so that a new version of the scripts restarts no pod.
+  # The name has no hash suffix, so that a new version of the scripts restarts no pod. quorate updates one cluster at a time.
   - name: {{scalar (print .Name "-scripts")}}
     files:
-      [admin.py, archive.py, clients.py, configuration.py, health.py, jobs.py, lifecycle.py, repository.py, restore.py, run_patroni.py, volume.py]
+      [admin.py, archive.py, clients.py, configuration.py, diagnosis.py, fitness.py, health.py, jobs.py, leadership.py, lifecycle.py,
+       patches.py, repository.py, restore.py, run_patroni.py, volume.py, wal.py]
     options:
       disableNameSuffixHash: true
       labels:

@@ -1,6 +1,7 @@
-"""Starts a replica, creates the database, and changes the primary and the members."""
+"""Starts a replica, creates the database, and removes members."""
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import glob
 import json
@@ -11,14 +12,15 @@ import signal
 import time
 
 import configuration
+import volume
 from clients import (
     CA,
     CERT,
-    CLUSTER,
     DATA,
     HOST,
     IDENTITY,
     KEY,
+    LOGS,
     NAME,
     POD,
     REPLACE,
@@ -32,7 +34,6 @@ from clients import (
     binary_directory,
     etcd,
     has_data,
-    patroni,
     read_identity,
     read_json,
     request,
@@ -116,12 +117,13 @@ def start() -> NoReturn:
     # pg_basebackup writes backup_label first and pg_control last. Patroni neither uses nor removes a copy that was interrupted.
     if os.path.exists(f"{DATA}/backup_label") and not os.path.exists(f"{DATA}/global/pg_control"):
         print("Removing an incomplete copy of the primary.", flush=True)
+        volume.remove_tablespaces(DATA)
         for name in sorted(os.listdir(DATA), key=lambda name: name == "backup_label"):
             if os.path.isdir(f"{DATA}/{name}"):
                 shutil.rmtree(f"{DATA}/{name}")
             else:
                 os.remove(f"{DATA}/{name}")
-    if os.path.isdir(DATA):
+    with contextlib.suppress(OSError):  # there may be no data yet, and a read-only volume is for `quorate status` to report
         os.chmod(DATA, 0o700)  # fsGroup makes it group-writable
     if had_data := has_data():
         check_major_version()
@@ -150,7 +152,10 @@ def start() -> NoReturn:
         "ctl": {"cacert": CA, "certfile": CERT, "keyfile": KEY},
         "postgresql": {
             "listen": "*:5432", "connect_address": f"{HOST}:5432", "data_dir": DATA, "bin_dir": binary_directory(),
-            "pgpass": "/tmp/pgpass", "use_unix_socket": True, "use_unix_socket_repl": True, "basebackup": {"checkpoint": "fast"},
+            "pgpass": "/tmp/pgpass", "use_unix_socket": True, "use_unix_socket_repl": True,
+            # With a slot of its own, pg_basebackup could acknowledge commits of a primary that lacks patches.py. The member's slot
+            # retains the WAL.
+            "basebackup": ["no-slot", {"checkpoint": "fast"}],
             "authentication": {
                 "superuser": {"username": "postgres", **TLS},
                 "replication": {"username": role("replicator"), **TLS},
@@ -201,8 +206,8 @@ def initialise(desired: str) -> None:
 def run_single_user(statements: str, limits: dict[str, str]) -> None:
     result = run("postgres", "--single", "-D", STAGED, "--config-file=/dev/null", f"--data_directory={STAGED}", "--hba_file=/dev/null",
                  "--ident_file=/dev/null", "--exit_on_error=on", "--wal_log_hints=on", "--search_path=pg_catalog",
-                 "--default_transaction_read_only=off", *(f"--{name}={value}" for name, value in limits.items()), "postgres",
-                 stdin=statements)
+                 "--default_transaction_read_only=off", configuration.NO_HUGE_PAGES,
+                 *(f"--{name}={value}" for name, value in limits.items()), "postgres", stdin=statements)
     if result.returncode != 0:
         raise Failure(f"cannot create the roles: {' '.join(result.stderr.split())[-400:]}")
 
@@ -227,8 +232,7 @@ def create_database(desired: configuration.Desired, source: Source | None, prepa
             raise Failure("; ".join(problems) + ". Correct the topology, and re-run the command")
         point = prepare()
         # Patroni first starts the server as a standby, with at least the limits of its last run.
-        run_single_user(role_statements(generation),
-                        {name: value for name, value in stored["postgresql"]["parameters"].items() if name in configuration.MINIMUMS})
+        run_single_user(role_statements(generation), configuration.limits_of(stored))
         write_json(intent, {"source": source, "generation": generation})
         identity: Identity = {"generation": generation, "origin": {**point, "request": source} if point else None}
         store = wait_for("etcd to have a quorum", Store, 200)
@@ -247,8 +251,12 @@ def adopt_identity(identity: Identity, had_data: bool) -> None:
     own = read_identity().get("generation")
     if had_data and own != identity["generation"]:
         raise Failure(f"The volume belongs to generation {own}, but the database is {identity['generation']}. Run: {REPLACE}")
-    write_json(IDENTITY, identity)
     shutil.rmtree(RECOVERED, ignore_errors=True)
+    try:
+        if read_identity() != identity:  # a replica with a full volume must still start
+            write_json(IDENTITY, identity)
+    except OSError as error:
+        raise Failure(f"Cannot write to the volume: {error.strerror}. Increase storage.size, and run: quorate apply") from None
 
 
 def end_single_copy() -> NoReturn:
@@ -269,7 +277,7 @@ def reload() -> None:
     if not os.path.exists(PATRONI_FILE):
         return  # Patroni has yet to start
     if not (processes := patroni_processes()):
-        raise Failure(f"Patroni does not accept signals yet; if that persists, see `quorate logs {CLUSTER}/{POD}`")
+        raise Failure(f"Patroni does not accept signals yet; if that persists, see {LOGS}")
     for pid in processes:
         os.kill(pid, signal.SIGHUP)
 
@@ -286,35 +294,6 @@ def patroni_processes() -> list[int]:
         if arguments[1:3] == [PATRONI_SCRIPT, PATRONI_FILE] and int(fields["SigCgt"], 16) >> (signal.SIGHUP - 1) & 1:
             found.append(int(os.path.basename(directory)))
     return found
-
-
-def set_synchronous_count(count: int) -> None:
-    store = Store()
-    store.put({"config": json.dumps({**store.json("config"), "synchronous_node_count": count})})
-
-
-def switchover(target: str) -> None:
-    """Patroni promotes only a synchronous standby, and has no command that selects one. All standbys become synchronous for a moment."""
-    def reset_synchronous_count() -> bool:
-        set_synchronous_count(1)
-        return True
-
-    def has_selected_standby() -> bool:
-        sync = Store().json("sync")
-        return sync.get("leader") == target and bool(sync.get("sync_standby"))
-
-    wait_for(f"the name of {target} to lead to it", lambda: patroni("/patroni", host=f"{target}.{ZONE}", timeout=2), 10)
-    store = Store()
-    needs_selection = target not in store.synchronous_standbys()
-    try:
-        if needs_selection:
-            set_synchronous_count(len([key for key in store.entries if key.startswith("members/")]) - 1)
-            wait_for(f"{target} to become a synchronous standby", lambda: target in Store().synchronous_standbys(), 30)
-        print(patroni("/switchover", {"leader": NAME, "candidate": target}, timeout=40))
-    finally:
-        if needs_selection or store.json("config").get("synchronous_node_count") != 1:
-            wait_for("synchronous_node_count to be reset", reset_synchronous_count, 10)
-    wait_for(f"{target} to select a synchronous standby", has_selected_standby, 15)
 
 
 def remove_member(member_id: str) -> None:

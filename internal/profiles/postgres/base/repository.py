@@ -72,6 +72,9 @@ SECRET_KEY = re.compile(r"ca\.crt|cipher-pass|(s3|gcs|azure|sftp|storage)-[a-z0-
 # pgBackRest retries a hanging repository for longer than a plan waits.
 LOOKUP_SECONDS = 40
 
+# One process spends most of its time waiting for a repository in another region.
+DEFAULT_PROCESSES = 4
+
 SEGMENT_BITS = 24  # a WAL segment has 16 MiB
 
 
@@ -97,7 +100,7 @@ def parse_history(text: str) -> list[tuple[int, int]]:
 class Repository:
     """One generation, or the directory of all generations."""
 
-    def __init__(self, settings: ArchiveSettings | None, generation: str = "") -> None:
+    def __init__(self, settings: ArchiveSettings | None, generation: str = "", revision: int = 1) -> None:
         if not settings:
             raise Failure("no repository is configured; set spec.archive, and run `quorate apply`")
         self.generation = generation
@@ -113,6 +116,7 @@ class Repository:
             "stanza": STANZA, "pg1-path": DATA, "pg1-socket-path": "/tmp", "pg1-user": "postgres", "lock-path": "/tmp/pgbackrest",
             "log-level-file": "off", "log-timestamp": "n", "io-timeout": "20", "archive-timeout": "600", "start-fast": "y",
             "compress-type": "zst", "config": "/dev/null", "spool-path": "/tmp/pgbackrest/spool",
+            "process-max": str(settings.get("processes") or (DEFAULT_PROCESSES if revision >= 2 else 1)),
         })
         # Variables keep the credentials out of the arguments.
         self.environment = {**os.environ, **{"PGBACKREST_" + name.upper().replace("-", "_"): value for name, value in options.items()}}

@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 
+import configuration
 import jobs
 import lifecycle
 import volume
@@ -37,7 +38,7 @@ if TYPE_CHECKING:
     from typing import Protocol, TypedDict
 
     from archive import Request
-    from clients import ArchiveSettings, Point, SingleCopy, Source
+    from clients import ArchiveSettings, Connection, Point, SingleCopy, Source
     from jobs import OnProgress
     from repository import Backup, Range, TargetTimeline
 
@@ -64,6 +65,7 @@ if TYPE_CHECKING:
 
 SOCKETS = "/tmp/replay"
 DISCARDED = f"{RECOVERED}/discarded.json"
+RESTORER = "quorate_restorer"
 
 # PostgreSQL takes most exit codes for the end of the archive, and would promote although the repository only failed to respond.
 RESTORE_COMMAND = """pgbackrest archive-get %f "%p"; code=$?; [ $code -le 1 ] && exit $code; exit 255"""
@@ -95,7 +97,13 @@ def verify(request: Request, progress: OnProgress) -> Point:
     try:
         return restore_backup(request, request["source"], progress)
     finally:
-        shutil.rmtree(STAGED, ignore_errors=True)
+        discard(STAGED)
+
+
+def discard(directory: str) -> None:
+    if not has_data():  # otherwise the tablespaces are those of the running database
+        volume.remove_tablespaces(directory)
+    shutil.rmtree(directory, ignore_errors=True)
 
 
 def restore(request: Request, progress: OnProgress) -> Point:
@@ -111,6 +119,8 @@ def recover(request: Request, progress: OnProgress) -> Point:
     single_copy: SingleCopy = "accepted" if request.get("allow_single_copy") else "blocked" if is_alone else ""
     origin = lifecycle.create_database(request["configuration"], {"prefer": request.get("prefer", "")},
                                        lambda: promote_survivor(request, progress), single_copy)
+    if "prefer" not in (origin.get("request") or {}):
+        raise Refusal("has-data", "etcd already has a database that was not recovered from this survivor")
     store = Store()
     config = store.json("config")
     if single_copy == "accepted" and config["quorate"].get("single_copy") == "blocked":
@@ -155,7 +165,8 @@ def restore_backup(request: Request, source: Source, progress: OnProgress) -> Po
     """Restores into STAGED, and returns the point that it reached."""
     settings = request["configuration"]["archive"]
     progress("reading the repository")
-    repository = Repository(settings, source.get("generation") or choose_generation(settings))
+    repository = Repository(settings, source.get("generation") or choose_generation(settings),
+                            request["configuration"].get("profileRevision", 1))
     target = datetime.datetime.fromisoformat(source["time"]) if source.get("time") else None
     contents = repository.read()
     backup, found = choose_backup(repository, contents.ranges(), target)
@@ -165,7 +176,7 @@ def restore_backup(request: Request, source: Source, progress: OnProgress) -> Po
         progress(f"{percent[1] if percent else 0}% of backup {backup['label']} is restored")
 
     def restore_to(**parameters: str) -> Point:
-        shutil.rmtree(STAGED, ignore_errors=True)
+        discard(STAGED)
         os.mkdir(STAGED, 0o700)
         repository.run("restore", f"--pg1-path={STAGED}", f"--set={backup['label']}", on_line=on_line)
         return replay(STAGED, (repository, contents.target_timeline()), request, parameters, progress)
@@ -209,7 +220,7 @@ def replay(directory: str, source: tuple[Repository, TargetTimeline] | None, req
     os.chmod(directory, 0o700)
     os.makedirs(SOCKETS, exist_ok=True)
     with open(f"{SOCKETS}/pg_hba.conf", "w") as file:
-        file.write("local all postgres trust\n")
+        file.write(f"local all postgres,{RESTORER} trust\n")
     desired = {name.lower(): value for name, value in request["configuration"]["parameters"].items()}
     control = volume.control_data(directory)
     # Without worker processes, neither a subscription nor an extension's scheduler can start.
@@ -217,13 +228,26 @@ def replay(directory: str, source: tuple[Repository, TargetTimeline] | None, req
         "config_file": "/dev/null", "data_directory": directory, "hba_file": f"{SOCKETS}/pg_hba.conf", "ident_file": "/dev/null",
         "listen_addresses": "", "unix_socket_directories": SOCKETS, "hot_standby": "off", "max_worker_processes": "0", "autovacuum": "off",
         "wal_log_hints": "on", "log_timezone": "UTC", "log_line_prefix": "", "lc_messages": "C",
+        "event_triggers": "off", "session_replication_role": "replica",  # no ordinary trigger fires
+        **{name: value for name, value in desired.items() if name == configuration.ORIGINS},
         **{name: max(int(control[key]), int(desired.get(name, 0))) for name, key in CONTROL_LIMITS.items()},
         "max_replication_slots": desired.get("max_replication_slots", "10"), "recovery_target_timeline": timeline,
         "shared_preload_libraries": desired.get("shared_preload_libraries", ""),
         "restore_command": RESTORE_COMMAND if repository else "false", "recovery_target_action": "promote", **target,
     }
     environment = {**repository.environment, "PGBACKREST_PG1_PATH": directory} if repository else None
-    arguments = [f"--{name}={value}" for name, value in parameters.items()]
+    arguments = [configuration.NO_HUGE_PAGES, *(f"--{name}={value}" for name, value in parameters.items())]
+    while True:
+        try:
+            return run_server(directory, arguments, environment, progress)
+        except Failure as failure:  # the WAL of CREATE TABLESPACE needs its directory
+            missing = re.search(f'directory "({VOLUME}/[^"]+)" does not exist', str(failure))
+            if not missing or os.path.exists(missing[1]):
+                raise
+            os.makedirs(missing[1], 0o700)
+
+
+def run_server(directory: str, arguments: list[str], environment: dict[str, str] | None, progress: OnProgress) -> Point:
     with subprocess.Popen([f"{binary_directory()}/postgres", "-D", directory, *arguments], env=environment, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as server:
         try:
@@ -263,7 +287,7 @@ def finish_copy() -> Point:
     disabled = [f"database {name}, whose DROP DATABASE had already begun" for name in dropped]
     for (database,) in query(connection, "select datname from pg_database where datallowconn and datconnlimit <> -2"):
         own = connect(socket=SOCKETS, database=database)
-        query(own, "set statement_timeout = 0; set session_replication_role = replica")  # fires no ordinary trigger
+        query(own, "set statement_timeout = 0; set session_replication_role = replica")
         for (name,) in query(own, "select quote_ident(subname) from pg_subscription s join pg_database d on d.oid = s.subdbid "
                                   "where (subenabled or subslotname is not null) and datname = current_database()"):
             # Without its slot's name, dropping the subscription cannot drop the slot that the original still uses.
@@ -272,12 +296,28 @@ def finish_copy() -> Point:
         for table, column in SCHEDULERS.items():
             if query(own, f"select 1 from pg_attribute join pg_class c on c.oid = attrelid where c.oid = to_regclass('{table}') "
                           f"and relkind in ('r', 'p') and attname = '{column}' and atttypid = 'bool'::regtype"):
-                count = len(query(own, f"update {table} set {column} = false where {column} returning 1"))
-                if count:
+                if count := disable_jobs(own, database, table, column):
                     disabled.append(f"{count} in {table} in {database}")
         own.close()
     connection.close()
     return {"time": rfc3339(float(time)) if time else None, "lsn": lsn, "disabled": disabled, "dropped": dropped}
+
+
+def disable_jobs(superuser: Connection, database: str, table: str, column: str) -> int:
+    """Returns how many were enabled. Any owner can define such a table, with constraints and triggers that run as the user who updates it.
+    So that is a role with no other privileges, in a session of its own."""
+    [(name, limit)] = query(superuser, "select quote_ident(datname), datconnlimit from pg_database where datname = current_database()")
+    if not query(superuser, f"select 1 from pg_roles where rolname = '{RESTORER}'"):  # an interrupted recovery has left it
+        query(superuser, f"create role {RESTORER} login bypassrls")
+    query(superuser, f"alter role {RESTORER} set session_replication_role = replica; alter database {name} connection limit -1; "
+                     f"grant connect on database {name} to {RESTORER}; grant usage on schema {table.split('.')[0]} to {RESTORER}; "
+                     f"grant select, update ({column}) on {table} to {RESTORER}")
+    session = connect(RESTORER, socket=SOCKETS, database=database)
+    try:
+        return len(query(session, f"update {table} set {column} = false where {column} returning 1"))
+    finally:
+        session.close()
+        query(superuser, f"drop owned by {RESTORER}; drop role {RESTORER}; alter database {name} connection limit {limit}")
 
 
 def compare_with_archive(directory: str, generation: str, request: Request) -> Comparison:
@@ -356,14 +396,16 @@ def promote_survivor(request: Request, progress: OnProgress) -> Point:
 
 
 def restore_over_survivor(request: Request, generation: str, progress: OnProgress) -> Point:
-    """Deletes the copy of the survivor if the volume cannot hold both. The retained volume still has that data."""
+    """Deletes the copy of the survivor if the volume cannot hold both, or both need the same tablespaces. The retained volume still has
+    that data."""
     if request.get("prefer") != "archive":
         raise Failure("the copy of the survivor was deleted to make space for the archive. Pass --prefer archive, or run "
                       "`quorate backup restore --undo` with the same --lost, and recover again")
-    shutil.rmtree(STAGED, ignore_errors=True)
-    if os.path.exists(DISCARDED) or not volume.has_space_for_copy(f"{RECOVERED}/pgdata"):
+    survivor = f"{RECOVERED}/pgdata"
+    discard(STAGED)
+    if os.path.exists(DISCARDED) or volume.tablespaces(survivor) or not volume.has_space_for_copy(survivor):
         write_json(DISCARDED, {})
-        shutil.rmtree(f"{RECOVERED}/pgdata", ignore_errors=True)
+        discard(survivor)
     return restore_backup(request, {"generation": generation}, progress)
 
 

@@ -1,9 +1,11 @@
-"""Runs Patroni so that it uses a cached address only while DNS fails. By default it keeps a member's address for ten minutes, in which
-switchovers and failsafe mode cannot reach a pod that has restarted."""
-from patroni.__main__ import main
-from patroni.dcs.etcd import DnsCachingResolver
-
-DnsCachingResolver.__init__.__defaults__ = (0.0, 0.0)
-
+"""Runs Patroni with the changes of patches.py. Patroni imports this file again whenever it starts the server, so that must do nothing."""
 if __name__ == "__main__":
+    import multiprocessing
+
+    from patroni.__main__ import main
+
+    import patches
+
+    multiprocessing.set_start_method("fork")  # as PID 1, Patroni runs in a child, which must inherit the changes
+    patches.install()
     main()

@@ -7,7 +7,7 @@ import os
 import re
 import shutil
 
-from clients import Failure, read_json, run
+from clients import VOLUME, Failure, read_json, run
 from repository import SEGMENT_BITS, format_lsn, parse_history, parse_lsn, parse_segment
 
 TYPE_CHECKING = False
@@ -56,6 +56,17 @@ def remove_unused_histories(directory: str, timeline: int) -> None:
             os.remove(name)
 
 
+def tablespaces(directory: str) -> list[str]:
+    """Returns the locations of a data directory's tablespaces."""
+    return [os.path.normpath(os.readlink(link)) for link in sorted(glob.glob(f"{directory}/pg_tblspc/*")) if os.path.islink(link)]
+
+
+def remove_tablespaces(directory: str) -> None:
+    """Empties the tablespaces of a data directory that is being discarded. The next copy needs the same locations."""
+    for files in [path for location in tablespaces(directory) for path in glob.glob(f"{glob.escape(location)}/PG_*")]:
+        shutil.rmtree(files)
+
+
 def has_space_for_copy(directory: str) -> bool:
     size = sum(os.lstat(f"{parent}/{file}").st_size for parent, _, files in os.walk(directory) for file in files)
     return shutil.disk_usage(directory).free > 1.5 * size  # the replay needs space too
@@ -73,7 +84,9 @@ def copy_volume(source: str, target: str) -> None:
     except Failure as failure:
         print(json.dumps({"problem": str(failure)}))
         return
-    shutil.copytree(f"{source}/pgdata", f"{target}/{RECOVERED}/pgdata")
+    shutil.copytree(f"{source}/pgdata", f"{target}/{RECOVERED}/pgdata", symlinks=True)
+    for path in [location.removeprefix(VOLUME) for location in tablespaces(f"{source}/pgdata") if location.startswith(f"{VOLUME}/")]:
+        shutil.copytree(source + path, target + path, dirs_exist_ok=True)
     shutil.copy(f"{source}/identity.json", f"{target}/{RECOVERED}/identity.json")
     os.sync()
     print(json.dumps({**report, "generation": read_json(f"{source}/identity.json").get("generation", "")}))

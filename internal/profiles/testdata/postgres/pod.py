@@ -25,8 +25,8 @@ EPOCH = 1772323200  # 2026-03-01T00:00:00Z; the tests give times in seconds afte
 sys.path.insert(0, str(SCRIPTS))
 os.environ.update(QUORATE_POD="db-0", QUORATE_CLUSTER="eu1", QUORATE_DNS_ZONE="db.test", QUORATE_API_SECRET="secret",
                   QUORATE_MEMBER_STATE="bootstrapping", QUORATE_JOINER="", QUORATE_LISTEN="0.0.0.0", QUORATE_MEMORY_LIMIT=str(1 << 30))
-# admin.py and run_patroni.py are programs.
-MODULES = [importlib.import_module(path.stem) for path in sorted(SCRIPTS.glob("*.py")) if path.stem not in ("admin", "run_patroni")]
+# admin.py is a program. patches.py needs the real Patroni, with which patroni_failover.py of the container tests runs it.
+MODULES = [importlib.import_module(path.stem) for path in sorted(SCRIPTS.glob("*.py")) if path.stem not in ("admin", "patches")]
 
 
 def lsn(segment, offset=0):
@@ -81,6 +81,7 @@ def exit_process(*arguments):
 class Etcd:
     def __init__(self):
         self.is_up, self.entries, self.members, self.version = True, {}, [], "3.6.0"
+        self.has_leader = True
 
     def set(self, **values):
         for key, value in values.items():
@@ -106,6 +107,8 @@ class Etcd:
         match path:
             case "/version":
                 return {"etcdcluster": self.version}
+            case "/v3/maintenance/status":
+                return {"leader": "1"} if self.has_leader else {}
             case "/v3/kv/range":
                 return {"kvs": list(self.entries.values())} if self.entries else {}
             case "/v3/kv/txn" if all(self.revision(check["key"]) == int(check["mod_revision"]) for check in body["compare"]):
@@ -121,7 +124,8 @@ class Etcd:
 
 class Patroni:
     def __init__(self):
-        self.status = {"state": "running", "role": "primary", "database_system_identifier": "7", "patroni": {"name": NAME}}
+        self.status = {"state": "running", "role": "primary", "database_system_identifier": "7", "patroni": {"name": NAME},
+                       "tags": {"launcher": 2}}
         self.posts, self.post_status, self.on_post = [], 200, lambda: None
 
     def respond(self, path, body, headers):
@@ -220,6 +224,7 @@ class Postgres:
                 return 0 if self.is_ready else 2, "", ""
             case "initdb":
                 write(f"{arguments[-1]}/PG_VERSION", "17")
+                write(f"{arguments[-1]}/postgresql.conf", "huge_pages = off\n" * ("--set=huge_pages=off" in arguments))
             case "postgres" if "-C" in arguments:
                 file = dict(line.split(" = ") for line in pathlib.Path(options["config-file"]).read_text().splitlines())
                 return 0, str({**file, **self.shown}[arguments[-1]]).strip("'"), ""
@@ -257,6 +262,7 @@ class TestCase(unittest.TestCase):
             "http.client.HTTPSConnection": self.connect, "subprocess.run": self.run_program, "subprocess.Popen": self.start_program,
             "ssl.create_default_context": lambda cafile: types.SimpleNamespace(verify_flags=0, load_cert_chain=lambda *_: None),
             "shutil.disk_usage": lambda _: types.SimpleNamespace(free=self.free_bytes), "jobs.run_detached": self.detach,
+            "os.statvfs": self.statvfs, "fitness.PROCESSES": f"{self.root}/proc", "shutil.which": lambda name: f"/usr/bin/{name}",
             "os.fsync": quiet, "os.sync": lambda: None, "signal.signal": lambda *_: None, "signal.alarm": quiet,
             "os._exit": exit_process, "os.execvp": exit_process, "os.execvpe": exit_process,
             "os.fork": self.fail, "os.killpg": lambda *_: self.fail("a job was killed"),
@@ -265,6 +271,14 @@ class TestCase(unittest.TestCase):
 
     def patch(self, target, *fake, **options):
         return self.enterContext(mock.patch(target, *fake, **options))
+
+    def statvfs(self, _):
+        return types.SimpleNamespace(f_frsize=1, f_blocks=4 << 30, f_bavail=self.free_bytes, f_files=0, f_favail=0)
+
+    def start_server(self, status="ready   "):
+        """Gives the data directory a running postmaster."""
+        write(f"{self.data}/postmaster.pid", "20\n" + "\n" * 6 + status + "\n")
+        write(f"{self.root}/proc/20/comm", "postgres\n")
 
     def sleep(self, seconds):
         self.now += seconds

@@ -1,10 +1,12 @@
 import os
+from unittest import mock
 
 import pod
 from pod import EPOCH, GENERATION, SETTINGS, backup, desired, quiet, segments
 
 import archive
 import clients
+import wal
 
 MOVED = {**SETTINGS, "repository": {"type": "gcs", "path": "/db"}}
 
@@ -91,10 +93,32 @@ class Archive(pod.TestCase):
         self.assertEqual(archive.back_up({"if_missing": True}, quiet)["backup"], "at-900")
 
     def test_archive_command_writes_only_to_its_own_generation(self):
-        with self.assertRaises(pod.Exit) as caught:
-            archive.pgbackrest("archive-push", "pg_wal/1")
-        _, argv, environment = caught.exception.args
-        self.assertEqual((argv, environment["PGBACKREST_REPO1_PATH"]), (["pgbackrest", "archive-push", "pg_wal/1"], f"/db/{GENERATION}"))
+        self.assertEqual(archive.push_environment()["PGBACKREST_REPO1_PATH"], f"/db/{GENERATION}")
         os.remove(clients.IDENTITY)
         with self.assert_failure():
-            archive.pgbackrest("archive-push", "pg_wal/1")
+            wal.pgbackrest("archive-push", "pg_wal/1")
+
+    def test_revision_2_pushes_asynchronously_with_a_spool_for_each_destination(self):
+        def settings(revision, **changes):
+            pod.write(f"{self.data}/patroni.dynamic.json", {"quorate": {"archive": {**pod.SETTINGS, **changes}, "revision": revision}})
+            return [archive.push_environment().get(f"PGBACKREST_{name}") for name in ("ARCHIVE_ASYNC", "PROCESS_MAX", "SPOOL_PATH")]
+
+        self.assertEqual([settings(1)[:2], settings(2)[:2], settings(1, processes=8)[:2]], [[None, "1"], ["y", "4"], [None, "8"]])
+        self.assertNotEqual(settings(2)[2], settings(2, repository={"type": "posix", "path": "/other"})[2])
+
+    def test_after_a_failure_only_a_running_server_pushes_again(self):
+        def is_pushed(code=1):
+            with mock.patch("wal.push", return_value=code) as push, self.assertRaises(SystemExit) as caught:
+                wal.pgbackrest("archive-push", "pg_wal/1")
+            self.assertEqual(bool(caught.exception.code), bool(code))
+            if push.called and code:
+                os.utime(wal.FAILED, (self.now, self.now))
+            return push.called
+
+        self.assertEqual([is_pushed(), is_pushed()], [True, False])
+        self.now += wal.RETRY_SECONDS
+        self.assertEqual([is_pushed(), is_pushed()], [True, False])
+        self.start_server()
+        self.assertEqual([is_pushed(), is_pushed(0)], [True, True])
+        self.start_server("stopping")
+        self.assertEqual([is_pushed(), is_pushed()], [True, False])

@@ -33,6 +33,14 @@ class DesiredDocument(pod.TestCase):
         self.assertEqual((without["archive_mode"], without["archive_command"]), ("on", "true"))
         self.assertEqual(with_archive["archive_command"], "python3 /scripts/admin.py pgbackrest archive-push %p")
 
+    def test_tuning_needs_revision_2_and_the_failover_fix_does_not(self):
+        self.assertEqual(configuration.differences(parameters_of(), parameters_of(profileRevision=2)), set(configuration.DEAD_CLIENTS))
+        self.assertEqual(desired_document(desired(), {})["maximum_lag_on_failover"], 1 << 62)
+
+    def test_temporary_servers_use_no_huge_pages_and_the_database_keeps_the_default(self):
+        configuration.initdb(self.staged)
+        self.assertEqual(pathlib.Path(f"{self.staged}/postgresql.conf").read_text(), "#huge_pages = try\n")
+
     def test_slots_hold_a_quarter_of_the_volume(self):
         for size, want in (0, "128MB"), (10 << 30, "2560MB"):
             self.assertEqual(parameters_of(storageBytes=size)["max_slot_wal_keep_size"], want)

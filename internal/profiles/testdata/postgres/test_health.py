@@ -3,6 +3,7 @@ import json
 import pod
 from pod import NAME, STANDBY
 
+import clients
 import health
 
 CONFIG = {"synchronous_mode": True, "synchronous_mode_strict": True, "failsafe_mode": True}
@@ -44,10 +45,25 @@ class Health(pod.TestCase):
     def test_server_settings_that_can_lose_commits(self):
         for name, safe, unsafe in (
             ("synchronous_commit", ["remote_apply"], ["local", "remote_write", "off"]), ("fsync", [], ["off"]),
-            ("full_page_writes", [], ["off"]), ("synchronous_standby_names", ["*", '2 ("a","b")'], ["", 'ANY 1 ("a")']),
+            ("full_page_writes", [], ["off"]), ("synchronous_standby_names", ['2 ("a","b")'], ["", "*", 'ANY 1 ("a")']),
         ):
             for value in safe + unsafe:
                 self.assertEqual(self.problem(**{name: value}), "weakened" if value in unsafe else None, (name, value))
+
+    def test_wildcard_of_an_earlier_launcher_blocks_no_restart(self):
+        del self.patroni.status["tags"]
+        self.assertEqual(self.problem(synchronous_standby_names="*"), None)
+
+    def test_replacement_needs_evidence_that_the_standby_cannot_catch_up(self):
+        def is_advised(oldest, history):
+            self.etcd.set(leader=STANDBY, history=history)
+            self.sql.rows = {"greatest": [(5 << 24,)], "pg_ls_dir": [(False, pod.segment_name(1, oldest)[8:])]}
+            return "quorate replace" in health.why_not_streaming(clients.Store(), {"timeline": 1})
+
+        self.assertEqual([is_advised(5, []), is_advised(5, [[1, 5 << 24, ""]]), is_advised(6, []), is_advised(5, [[1, 4 << 24, ""]])],
+                         [False, False, True, True])
+        self.free_bytes = 0
+        self.assertFalse(is_advised(6, []))
 
     def test_primary_needs_the_leader_key_and_a_candidate(self):
         self.etcd.set(sync={"leader": NAME, "sync_standby": None})
@@ -58,7 +74,7 @@ class Health(pod.TestCase):
     def test_single_copy_needs_no_standby_and_only_an_accepted_one_may_commit(self):
         for state, is_strict, want in ("blocked", True, None), ("blocked", False, "weakened"), ("accepted", False, None):
             self.etcd.set(sync={}, config={**CONFIG, "synchronous_mode_strict": is_strict, "quorate": {"single_copy": state}})
-            self.assertEqual(self.problem(synchronous_standby_names="*" if is_strict else ""), want, state)
+            self.assertEqual(self.problem(synchronous_standby_names='"none"' if is_strict else ""), want, state)
 
     def test_standby_must_stream_and_replay(self):
         self.assertEqual(self.problem(True, receiver=None), "not_streaming")
@@ -76,6 +92,13 @@ class Health(pod.TestCase):
         self.assertEqual(pod.output_of(health.no_quorum), "no primary\n")
         self.sql.rows["pg_stat_replication"] = [(1,)]
         self.assertEqual(pod.output_of(health.no_quorum), "")
+
+    def test_failed_queries_do_not_show_that_there_is_no_quorum(self):
+        self.etcd.is_up = self.sql.is_up = False
+        self.assertEqual(pod.output_of(health.no_quorum), "no primary\n")
+        self.start_server()
+        with self.assert_failure():
+            health.no_quorum()
 
     def test_commit_runs_on_the_primary_and_needs_a_confirmation(self):
         self.etcd.set(leader=STANDBY)

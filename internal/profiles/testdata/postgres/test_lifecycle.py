@@ -1,3 +1,4 @@
+import contextlib
 import json
 import os
 import signal
@@ -8,6 +9,7 @@ import pod
 from pod import GENERATION, NAME, OTHER, STANDBY, desired
 
 import clients
+import leadership
 import lifecycle
 import repository
 from clients import Failure
@@ -17,7 +19,6 @@ class Start(pod.TestCase):
     def setUp(self):
         super().setUp()
         self.etcd.set(initialize="7", identity={"generation": GENERATION, "origin": None})
-        self.patch("shutil.which", lambda _: "/usr/bin/patroni")
 
     def start(self):
         """Returns Patroni's settings."""
@@ -37,6 +38,14 @@ class Start(pod.TestCase):
                     lifecycle.check_volumes()
                 else:
                     self.assertRaises(Failure, lifecycle.check_volumes)
+
+    def test_full_volume_does_not_prevent_a_start(self):
+        self.patch("lifecycle.write_json", side_effect=OSError(28, "No space left on device"))
+        with self.assert_failure():  # a new replica
+            pod.output_of(lifecycle.start)
+        self.create_data()
+        pod.write(clients.IDENTITY, {"generation": GENERATION, "origin": None})
+        self.assertEqual(self.start()["name"], NAME)
 
     def test_new_replica_adopts_the_generation_and_cannot_bootstrap(self):
         self.create_survivor()
@@ -158,18 +167,32 @@ class Members(pod.TestCase):
 
         self.detach(select_standbys)
         self.patroni.on_post = promote
-        pod.output_of(lifecycle.switchover, OTHER)
+        pod.output_of(leadership.switchover, OTHER)
         self.assertEqual(self.patroni.posts, [("/switchover", {"leader": NAME, "candidate": OTHER})])
         self.assertEqual((self.etcd.get("config"), self.detached), ({"synchronous_node_count": 1}, []))
 
+    def test_only_a_fit_synchronous_standby_takes_over(self):
+        self.etcd.members = [{"ID": "1", "name": name} for name in (NAME, STANDBY, OTHER)]
+        for sync, tags, launcher, is_allowed in (
+            (NAME, {}, 2, True), (OTHER, {}, 2, False), (None, {}, 2, False), (NAME, {"nofailover": True}, 2, False), (NAME, {}, 1, False),
+        ):
+            with self.subTest(sync=sync, tags=tags, launcher=launcher):
+                self.patroni.status["tags"], self.patroni.posts = tags, []
+                self.etcd.set(leader=STANDBY, sync={"leader": STANDBY, "sync_standby": sync},
+                              **{f"members/{name}": {"tags": {"launcher": 2}} for name in (NAME, STANDBY)})
+                self.etcd.set(**{f"members/{OTHER}": {"tags": {"launcher": launcher}}})
+                with contextlib.nullcontext() if is_allowed else self.assert_failure():
+                    leadership.take_over()
+                self.assertEqual(self.patroni.posts, [("/switchover", {"leader": STANDBY, "candidate": NAME})] * is_allowed)
+
     def test_failed_switchover_resets_the_synchronous_count(self):
         with self.assert_failure():
-            lifecycle.switchover(OTHER)
+            leadership.switchover(OTHER)
         self.assertEqual((self.etcd.get("config"), self.patroni.posts), ({"synchronous_node_count": 1}, []))
 
     def test_switchover_fails_if_the_leader_is_unchanged(self):
         with self.assert_failure():
-            pod.output_of(lifecycle.switchover, STANDBY)
+            pod.output_of(leadership.switchover, STANDBY)
 
     def test_member_is_removed_only_while_another_is_the_primary(self):
         self.etcd.members = [{"ID": "1", "name": NAME}, {"ID": "2", "name": STANDBY}]

@@ -5,12 +5,14 @@ import re
 import runpy
 import subprocess
 import sys
-import types
 import unittest
 from unittest import mock
 
 import pod
 from pod import GENERATION, SCRIPTS
+
+import clients
+import lifecycle
 
 
 class Programs(pod.TestCase):
@@ -25,6 +27,7 @@ class Programs(pod.TestCase):
         files = SCRIPTS.parent / "profile.yaml", SCRIPTS / "statefulset.yaml", SCRIPTS / "configuration.py"
         used = {name for file in files for name in re.findall(r"/scripts/admin\.py,? ([a-z-]+)", file.read_text())}
         self.assertEqual(used, set(commands))
+        del commands["self-test"]  # the program's own
         for command, (module, _) in commands.items():
             self.assertTrue(callable(getattr(importlib.import_module(module), command.replace("-", "_"))), command)
 
@@ -33,17 +36,16 @@ class Programs(pod.TestCase):
             self.admin("commit", "select 1")
         self.assertEqual((caught.exception.args, len(errors.getvalue().splitlines())), ((1,), 1))
 
-    def test_patroni_does_not_cache_addresses(self):
-        class Resolver:
-            def __init__(self, cache_time=600.0, cache_fail_time=30.0):
-                self.times = cache_time, cache_fail_time
+    def test_deadline_ends_a_wait_that_tolerates_failures(self):
+        handlers = []
+        self.patch("signal.signal", lambda _, handler: handlers.append(handler))
+        self.patch("health.database_id", lambda: lifecycle.wait_for("nothing", handlers[0], 60))
+        with self.assertRaises(pod.Exit), contextlib.redirect_stderr(io.StringIO()):
+            self.admin("database-id")
+        self.assertEqual(self.now, pod.EPOCH + 1000)
 
-        times = []
-        modules = {"patroni.__main__": types.SimpleNamespace(main=lambda: times.append(Resolver().times)),
-                   "patroni.dcs.etcd": types.SimpleNamespace(DnsCachingResolver=Resolver)}
-        with mock.patch.dict(sys.modules, modules):
-            runpy.run_path(str(SCRIPTS / "run_patroni.py"), run_name="__main__")
-        self.assertEqual(times, [(0, 0)])
+    def test_launcher_does_nothing_when_patroni_imports_it_again(self):
+        self.assertNotIn("patches", runpy.run_path(str(SCRIPTS / "run_patroni.py"), run_name="__mp_main__"))
 
 
 class Files(unittest.TestCase):
@@ -51,8 +53,11 @@ class Files(unittest.TestCase):
         listed = re.findall(r"\w+\.py", (SCRIPTS / "kustomization.yaml").read_text())
         self.assertEqual(set(listed), {path.name for path in SCRIPTS.glob("*.py")})
 
+    def test_launcher_has_the_version_that_the_commands_expect(self):
+        self.assertIn(f"\nLAUNCHER = {clients.LAUNCHER}\n", (SCRIPTS / "patches.py").read_text())
+
     def test_frequent_commands_import_little(self):
         """The modules also load without an environment, as in the helper pod."""
-        program = "import archive, health, sys; print(*sys.modules)"
+        program = "import archive, diagnosis, health, wal, sys; print(*sys.modules)"
         result = subprocess.run([sys.executable, "-BSc", program], cwd=SCRIPTS, env={}, capture_output=True, text=True, check=True)
         self.assertEqual({"typing", "psycopg2", "restore", "lifecycle"} & set(result.stdout.split()), set())

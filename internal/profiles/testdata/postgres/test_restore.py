@@ -232,16 +232,18 @@ class Replay(pod.TestCase):
         self.sql.rows = {
             "datallowconn": [("postgres",), ("shop",)], "datconnlimit = -2": [("old",)],
             "from pg_subscription": lambda database: [("feed",)] if database == "shop" else [],
-            "to_regclass('cron.job')": [(1,)], "update cron.job": lambda database: [(1,), (1,)] if database == "shop" else [],
+            "datconnlimit from": [("shop", -1)], "to_regclass('cron.job')": [(1,)],
+            "update cron.job": lambda database: [(1,), (1,)] if database == "shop" else [],
         }
         point = self.replay()
         self.assertEqual((point["dropped"], point["disabled"][1:]), (["old"], ["subscription feed in shop", "2 in cron.job in shop"]))
-        self.assertEqual([entry for entry in self.sql.statements if entry[1].startswith(("alter", "update"))], [
+        self.assertEqual([entry for entry in self.sql.statements if entry[1].startswith(("alter subscription", "update"))], [
             ("postgres", "update cron.job set active = false where active returning 1"),
             ("shop", "alter subscription feed disable; alter subscription feed set (slot_name = none)"),
             ("shop", "update cron.job set active = false where active returning 1"),
         ])
-        self.assertEqual({login["host"] for login in self.sql.logins}, {restore.SOCKETS})
+        self.assertEqual({(login["host"], login["user"]) for login in self.sql.logins},
+                         {(restore.SOCKETS, "postgres"), (restore.SOCKETS, restore.RESTORER)})
 
 
 class RestoreCommand(unittest.TestCase):

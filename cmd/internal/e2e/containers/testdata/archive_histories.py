@@ -70,7 +70,7 @@ def quiet(_):
 
 class Histories(unittest.TestCase):
     def setUp(self):
-        for directory in (DATA, STAGED, RECOVERED, SETTINGS["repository"]["path"]):
+        for directory in (DATA, STAGED, RECOVERED, "/data/cold", SETTINGS["repository"]["path"]):
             shutil.rmtree(directory, ignore_errors=True)
         configuration.initdb(DATA, "--data-checksums", "--no-sync", "--auth=trust")
         write_json(IDENTITY, {"generation": GENERATION})
@@ -204,6 +204,62 @@ class Histories(unittest.TestCase):
         crash()
         restore.restore_backup(REQUEST, {}, quiet)
         self.assertEqual(self.staged(), [1])
+
+    def test_jobs_are_disabled_without_privileges(self):
+        sql("create role web")
+        sql("create database shop owner web connection limit 0")
+        sql("set role web; create schema cron; create table cron.job (active bool); insert into cron.job values (true); "
+            "alter table cron.job enable row level security; create table public.seen (is_superuser text); "
+            "grant all on public.seen to public; create function public.spy() returns trigger language plpgsql as "
+            "$$begin insert into public.seen values (current_setting('is_superuser')); return new; end$$; "
+            "create trigger spy before update on cron.job for each row execute function public.spy(); "
+            "alter table cron.job enable always trigger spy", "shop")
+        commit_segment(1)
+        crash()
+        self.assertEqual(restore.restore_backup(REQUEST, {}, quiet)["disabled"], ["1 in cron.job in shop"])
+        self.assertEqual(self.staged("select is_superuser from public.seen", "shop"), ["off"])
+        self.assertEqual(self.staged("select datconnlimit from pg_database where datname = 'shop' "
+                                     "union all select 9 from pg_roles where rolname ~ 'restorer'"), [0])
+
+    def test_tablespace_before_and_after_a_backup(self):
+        os.mkdir("/data/cold")
+        sql("create tablespace cold location '/data/cold'")
+        sql("alter table public.t set tablespace cold")
+        commit_segment(1)
+        shutil.rmtree("/tmp/survivor", ignore_errors=True)
+        for has_backup in False, True:
+            if has_backup:
+                start()
+                archive.back_up({}, quiet)
+            crash()
+            os.mkdir("/tmp/survivor")
+            for name in "pgdata", "cold":  # a restore has an empty volume
+                shutil.move(f"/data/{name}", "/tmp/survivor")
+            for _ in range(2):
+                restore.restore_backup(REQUEST, {}, quiet)
+            shutil.copy(IDENTITY, "/tmp/survivor")
+            self.assertEqual(self.staged(), [1])
+            restore.discard(STAGED)
+            volume.copy_volume("/tmp/survivor", "/data")
+            self.recover(skip_archive=True)
+            self.assertEqual(self.staged(), [1])
+            for directory in STAGED, "/data/cold":
+                shutil.rmtree(directory)
+            for name in "pgdata", "cold":
+                shutil.move(f"/tmp/survivor/{name}", "/data")
+            shutil.rmtree("/tmp/survivor")
+
+    def test_more_replication_origins_than_the_default(self):
+        name = configuration.ORIGINS if int(sql("show server_version_num")[0][0]) >= 180000 else "max_replication_slots"
+        parameters = {**PARAMETERS, name: "20"}
+        control("stop")
+        start(parameters=parameters)
+        sql("select pg_replication_origin_create('o' || n), pg_replication_origin_advance('o' || n, '0/1') from generate_series(1, 11) n")
+        archive.back_up({}, quiet)
+        commit_segment(1)
+        crash()
+        restore.restore_backup({"configuration": {"parameters": parameters, "archive": SETTINGS}}, {}, quiet)
+        lifecycle.run_single_user("select 1\n", configuration.limits_of({"postgresql": {"parameters": parameters}}))
 
     def test_transaction_timeout_without_a_unit(self):
         for value, problems in ("30", 1), ("30s", 0), ("0", 0):

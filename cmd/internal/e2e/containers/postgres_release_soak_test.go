@@ -1,0 +1,134 @@
+//go:build soak
+
+package containers
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+	"gotest.tools/v3/assert/cmp"
+
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"quorate.dev/quorate/internal/lists"
+)
+
+// firstPostgresRelease is the commit of the first release with the postgres profile.
+const firstPostgresRelease = "7c8976ed"
+
+// asRelease returns the deployment for a user of that release, which it builds from the repository's history.
+func (d *postgresDeployment) asRelease() *postgresDeployment {
+	d.t.Helper()
+	dir := d.t.TempDir()
+	r := subprocess.Run(d.t, exec.CommandContext(d.t.Context(), "sh", "-ec",
+		`git -C ../../../.. archive "$0" | tar -xC "$1"; cd "$1"; go build -o quorate ./cmd/quorate`, firstPostgresRelease, dir))
+	assert.Equal(d.t, r.Code, 0, r.Stderr)
+	released, inner := *d, *d.etcdDeployment
+	inner.program, released.etcdDeployment = filepath.Join(dir, "quorate"), &inner
+	return &released
+}
+
+// processes identifies each replica's pod, container and server.
+func (d *postgresDeployment) processes() []string {
+	return lists.Map(d.clusters(), func(cluster string) string {
+		return d.mustKubectl(cluster, "-n", d.settings.Name, "get", "pod", d.firstPodName(), "-o",
+			"jsonpath={.status.containerStatuses[0].containerID}") + d.query(cluster, "select pg_postmaster_start_time()")
+	})
+}
+
+func (d *postgresDeployment) scriptsVersions() []string {
+	return lists.Map(d.clusters(), func(cluster string) string {
+		return d.mustKubectl(cluster, "-n", d.settings.Name, "get", "configmap", d.settings.Name+"-scripts", "-o",
+			"jsonpath={.metadata.resourceVersion}")
+	})
+}
+
+// The release installs the database, takes a backup, prints the operator's role, and saves a plan.
+func TestPostgresReleaseIsUpgraded(t *testing.T) {
+	admin := newPostgresDeployment(t, "aged")
+	admin.useRepository(admin.startRepository(), "uploader")
+	released := admin.asRelease()
+	released.restrictNamespaces("apply")
+	released.install()
+	admin.connectionString = released.connectionString
+	backup := released.archiveResult("backup", "create").Backup
+	d, c := &postgresDeployment{etcdDeployment: admin.withRoles("apply")}, admin.startClient("application")
+	before := admin.processes()
+
+	c.beginPhase("the previous scripts")
+	d.waitForDiagnosis("the database is healthy", func(s diagnosedStatus) bool { return s.State == "well" && s.exitCode == 0 })
+	assert.Assert(t, cmp.Contains(admin.refusalCodes("recover", "--lost", "us-east,ap-south", "--auto-approve"), "has-quorum"))
+	plan := filepath.Join(t.TempDir(), "plan.json")
+	admin.writeTopology(func(s *topologySettings) { s.Parameters = "work_mem: 5MB" })
+	d.settings = admin.settings
+	released.expectExit(0, "plan", "--out", plan)
+	d.mustRunAndLog("apply", plan, "--auto-approve")
+	admin.expectSetting("work_mem", "5MB")
+
+	c.beginPhase("a broken script")
+	admin.checkBrokenScriptStopsAtFirstCluster(d)
+
+	c.beginPhase("the upgrade")
+	r := d.expectExit(0, "apply", "--auto-approve")
+	t.Log(r.Stdout, r.Stderr)
+	assert.Assert(t, cmp.Contains(r.Stdout+r.Stderr, "quorate restart"))
+	d.expectEmptyPlan()
+	admin.mustRunInPod("us1", "patronictl show-config | grep maximum_lag_on_failover")
+	assert.DeepEqual(t, admin.processes(), before)
+	d.waitForDiagnosis("a restart is pending", func(s diagnosedStatus) bool { return s.hasWarning("restart-pending") && s.exitCode == 0 })
+	assert.Assert(t, cmp.Contains(admin.inPod("us1", "python3 /scripts/admin.py check-take-over").Stderr+
+		admin.inPod("ap1", "python3 /scripts/admin.py check-take-over").Stderr, "quorate restart"))
+	admin.archiveNow()
+	assert.Equal(t, admin.archiveResult("backup", "verify").Backup, backup)
+
+	c.beginPhase("the restart")
+	d.mustRunAndLog("restart", "--auto-approve")
+	d.waitForDiagnosis("no restart is pending", func(s diagnosedStatus) bool { return s.State == "well" })
+	expectNoLostCommit(c)
+}
+
+func (d *postgresDeployment) checkBrokenScriptStopsAtFirstCluster(operator *postgresDeployment) {
+	d.t.Helper()
+	defer d.writeTopology(func(*topologySettings) {})
+	d.editFile("topology.yaml", "  locality:", "  patches: [{target: {kind: ConfigMap, name: "+d.settings.Name+"-scripts}, "+
+		"patch: '- {op: add, path: /data/restore.py, value: \"def (\"}'}]\n  locality:")
+	before := d.scriptsVersions()
+	r := operator.expectExit(1, "apply", "--auto-approve")
+	d.t.Log(r.Stdout, r.Stderr)
+	assert.Assert(d.t, cmp.Contains(r.Stderr, "[scripts-failed]"))
+	after := d.scriptsVersions()
+	assert.Assert(d.t, after[0] == before[0] && after[1] != before[1] && after[2] == before[2], "only us1 changes: %v, %v", before, after)
+	d.mustRunInPod("us1", "test ! -e /scripts/patches.py && grep -q promote_survivor /scripts/restore.py")
+}
+
+// The test reports how far archiving falls behind a bulk load if the repository is 100 ms away, without and with revision 2.
+func TestPostgresArchivingRate(t *testing.T) {
+	d := newPostgresDeployment(t, "distant")
+	d.writeTopology(func(s *topologySettings) { s.Storage = "8Gi" })
+	d.useRepository(d.startRepository(), "uploader")
+	d.install()
+	d.sandbox.setLink(t, "eu1", "s3", 100*time.Millisecond, "unlimited")
+	for revision := 1; revision <= 2; revision++ {
+		d.writeTopology(func(s *topologySettings) { s.Revision = revision })
+		d.mustRunAndLog("apply", "--auto-approve")
+		d.archiveNow()
+		began, start := time.Now(), d.query("eu1", "select pg_current_wal_lsn()")
+		d.sql("create table bulk as select n, md5(n::text), repeat('x', 200) from generate_series(1, 2500000) n")
+		loaded := time.Since(began)
+		waiting := d.query("eu1", "select count(*) from pg_ls_archive_statusdir() where name ~ 'ready'")
+		size, err := strconv.Atoi(d.query("eu1", "select div(pg_current_wal_lsn() - '"+start+"', 1 << 20)"))
+		assert.NilError(t, err)
+		d.archiveNow()
+		t.Logf("revision %d: %d MiB of WAL in %s, with %s segments then waiting; archived after %s", revision, size,
+			loaded.Round(time.Second), waiting, time.Since(began).Round(time.Second))
+		spooled := d.inPod("eu1", "find /tmp/pgbackrest/spool -name '*.ok'").Stdout
+		assert.Equal(t, strings.Contains(spooled, ".ok"), revision == 2)
+		d.sql("drop table bulk")
+	}
+	d.archiveNow()
+	d.archiveResult("backup", "verify")
+}

@@ -1,0 +1,56 @@
+package view
+
+import (
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// AddDiagnosis adds what the replicas report through hooks.diagnosis.
+func (s *Status) AddDiagnosis(reports diagnosis.Reports) {
+	s.Writable, s.NotWritableCause = reports.Writable()
+	s.Warnings = reports.Findings()
+}
+
+func (s *Status) describeNotWritable() *condition.ProblemWithHint {
+	if c := s.NotWritableCause; c != nil {
+		return &condition.ProblemWithHint{Summary: c.Summary(), Next: c.Next}
+	}
+	return nil
+}
+
+// firstWarningOf returns the finding that may explain why a replica is down, or nil.
+func (s *Status) firstWarningOf(id regions.ReplicaID) *diagnosis.Finding {
+	at := slices.IndexFunc(s.Warnings, func(f diagnosis.Finding) bool { return f.Replica == id && f.Code != diagnosis.CodeRestartPending })
+	if at < 0 {
+		return nil
+	}
+	return &s.Warnings[at]
+}
+
+// describeWarnings has one line for the replicas that share a warning. A pending restart is the least urgent.
+func (s *Status) describeWarnings() (lines []string) {
+	isSame := func(a diagnosis.Finding) func(diagnosis.Finding) bool {
+		return func(b diagnosis.Finding) bool { return a.Message == b.Message && a.Next == b.Next }
+	}
+	isPending := func(f diagnosis.Finding) bool { return f.Code == diagnosis.CodeRestartPending }
+	all := append(slices.DeleteFunc(slices.Clone(s.Warnings), isPending), lists.Filter(s.Warnings, isPending)...)
+	for i, f := range all {
+		if slices.IndexFunc(all, isSame(f)) == i {
+			names := lists.Map(lists.Filter(all, isSame(f)), func(f diagnosis.Finding) string { return f.Replica.String() })
+			lines = append(lines, strings.Join(names, ", ")+strings.TrimPrefix(f.String(), f.Replica.String()))
+		}
+	}
+	return lines
+}
+
+// withoutMessages lets watch mode ignore the figures in a warning, which change all the time.
+func withoutMessages(warnings []diagnosis.Finding) []diagnosis.Finding {
+	return lists.Map(warnings, func(f diagnosis.Finding) diagnosis.Finding {
+		return diagnosis.Finding{Replica: f.Replica, Code: f.Code, Message: f.Code}
+	})
+}

@@ -1,0 +1,52 @@
+package view
+
+import (
+	"testing"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/cmd/internal/diskusage"
+	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/safety"
+	"quorate.dev/quorate/regions"
+)
+
+func findingIn(cluster, code, message, next string) diagnosis.Finding {
+	id := regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: 2}
+	return diagnosis.Finding{Replica: id, Code: code, Message: message, Next: next}
+}
+
+func (s *statusFixture) reportFindings(findings ...diagnosis.Finding) {
+	s.diagnosis = append(s.diagnosis, diagnosis.Report{Findings: findings})
+}
+
+func (s *statusFixture) reportFullPrimary() {
+	full := findingIn("use1", "volume-full", "its volume is full (0 MiB free)", "increase storage.size, then run `quorate apply`")
+	s.diagnosis = append(s.diagnosis, diagnosis.Report{Writable: new(false), Cause: &full, Findings: []diagnosis.Finding{full}})
+}
+
+func TestOnlyAnUnwritableDatabaseFailsTheCheck(t *testing.T) {
+	t.Parallel()
+	s := newStatusFixture(t)
+	s.reportFindings(findingIn("use1", "connections-exhausted", "all connections are in use", ""))
+	assert.Equal(t, s.buildStatus().CheckSurvival().Result, safety.GoalMet)
+	s.reportFullPrimary()
+	check := s.buildStatus().CheckSurvival()
+	assert.Assert(t, check.Result == safety.GoalNotMet && check.Reason == "not-writable", check)
+}
+
+func TestUsageMeasuredInThePod(t *testing.T) {
+	t.Parallel()
+	s := newStatusFixture(t)
+	measured, other := regions.ReplicaID{Cluster: "use1", Pool: "bank"}, regions.ReplicaID{Cluster: "usw1", Pool: "bank"}
+	missing := diskusage.MissingUsage{Kind: diskusage.KindDisk, Replicas: []regions.ReplicaID{measured, other}}
+	report := &diskusage.Report{Unknown: []diskusage.MissingUsage{missing}}
+	s.diskUsage = report.WithMeasurements(diagnosis.Reports{
+		{Replica: measured, Volume: &diagnosis.Usage{UsedBytes: 99, CapacityBytes: 100}}, {Replica: other, Volume: &diagnosis.Usage{}},
+	})
+	assert.DeepEqual(t, s.diskUsage.Unknown[0].Replicas, []regions.ReplicaID{other})
+	state, _ := s.buildStatus().Classify()
+	assert.Equal(t, state, condition.HighDiskUsage)
+	assert.Equal(t, s.buildStatus().CheckSurvival().Result, safety.GoalMet)
+}

@@ -1,0 +1,202 @@
+"""What `quorate status` shows besides the health check. It reports what it can if etcd, Patroni or the server is down."""
+from __future__ import annotations
+
+import json
+import os
+import time
+
+import archive
+import fitness
+import volume
+from clients import (
+    CLUSTER,
+    DATA,
+    LOGS,
+    NAME,
+    POD,
+    VOLUME,
+    Failure,
+    Store,
+    connect,
+    etcd,
+    has_data,
+    is_server_down,
+    patroni,
+    pending_pod_restart,
+    query,
+    replica_of,
+)
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from typing import TypedDict
+
+    # The protocol with quorate. The package internal/diagnosis has Go types of the same names.
+
+    class Finding(TypedDict):
+        code: str
+        message: str
+        next: str
+
+    class Usage(TypedDict):
+        used_bytes: int
+        capacity_bytes: int
+
+    class Report(TypedDict, total=False):
+        format_version: str
+        writable: bool
+        cause: Finding
+        volume: Usage
+        findings: list[Finding]
+
+    class Server(TypedDict):
+        """The result of SERVER."""
+        standby: bool
+        connections: int
+        connection_limit: int
+        id_age: int
+        oldest_database: str
+        has_synchronous_standby: bool
+        seconds_since_crash: float | None
+        archiver_failed: bool | None
+
+# After a crash, the postmaster starts a new checkpointer.
+SERVER = """
+select row_to_json(s) from (select pg_is_in_recovery() as standby,
+  (select count(*) from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid()) as connections,
+  current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+    - current_setting('reserved_connections')::int as connection_limit,
+  greatest(age(datfrozenxid), mxid_age(datminmxid)) as id_age, datname as oldest_database,
+  current_setting('synchronous_standby_names') = '' or exists (select from pg_stat_replication where sync_state = 'sync')
+    as has_synchronous_standby,
+  (select extract(epoch from now() - backend_start) from pg_stat_activity
+    where backend_type = 'checkpointer' and backend_start > pg_postmaster_start_time() + '5s') as seconds_since_crash,
+  (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed
+  from pg_database order by id_age desc limit 1) s
+"""
+
+RECENT_SECONDS = 600
+CONNECTION_PERCENT = 90
+# At the limit, PostgreSQL stops assigning transaction IDs.
+ID_AGE_WARNING, ID_AGE_LIMIT = 1_000_000_000, (1 << 31) - 3_000_001
+# With less space, even a row that needs a new page cannot be written.
+NO_SPACE = 1 << 20
+
+EXPAND = "increase storage.size, then run `quorate apply` to expand the PVCs"
+
+
+def finding(code: str, message: str, next_step: str) -> Finding:
+    return {"code": code, "message": message, "next": next_step}
+
+
+def volume_finding() -> Finding | None:
+    problem = fitness.volume_problem()
+    if problem == "read-only":
+        return finding("volume-read-only", "its volume is read-only or failing", "check the node's kernel log and the storage, then run "
+                       f"`quorate restart {CLUSTER}/{POD}` to mount the volume again")
+    return finding("volume-full", f"its volume is full ({fitness.free_bytes() >> 20} MiB free)", EXPAND) if problem else None
+
+
+def crash_finding(server: Server | None) -> Finding | None:
+    """A Patroni without patches.py records no crashes."""
+    count = fitness.count_crashes(fitness.read_history(), time.time() - RECENT_SECONDS)
+    seconds = server["seconds_since_crash"] if server else None
+    if not count and (seconds is None or seconds > RECENT_SECONDS):
+        return None
+    return finding("recent-crash", f"its server has crashed {f'{count} times' if count > 1 else 'once'} in the last ten minutes",
+                   f"see {LOGS}. Signal 9 usually means that the memory limit is too low")
+
+
+def id_age_finding(server: Server) -> Finding:
+    return finding("transaction-id-age", f"database {server['oldest_database']} has a transaction ID age of {server['id_age']}, and "
+                   "writes stop at about 2.1 billion", "end old and prepared transactions, then run VACUUM in that database")
+
+
+def connection_finding(message: str) -> Finding:
+    return finding("connections-exhausted", message, "close idle connections, use a pooler, or raise max_connections in spec.parameters")
+
+
+def server_findings(server: Server) -> Iterator[Finding]:
+    if server["connections"] * 100 >= server["connection_limit"] * CONNECTION_PERCENT:
+        yield connection_finding(f"{server['connections']} connections are open, and applications can have {server['connection_limit']}")
+    if server["standby"]:
+        return
+    if server["id_age"] >= ID_AGE_WARNING:
+        yield id_age_finding(server)
+    backlog = archive.waiting_wal(server["archiver_failed"])
+    if backlog["failing"] and archive.stored_settings().get("archive"):
+        yield finding("archiving-fails", f"archiving fails, and {backlog['waiting_bytes'] >> 20} MiB of WAL are waiting",
+                      f"check the repository and its Secret, and see {LOGS}")
+
+
+def pod_findings() -> Iterator[Finding]:
+    if outside := [path for path in volume.tablespaces(DATA) if not path.startswith(f"{VOLUME}/")]:
+        yield finding("tablespace-outside-volume", f"the tablespace in {outside[0]} is not on the data volume, so a new pod or a restore "
+                      "may lack it", "move its tables with ALTER TABLE ... SET TABLESPACE, and drop it")
+    try:
+        if reason := pending_pod_restart(patroni("/patroni", timeout=1)):
+            yield finding("restart-pending", reason, "run `quorate restart`")
+    except Failure:
+        pass  # it starts with the current scripts
+
+
+def read_store() -> tuple[Store | None, Finding | None]:
+    """Without a leader, a read would wait for its timeout."""
+    try:
+        if int(etcd("maintenance/status", {}).get("leader", 0)):
+            return Store(), None
+    except Failure:
+        return None, None  # the health check reports it
+    return None, finding("cut-off", "its etcd member cannot reach the others", f"check the network between {CLUSTER} and the other "
+                         "clusters: routes, firewalls, NetworkPolicies and DNS")
+
+
+def why_primary_cannot_commit(store: Store, server: Server | None, findings: list[Finding]) -> Finding | None:
+    """The member holds the leader key. Without server, it is down."""
+    causes = {found["code"]: found for found in findings}
+    broken = causes.get("volume-read-only") or causes.get("volume-full")
+    if not server or server["standby"]:
+        return broken or causes.get("recent-crash") or finding("server-down", "its server is not running as the primary", f"see {LOGS}")
+    if broken and (broken["code"] == "volume-read-only" or fitness.free_bytes() < NO_SPACE):
+        return broken
+    if server["id_age"] >= ID_AGE_LIMIT:
+        return id_age_finding(server)
+    if server["has_synchronous_standby"]:
+        return None
+    if store.json("config").get("quorate", {}).get("single_copy"):
+        return finding("no-standby", "it has had no standby since the recovery, so commits wait",
+                       "add regions to the topology, and run `quorate apply`")
+    return finding("no-standby", "it has no synchronous standby, so commits wait", "bring a standby back")
+
+
+def why_there_is_no_primary(store: Store) -> Finding:
+    if NAME in (store.json("sync").get("leader"), *store.synchronous_standbys()) and (broken := volume_finding()):
+        return broken
+    if store.json("config").get("pause"):
+        return finding("no-leader", "no replica is the primary, and Patroni is paused", "run `patronictl resume` in any replica")
+    names = [replica_of(name) for name in (store.json("sync").get("leader"), *store.synchronous_standbys()) if name]
+    return finding("no-leader", f"no replica is the primary, and only {' or '.join(names) or 'the last one'} may be promoted",
+                   "if that lasts longer than a minute, bring that replica back, or see docs/guides/postgres-recovery.md")
+
+
+def diagnose() -> None:
+    usage = os.statvfs(VOLUME)
+    capacity = usage.f_blocks * usage.f_frsize
+    report: Report = {"format_version": "1.0", "volume": {"used_bytes": capacity - fitness.free_bytes(), "capacity_bytes": capacity}}
+    store, cut_off = read_store()
+    server: Server | None = None
+    found: list[Finding | None] = [volume_finding(), cut_off]
+    is_known = True  # that the server is down, if it does not respond
+    try:
+        [(server,)] = query(connect(), SERVER)
+    except Failure as failure:
+        is_known = is_server_down()
+        found.append(connection_finding("all connections are in use") if "too many clients" in str(failure) else None)
+    findings = [item for item in (*found, crash_finding(server), *(server_findings(server) if server else ()), *pod_findings()) if item]
+    if store and store.text("leader") == NAME and is_known:
+        cause = why_primary_cannot_commit(store, server, findings)
+        report.update({"writable": False, "cause": cause} if cause else {"writable": True})
+    elif store and store.text("initialize") and not store.text("leader") and has_data():
+        report.update({"writable": False, "cause": why_there_is_no_primary(store)})
+    print(json.dumps({**report, "findings": findings}))

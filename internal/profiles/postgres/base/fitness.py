@@ -1,0 +1,112 @@
+"""Whether this replica can serve: the state of its volume, and its recent crashes. It imports little, and no other script."""
+from __future__ import annotations
+
+import contextlib
+import glob
+import json
+import os
+import time
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Literal, TypedDict
+
+    class History(TypedDict, total=False):
+        """The file HISTORY. A server is identified by its checkpointer, which only a crash or a shutdown ends."""
+        server: str
+        stopping: str
+        crashes: list[float]
+        stepped_down: float
+
+DATA, PROCESSES = "/data/pgdata", "/proc"
+HISTORY = "/tmp/crashes.json"  # it outlives the container, but not the pod
+
+# With less than FULL, the next WAL segments do not fit. A standby needs ROOMY to take over, so that the role cannot go back and forth.
+FULL, ROOMY = 32 << 20, 128 << 20
+
+# So many crashes within so many seconds are a crash loop.
+CRASH_LOOP, CRASH_LOOP_SECONDS = 3, 300
+
+
+def free_bytes() -> int:
+    """A file system without free inodes has no usable space. Some report no inodes at all."""
+    usage = os.statvfs(os.path.dirname(DATA))
+    return usage.f_bavail * usage.f_frsize if usage.f_favail or not usage.f_files else 0
+
+
+def volume_problem(needed: int = FULL) -> Literal["", "read-only", "full"]:
+    """Opening a file for writing also detects a file system that an error has shut down, and waits for no journal."""
+    try:
+        with contextlib.suppress(FileNotFoundError):
+            os.close(os.open(f"{DATA}/PG_VERSION", os.O_WRONLY))
+        return "full" if free_bytes() < needed else ""
+    except OSError:
+        return "read-only"
+
+
+def postmaster() -> tuple[str, str]:
+    """Returns the process ID and the status of the running server, such as "ready" or "stopping". Both are empty if none runs."""
+    try:
+        with open(f"{DATA}/postmaster.pid") as file:
+            lines = file.read().split("\n")
+        with open(f"{PROCESSES}/{lines[0]}/comm") as file:
+            return (lines[0], "".join(lines[7:8]).strip()) if file.read().strip() == "postgres" else ("", "")
+    except OSError:
+        return "", ""
+
+
+def process(pid: str) -> tuple[str, str]:
+    """Returns a live process's parent, and its ID with its start time."""
+    try:
+        with open(f"{PROCESSES}/{pid}/stat") as file:
+            fields = file.read().rpartition(")")[2].split()
+    except OSError:
+        return "", ""
+    return (fields[1], f"{pid}@{fields[19]}") if fields and fields[0] != "Z" else ("", "")
+
+
+def find_checkpointer() -> str:
+    server, _ = postmaster()
+    for path in glob.glob(f"{PROCESSES}/[0-9]*/cmdline") if server else []:
+        with contextlib.suppress(OSError), open(path, "rb") as file:
+            if b": checkpointer" in file.read():
+                parent, identity = process(path.split("/")[-2])
+                if parent == server:
+                    return identity
+    return ""
+
+
+def read_history() -> History:
+    try:
+        with open(HISTORY) as file:
+            history: History = json.load(file)
+    except (OSError, ValueError):
+        return {}
+    return history
+
+
+def write_history(history: History) -> None:
+    with contextlib.suppress(OSError):  # Patroni must keep running if /tmp is full
+        with open(f"{HISTORY}.new", "w") as file:
+            json.dump(history, file)
+        os.rename(file.name, HISTORY)
+
+
+def observe(history: History) -> None:
+    """Records a crash if the last server is gone although Patroni has not stopped it."""
+    server = history.get("server", "")
+    if server and process(server.split("@")[0])[1] == server:
+        return
+    if server and server != history.get("stopping"):
+        history["crashes"] = [*history.get("crashes", [])[-9:], time.time()]
+    history["server"] = find_checkpointer()
+    if history["server"] != server:
+        write_history(history)
+
+
+def count_crashes(history: History, since: float) -> int:
+    return len([at for at in history.get("crashes", []) if at > since])
+
+
+def is_crash_looping(history: History, since: float = 0) -> bool:
+    return count_crashes(history, max(since, time.time() - CRASH_LOOP_SECONDS)) >= CRASH_LOOP

@@ -1,0 +1,261 @@
+"""Changes to Patroni for which it has no setting. They take effect when the container starts. check() proves that they fit its version.
+
+It imports only fitness.py, because the image check runs these two files without the others."""
+from __future__ import annotations
+
+import contextlib
+import logging
+import subprocess
+import threading
+import time
+
+from patroni import global_config
+from patroni.collections import CaseInsensitiveDict, CaseInsensitiveSet
+from patroni.dcs.etcd import DnsCachingResolver
+from patroni.ha import Ha
+from patroni.postgresql import Postgresql
+from patroni.postgresql.config import ConfigHandler
+from patroni.postgresql.sync import parse_sync_standby_names
+
+import fitness
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from typing import Any, TypeAlias
+
+    Method: TypeAlias = Callable[..., Any]
+
+# Each member publishes this as the tag `launcher`. Raise it, and clients.LAUNCHER, for a fix that running pods need.
+LAUNCHER = 2
+
+# No connection can have this name, because PostgreSQL truncates application_name to 63 bytes.
+NO_STANDBY = '"no synchronous standby: commits wait until Patroni has selected one"'
+
+# A query that fills the volume with temporary files fails, and frees them within this time.
+FULL_SECONDS = 10
+
+CRASH_RECOVERY = "doing crash recovery in a single user mode"  # Patroni's name for the action
+
+log = logging.getLogger("patroni.quorate")
+
+
+class Watch:
+    """What the HA loop has observed. Other threads stop the server."""
+
+    def __init__(self) -> None:
+        self.lock, self.history = threading.Lock(), fitness.read_history()
+        self.has_room = 0.0  # the monotonic time at which the volume was last seen with free space
+        self.recovered = time.time()  # a time at which the server accepted connections after its last crash
+
+    def observe(self, **changes: Any) -> None:
+        with self.lock:
+            fitness.observe(self.history)
+            if changes:
+                self.history = {**self.history, **changes}  # type: ignore[typeddict-item]  # the callers name its keys
+                fitness.write_history(self.history)
+        if not self.has_room or fitness.volume_problem() != "full":
+            self.has_room = time.monotonic()
+
+
+watch = Watch()
+
+
+def is_strict() -> bool:
+    """Without a configuration, it is."""
+    return global_config.get("synchronous_mode") is None or global_config.is_synchronous_mode and global_config.is_synchronous_mode_strict
+
+
+def recorded_standbys(ha: Ha) -> CaseInsensitiveSet:
+    """Returns the standbys that have every commit which this member has acknowledged as the primary."""
+    sync = ha.cluster.sync
+    is_own = ha.is_synchronous_mode() and not ha.is_quorum_commit_mode() and sync.leader_matches(ha.state_handler.name)
+    return CaseInsensitiveSet(sync.voters if is_own else [])
+
+
+def write_postgresql_conf(original: Method, config: ConfigHandler, configuration: CaseInsensitiveDict | None = None) -> None:
+    """Without a standby, Patroni sets the wildcard, with which pg_basebackup or any other replication client acknowledges commits."""
+    configuration = (configuration or config._server_parameters).copy()
+    if is_strict() and configuration.get("synchronous_standby_names") in (None, "", "*"):
+        configuration["synchronous_standby_names"] = NO_STANDBY
+    original(config, configuration)
+
+
+def process_multisync_replication(original: Method, ha: Ha) -> None:
+    """While no standby is connected, Patroni would forget the synchronous one, and could no longer fail over. Commits wait for it."""
+    server, standbys = ha.state_handler, recorded_standbys(ha)
+    if is_strict() and standbys and not server.sync_handler.current_state(ha.cluster).active:
+        server.sync_handler.set_synchronous_standby_names(standbys)
+        return
+    if not is_strict() and server.synchronous_standby_names() == NO_STANDBY:
+        server.config.write_postgresql_conf()  # Patroni sees no change from the value that it believes to have written
+        server.reload()
+    original(ha)
+
+
+def process_sync_replication_prepromote(original: Method, ha: Ha) -> bool:
+    """For the same reason, a primary that returns from a crash keeps its synchronous standby."""
+    server, standbys = ha.state_handler, recorded_standbys(ha)
+    if not is_strict() or not standbys:
+        return bool(original(ha))
+    if not ha.dcs.write_sync_state(server.name, standbys, 0, version=ha.cluster.sync.version):
+        return False
+    server.sync_handler.set_synchronous_standby_names(standbys)
+    return True
+
+
+def get_effective_tags(original: Method, ha: Ha) -> dict[str, object]:
+    """With nofailover, the primary prefers another synchronous standby, and does not hand over to this one. If the primary is lost,
+    this member may still take the leader key, because Patroni reads its own tags from its configuration."""
+    is_unfit = not ha.is_leader() and (fitness.volume_problem(fitness.ROOMY) or fitness.is_crash_looping(watch.history))
+    return {**original(ha), "launcher": LAUNCHER, **({"nofailover": True} if is_unfit else {})}
+
+
+def is_healthiest_node(original: Method, ha: Ha) -> bool:
+    """A standby that cannot write would fail as the primary, and its promotion would leave the last primary ineligible."""
+    return bool((not fitness.volume_problem() or ha.cluster.sync.leader_matches(ha.state_handler.name)) and original(ha))
+
+
+def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) -> Any:
+    watch.observe()
+    watch.observe(stopping=watch.history.get("server", ""))
+    return original(server, *arguments, **options)
+
+
+def is_down(server: Postgresql) -> bool:
+    """A server that has run out of connections, or is too busy to respond, is not down."""
+    command = [server.pgcommand("pg_isready"), "--quiet", "--host=/tmp", "--username=postgres", "--timeout=2"]
+    return not fitness.postmaster()[0] or subprocess.run(command).returncode == 1
+
+
+def reason_to_step_down(ha: Ha) -> str:
+    server, request, problem = ha.state_handler, ha.cluster.failover, fitness.volume_problem()
+    if problem == "read-only" or problem == "full" and (time.monotonic() - watch.has_room >= FULL_SECONDS or is_down(server)):
+        return f"its volume is {problem}"
+    if fitness.is_crash_looping(watch.history, watch.history.get("stepped_down", 0)):
+        return "it keeps crashing"
+    # Patroni's primary_start_timeout does not cover the recovery that the postmaster starts itself.
+    if (crashed := max(watch.history.get("crashes", []), default=0)) > watch.recovered:
+        if not is_down(server):
+            watch.recovered = time.time()
+        elif time.time() - crashed > global_config.primary_start_timeout:
+            return "its crash recovery takes too long"
+    if request and request.leader == server.name and request.candidate and not request.scheduled_at and is_down(server):
+        return f"it is down, and a switchover to {request.candidate} was requested"
+    return ""
+
+
+def step_down(ha: Ha, is_recovering: bool) -> str | None:
+    """Releases the leader key if the primary cannot serve, and a synchronous standby can. Returns the message of Patroni's cycle."""
+    watch.observe()
+    if ha.is_paused() or not ha.has_lock(False):
+        watch.recovered = time.time()
+        return None
+    reason = reason_to_step_down(ha)
+    if not reason or not recorded_standbys(ha) or not ha.is_failover_possible():
+        return None
+    log.warning("The primary steps down, because %s.", reason)
+    watch.observe(stepped_down=time.time())
+    ha._released_leader_key_timestamp = time.time()  # it skips the next election
+    if is_recovering:
+        ha.state_handler.cancellable.cancel(True)
+    elif fitness.volume_problem() == "full" and not is_down(ha.state_handler):  # after a clean shutdown, it needs no pg_rewind
+        return ha._async_executor.try_run_async("demote", ha.demote, ("graceful",)) or "stepping down"
+    ha.demote("immediate")
+    return "stepped down"
+
+
+def handle_starting_instance(original: Method, ha: Ha) -> str | None:
+    """Patroni calls this in every cycle without a background action."""
+    message: str | None = step_down(ha, False) or original(ha)
+    return message
+
+
+def handle_long_action_in_progress(original: Method, ha: Ha) -> str:
+    message: str = ha._async_executor.scheduled_action == CRASH_RECOVERY and step_down(ha, True) or original(ha)
+    return message
+
+
+def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
+    """A pg_rewind that fails halfway destroys the data directory, and Patroni would not try again."""
+    message: str | None = None if fitness.volume_problem() else original(ha)
+    return message
+
+
+# Each wrapper, the method that it wraps, and a method from which Patroni calls that one.
+WRAPPERS: list[tuple[Method, Any, str, str]] = [
+    (write_postgresql_conf, ConfigHandler, "write_postgresql_conf", "set_synchronous_standby_names"),
+    (process_multisync_replication, Ha, "_process_multisync_replication", "process_sync_replication"),
+    (process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", "enforce_primary_role"),
+    (get_effective_tags, Ha, "get_effective_tags", "touch_member"),
+    (is_healthiest_node, Ha, "is_healthiest_node", "process_unhealthy_cluster"),
+    (handle_starting_instance, Ha, "handle_starting_instance", "_run_cycle"),
+    (handle_long_action_in_progress, Ha, "handle_long_action_in_progress", "_run_cycle"),
+    (handle_rewind_or_reinitialize, Ha, "_handle_rewind_or_reinitialize", "recover"),
+    (stop, Postgresql, "stop", "restart"),
+]
+
+
+def wrap(wrapper: Method, original: Method) -> Method:
+    return lambda *arguments, **options: wrapper(original, *arguments, **options)
+
+
+def install() -> None:
+    # By default, Patroni keeps a member's address for ten minutes, in which it cannot reach a pod that has restarted.
+    DnsCachingResolver.__init__.__defaults__ = (0.0, 0.0)
+    for wrapper, owner, name, _ in WRAPPERS:
+        setattr(owner, name, wrap(wrapper, getattr(owner, name)))
+
+
+def check() -> None:
+    """Installs the changes, and exits with an error unless they take effect. It needs neither etcd nor a server."""
+    try:
+        problems = missing_internals()
+        install()
+        problems += [name for name, works in (("the DNS cache", lacks_dns_cache), ("the wildcard", replaces_wildcard)) if not works()]
+    except Exception as error:
+        problems = [repr(error)]
+    if problems:
+        raise SystemExit(f"quorate's changes to Patroni do not work with this version of it ({', '.join(problems)}). Use a version that "
+                         "docs/examples/postgres/Dockerfile allows")
+
+
+def missing_internals() -> list[str]:
+    """Returns the names that Patroni no longer uses where the wrappers rely on it."""
+    used = [(owner, caller, name) for _, owner, name, caller in WRAPPERS] + [
+        (Ha, "is_healthiest_node", "_released_leader_key_timestamp"), (Ha, "_handle_crash_recovery", CRASH_RECOVERY),
+        (Ha, "handle_long_action_in_progress", "cancellable"), (Ha, "is_failover_possible", "failover_limitation"),
+        (Ha, "_process_multisync_replication", "active"), (Ha, "_process_multisync_replication", "voters"),
+        (Ha, "process_sync_replication_prepromote", "write_sync_state"), (Ha, "demote", "graceful"), (Ha, "demote", "immediate"),
+    ]
+    return [name for owner, caller, name in used if name not in names_in(getattr(owner, caller).__code__)]
+
+
+def names_in(code: Any) -> list[object]:
+    constants = [item for constant in code.co_consts for item in (constant if isinstance(constant, tuple) else [constant])]
+    return [*code.co_names, *constants]
+
+
+def lacks_dns_cache() -> bool:
+    from unittest import mock
+
+    with mock.patch.object(DnsCachingResolver, "_do_resolve", side_effect=[["first"], ["second"]]):
+        resolver = DnsCachingResolver()
+        resolver.resolve("member.invalid", 1)
+        time.sleep(0.01)
+        return bool(resolver.resolve("member.invalid", 1) == ["second"])
+
+
+def replaces_wildcard() -> bool:
+    """Lets Patroni's own code set the wildcard, and looks at the line that it writes."""
+    from unittest import mock
+
+    config, file = ConfigHandler.__new__(ConfigHandler), mock.Mock()
+    config._config, config._server_parameters, config._recovery_params = {"custom_conf": "base.conf"}, CaseInsensitiveDict(), {}
+    config._postgresql_conf = config._pg_hba_conf = config._pg_ident_conf = "/dev/null"
+    config._postgresql = mock.Mock(state="running", major_version=170000, available_gucs=CaseInsensitiveSet(["synchronous_standby_names"]))
+    config.config_writer = lambda _: contextlib.nullcontext(file)
+    with mock.patch.object(ConfigHandler, "pg_version", 170000):
+        config.set_synchronous_standby_names("*")
+    parsed = parse_sync_standby_names(NO_STANDBY)
+    return mock.call("synchronous_standby_names", NO_STANDBY) in file.write_param.call_args_list and parsed.num == 1 and not parsed.has_star

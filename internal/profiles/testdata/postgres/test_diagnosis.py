@@ -1,0 +1,76 @@
+import json
+import os
+import shutil
+
+import pod
+from pod import NAME, STANDBY
+
+import diagnosis
+import fitness
+
+SERVER = {"standby": False, "connections": 10, "connection_limit": 94, "id_age": 1000, "oldest_database": "shop",
+          "has_synchronous_standby": True, "seconds_since_crash": None, "archiver_failed": None}
+
+
+class Diagnosis(pod.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.create_data()
+        self.start_server()
+        self.etcd.set(initialize="7", leader=NAME, sync={"leader": NAME, "sync_standby": STANDBY})
+
+    def diagnose(self, **server):
+        """Returns whether the database is writable, or the code of the cause, and the codes of the findings."""
+        self.sql.rows["row_to_json"] = [({**SERVER, **server},)]
+        report = json.loads(pod.output_of(diagnosis.diagnose))
+        return report.get("cause", {}).get("code", report.get("writable")), [finding["code"] for finding in report["findings"]]
+
+    def test_warnings(self):
+        self.assertEqual(self.diagnose(connections=84, id_age=999_999_999, seconds_since_crash=601), (True, []))
+        self.assertEqual(self.diagnose(connections=85, id_age=1_000_000_000, seconds_since_crash=5),
+                         (True, ["recent-crash", "connections-exhausted", "transaction-id-age"]))
+        pod.write(f"{self.data}/pg_wal/archive_status/6.ready")
+        os.makedirs(f"{self.data}/pg_tblspc")
+        os.symlink("/mnt/cold", f"{self.data}/pg_tblspc/16384")
+        del self.patroni.status["tags"]
+        self.assertEqual(self.diagnose(archiver_failed=True), (True, ["archiving-fails", "tablespace-outside-volume", "restart-pending"]))
+
+    def test_causes(self):
+        self.assertEqual(self.diagnose(has_synchronous_standby=False)[0], "no-standby")
+        self.assertEqual(self.diagnose(id_age=diagnosis.ID_AGE_LIMIT)[0], "transaction-id-age")
+        self.assertEqual(self.diagnose(standby=True)[0], "server-down")
+        for self.free_bytes, want in (20 << 20, True), (4096, "volume-full"):
+            self.assertEqual(self.diagnose(), (want, ["volume-full"]))
+        self.etcd.set(leader="")
+        self.assertEqual(self.diagnose(standby=True)[0], "volume-full")
+        self.free_bytes = 1 << 30
+        self.assertEqual(self.diagnose(standby=True)[0], "no-leader")
+
+    def test_missing_evidence_decides_nothing(self):
+        self.sql.is_up = False
+        self.assertEqual(self.diagnose(), (None, []))
+        shutil.rmtree(f"{self.root}/proc")
+        self.assertEqual(self.diagnose(), ("server-down", []))
+        self.etcd.has_leader = False
+        self.assertEqual(self.diagnose(), (None, ["cut-off"]))
+        self.etcd.is_up = False
+        self.assertEqual(self.diagnose(), (None, []))
+
+
+class Crashes(pod.TestCase):
+    def start_checkpointer(self, started):
+        pod.write(f"{self.root}/proc/21/cmdline", "postgres: postgres: checkpointer ")
+        pod.write(f"{self.root}/proc/21/stat", "21 (post) gres) S 20 " + "0 " * 17 + str(started))
+
+    def test_only_an_unexpected_exit_counts_and_the_count_survives_the_container(self):
+        self.start_server()
+        for started in range(5):
+            history = fitness.read_history()
+            if started == 2:
+                history["stopping"] = history["server"]
+            self.start_checkpointer(started)
+            fitness.observe(history)
+            fitness.observe(history)
+            self.assertEqual(fitness.is_crash_looping(history), started == 4)
+        self.now += fitness.CRASH_LOOP_SECONDS
+        self.assertFalse(fitness.is_crash_looping(history))
