@@ -24,8 +24,8 @@ type Finding struct {
 	Next string `json:"next"`
 }
 
-// Summary names the replica and its problem.
-func (f Finding) Summary() string { return f.Replica.String() + ": " + f.Message }
+// Summary names the replica, its problem and the code.
+func (f Finding) Summary() string { return f.Replica.String() + ": " + f.Message + " [" + f.Code + "]" }
 
 func (f Finding) String() string { return strings.TrimSuffix(f.Summary()+"; "+f.Next, "; ") }
 

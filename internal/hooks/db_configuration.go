@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 )
 
 // PlaceholderConfiguration stands for the topology's database configuration, as one JSON object.
@@ -24,6 +25,26 @@ type Configuration struct {
 	Parameters []ValueRule `yaml:"parameters"`
 	// ClientAuthentication are the rules for the entries of spec.clientAuthentication. Without any, that field is not supported.
 	ClientAuthentication []ValueRule `yaml:"clientAuthentication"`
+	// Sized are the parameters that `quorate init` writes for a profile with built-in manifests. They are not part of the digest.
+	Sized []SizedParameter `yaml:"sized" json:"-"`
+}
+
+// SizedParameter is a database parameter whose value is a share of the memory limit or of the volume. Set one of the percentages.
+type SizedParameter struct {
+	Name           string `yaml:"name"`
+	MemoryPercent  int64  `yaml:"memoryPercent"`
+	StoragePercent int64  `yaml:"storagePercent"`
+	// MinMiB and MaxMiB bound the value, unless they are 0.
+	MinMiB int64 `yaml:"minMiB"`
+	MaxMiB int64 `yaml:"maxMiB"`
+	// Unit follows the number of MiB, as the database spells it.
+	Unit string `yaml:"unit"`
+}
+
+// Value returns the parameter's value for a memory limit and a volume size in bytes.
+func (p SizedParameter) Value(memory, storage int64) string {
+	size := max(p.MinMiB, (memory>>20*p.MemoryPercent+storage>>20*p.StoragePercent)/100)
+	return strconv.FormatInt(min(size, cmp.Or(p.MaxMiB, size)), 10) + p.Unit
 }
 
 // ValueRule refuses a value in a topology.

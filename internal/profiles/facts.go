@@ -1,11 +1,9 @@
 package profiles
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -95,8 +93,6 @@ type Topology struct {
 	// Revision is the highest value of spec.profileRevision, or 0 if the profile has no revisions. RevisionSummary says what it changes.
 	Revision        int    `yaml:"revision" json:"-"`
 	RevisionSummary string `yaml:"revisionSummary" json:"-"`
-	// Parameters are those that `quorate init` writes into spec.parameters.
-	Parameters []SizedParameter `yaml:"parameters" json:"-"`
 	// NonRoot is true if the built-in manifests meet the restricted Pod Security Standard without spec.podSecurity.
 	NonRoot bool `yaml:"nonRoot" json:"-"`
 	// OwnBase allows spec.base instead of the built-in manifests.
@@ -105,24 +101,6 @@ type Topology struct {
 	DataChecks bool `yaml:"dataChecks"`
 	// DataQuota is zero unless the database has a storage quota that the manifests can set.
 	DataQuota DataQuota `yaml:"dataQuota" json:",omitzero"`
-}
-
-// SizedParameter is a database parameter whose value is a share of the memory limit or of the volume. Set one of the percentages.
-type SizedParameter struct {
-	Name           string `yaml:"name"`
-	MemoryPercent  int64  `yaml:"memoryPercent"`
-	StoragePercent int64  `yaml:"storagePercent"`
-	// MinMiB and MaxMiB bound the value, unless they are 0.
-	MinMiB int64 `yaml:"minMiB"`
-	MaxMiB int64 `yaml:"maxMiB"`
-	// Unit follows the number of MiB, as the database spells it.
-	Unit string `yaml:"unit"`
-}
-
-// Value returns the parameter's value for a memory limit and a volume size in bytes.
-func (p SizedParameter) Value(memory, storage int64) string {
-	size := max(p.MinMiB, (memory>>20*p.MemoryPercent+storage>>20*p.StoragePercent)/100)
-	return strconv.FormatInt(min(size, cmp.Or(p.MaxMiB, size)), 10) + p.Unit
 }
 
 // DataQuota describes the data size at which a database rejects writes. Sizes are Kubernetes quantities.

@@ -96,7 +96,8 @@ func CheckSurvival(f SurvivalFacts) SurvivalCheck {
 	}
 	preconditions := f.tolerancePreconditions()
 	applies := func(r checkRule) bool { return r.applies }
-	out.ToleranceKnown = !slices.ContainsFunc(preconditions, applies) && f.Missing != evidence.Replication
+	out.ToleranceKnown = !slices.ContainsFunc(preconditions, applies) && f.Missing != evidence.Replication &&
+		(!f.NotWritable || f.Quorum.Verdict == quorum.Lost)
 	rules := slices.Concat(preconditions, f.toleranceRules(), f.evidenceRules())
 	if at := slices.IndexFunc(rules, applies); at >= 0 {
 		out.Result, out.Reason, out.Message = rules[at].result, rules[at].reason, rules[at].message

@@ -131,17 +131,23 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 	cpu, memory, explanation := b.chooseResourceRequests()
 	w.writeComment(2, explanation)
 	w.writeLinef("  resources:\n    requests: {cpu: %s, memory: %s}\n    limits: {cpu: %s, memory: %s}", cpu, memory, cpu, memory)
-	for i, p := range b.profile.Topology.Parameters {
-		if i == 0 {
-			w.writeComment(2, "Sized from the memory limit and the volume. Adjust them when you change those.")
-			w.writeLinef("  parameters:")
-		}
-		w.writeLinef("    %s: %s", yamlScalar(p.Name), yamlScalar(p.Value(regions.QuantityBytes(memory), regions.QuantityBytes(c.Size))))
-	}
+	b.writeParameters(w, memory)
 	b.writeSidecars(w)
 	if quota := regions.InitialDataQuota(c.Profile, c.Size); quota != "" {
 		w.writeComment(2, "The database rejects writes once its data reaches this size. You can raise the quota later.")
 		w.writeLinef("  dataQuota: %s", quota)
+	}
+}
+
+func (b *proposalBuilder) writeParameters(w *yamlWriter, memory string) {
+	if b.profile.Configuration == nil || len(b.profile.Configuration.Sized) == 0 {
+		return
+	}
+	w.writeComment(2, "Sized from the memory limit and the volume. Adjust them when you change those.")
+	w.writeLinef("  parameters:")
+	for _, p := range b.profile.Configuration.Sized {
+		value := p.Value(regions.QuantityBytes(memory), regions.QuantityBytes(b.choices.Size))
+		w.writeLinef("    %s: %s", yamlScalar(p.Name), yamlScalar(value))
 	}
 }
 

@@ -62,9 +62,9 @@ func TestPostgresGetsLatestRevisionAndSizedParameters(t *testing.T) {
 	topology, problems := regions.Parse(p.Text, "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	assert.Equal(t, topology.Spec.ProfileRevision, 2)
-	assert.Equal(t, topology.Spec.Resources.Limits["memory"], "8Gi")
+	assert.Equal(t, topology.Spec.Resources.Limits["memory"], "16Gi")
 	assert.DeepEqual(t, topology.Spec.Parameters, map[string]string{
-		"shared_buffers": "2048MB", "effective_cache_size": "6144MB", "maintenance_work_mem": "409MB", "max_wal_size": "8192MB",
+		"shared_buffers": "4096MB", "effective_cache_size": "12288MB", "maintenance_work_mem": "819MB", "max_wal_size": "8192MB",
 		"min_wal_size": "2048MB",
 	})
 }

@@ -66,7 +66,7 @@ func describeNoQuorum(f Facts) (summary, next string) {
 func (f Facts) isNotWritable() bool { return f.NotWritable != nil && !f.hasActiveRun(Installing) }
 
 func describeNotWritable(f Facts) (summary, next string) {
-	summary = "the database accepts no writes: " + f.NotWritable.Summary
+	summary = "the database accepts no writes. " + f.NotWritable.Summary
 	if len(f.Down) > 0 {
 		summary += "; " + f.formatDownReplicas()
 	}

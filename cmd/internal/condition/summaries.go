@@ -1,7 +1,6 @@
 package condition
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -86,7 +85,10 @@ func describeEvacuatedRegion(f Facts) (summary, next string) {
 }
 
 func describeOtherProblem(f Facts) (summary, next string) {
-	return fmt.Sprintf("%s, but %s", f.formatReadyCount(), cmp.Or(f.OtherProblem, f.Warning)), ""
+	if f.OtherProblem == "" {
+		return f.formatReadyCount() + ". " + f.Warning, ""
+	}
+	return fmt.Sprintf("%s, but %s", f.formatReadyCount(), f.OtherProblem), ""
 }
 
 func describePaused(f Facts) (summary, next string) {

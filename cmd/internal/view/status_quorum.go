@@ -162,6 +162,8 @@ func (s quorumSection) describeUncertainTolerance() string {
 	switch verdict := s.tolerance.Quorum.Verdict; {
 	case verdict == quorum.SplitBrain:
 		return splitBrainTolerance
+	case s.State == condition.NotWritable:
+		return "none; the database accepts no writes"
 	case verdict == quorum.Unknown && s.State != condition.CertificateProblem:
 		return "unknown"
 	case s.MissingEvidence == evidence.Replication:

@@ -21,13 +21,6 @@ topology:
   revision: 2
   revisionSummary: >-
     Standbys stay ready without a primary, the server drops dead clients, and archiving, backups and restores are parallel.
-  parameters:
-    - {name: shared_buffers, memoryPercent: 25, unit: MB}
-    - {name: effective_cache_size, memoryPercent: 75, unit: MB}
-    - {name: maintenance_work_mem, memoryPercent: 5, minMiB: 16, maxMiB: 1024, unit: MB}
-    # Crash recovery replays up to max_wal_size.
-    - {name: max_wal_size, storagePercent: 10, minMiB: 96, maxMiB: 8192, unit: MB}
-    - {name: min_wal_size, storagePercent: 2, minMiB: 48, maxMiB: 2048, unit: MB}
 
 layout:
   regions: 3
@@ -103,6 +96,13 @@ configuration:
   restart:
     argv: [python3, /scripts/admin.py, restart]
     timeout: 10m
+  sized:
+    - {name: shared_buffers, memoryPercent: 25, unit: MB}
+    - {name: effective_cache_size, memoryPercent: 75, unit: MB}
+    - {name: maintenance_work_mem, memoryPercent: 5, minMiB: 16, maxMiB: 1024, unit: MB}
+    # Crash recovery replays up to max_wal_size.
+    - {name: max_wal_size, storagePercent: 10, minMiB: 96, maxMiB: 8192, unit: MB}
+    - {name: min_wal_size, storagePercent: 2, minMiB: 48, maxMiB: 2048, unit: MB}
   # Each rule sees NAME=VALUE.
   parameters:
     - refuse: (?i)^synchronous_commit=
