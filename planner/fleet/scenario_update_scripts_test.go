@@ -154,6 +154,16 @@ func TestScriptsAreUpdatedOneClusterAtATime(t *testing.T) {
 			f.assertScriptsFailIn(f.prepareApply(next, "again"), "west")
 			f.assertScripts("old", "old", "old")
 		},
+		"so does one whose replica has stopped since": func(f *testSimulator) {
+			f.installWithLeader(old)
+			c := f.prepareApply(next, "killed")
+			f.onSelfTest(func(string, string) bool { c.cancel(); return true })
+			assert.Assert(f.t, errors.Is(c.executePlan(), context.Canceled))
+			f.onSelfTest(func(string, string) bool { return true })
+			f.sickenWhile(hasNewScript, map[regions.ReplicaID]sickness{west0: crashLooping})
+			f.assertScriptsFailIn(f.prepareApply(next, "again"), "west")
+			f.assertScripts("old", "old", "old")
+		},
 		"one apply also stores the new scripts' defaults, and reports a pending restart": func(f *testSimulator) {
 			f.installWithLeader(old)
 			f.mutateLocked(func() { f.declaredDatabase().stored.Replicas = 0 }) // until the configuration is stored again

@@ -74,14 +74,18 @@ func (s updateScriptsStep) performStep(ctx context.Context) error {
 	return nil
 }
 
-// nextCluster prefers a cluster in which the scripts can be tested, and returns the leader's last.
+// nextCluster prefers a cluster whose update was interrupted, then one in which the scripts can be tested. The leader's is last.
 func (s updateScriptsStep) nextCluster(ctx context.Context, seen clusterSnapshot, remaining []string) string {
 	var leader regions.ReplicaID
 	if s.run.Profile.Hooks.Handover != nil {
 		leader = s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), nil).Leader
 	}
 	rank := func(cluster string) int {
-		if cluster == leader.Cluster {
+		live, _ := s.run.ConfigMaps.ConfigMap(ctx, cluster, scripts.Name(s.run.Topology, s.run.Profile.Scripts)) // beginUpdate reports it
+		switch {
+		case live[scripts.PreviousKey] != "":
+			return -1
+		case cluster == leader.Cluster:
 			return 2
 		}
 		return 1 - min(1, len(s.databaseClient().client().RunningPods(seen.states[cluster])))
@@ -108,6 +112,10 @@ func (s updateScriptsStep) beginUpdate(ctx context.Context, seen clusterSnapshot
 		} else if isReady(seen, pod.ID) {
 			return u, pendingChecksumsError(pod.ID, err)
 		}
+	}
+	if u.previous != nil { // the new files may be why they have stopped
+		u.previous.Healthy = lists.Filter(u.previous.Healthy, func(id regions.ReplicaID) bool { return id.Cluster == cluster })
+		u.running = append(lists.Difference(u.running, u.previous.Healthy), u.previous.Healthy...)
 	}
 	desired := scripts.FilesOf(u.object)
 	if u.previous == nil && maps.Equal(desired, live) {
