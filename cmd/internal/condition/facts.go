@@ -63,6 +63,7 @@ type Facts struct {
 	UnfinalizedUpgrade string // an upgrade that can still be rolled back
 	OtherProblem       string // the first of any other problems
 	Warning            string // the first warning that a replica reports
+	OnlyRestartPending bool   // every warning is about a fix that needs a restart
 	SkippedChecks      string
 	RestoreCommands    string // commands that restore the evacuated regions
 }

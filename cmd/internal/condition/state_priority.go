@@ -110,12 +110,13 @@ func statesByPriority() []stateRule {
 		{MemberListInvalid, SeverityCritical, func(f Facts) bool { return f.MemberList != nil }, describeMemberListProblem},
 		{ReplicasDown, SeverityWarning, func(f Facts) bool { return len(f.Down) > 0 }, describeReplicasDown},
 		{RegionEvacuated, SeverityWarning, func(f Facts) bool { return len(f.Evacuated) > 0 }, describeEvacuatedRegion},
-		{NeedsAttention, SeverityWarning, func(f Facts) bool { return f.OtherProblem+f.Warning != "" }, describeOtherProblem},
+		{NeedsAttention, SeverityWarning, func(f Facts) bool { return f.OtherProblem != "" }, describeOtherProblem},
 		{
 			VolumesOutOfSync, SeverityWarning, func(f Facts) bool { return f.Volumes != nil && !f.Volumes.LowPriority },
 			describeVolumeMismatch,
 		},
 		{HighDiskUsage, SeverityWarning, func(f Facts) bool { return f.HighUsage != nil }, describeHighDiskUsage},
+		{NeedsAttention, SeverityWarning, func(f Facts) bool { return f.Warning != "" && !f.OnlyRestartPending }, describeWarning},
 		{CertificateProblem, SeverityWarning, func(f Facts) bool { return f.CertificateWarning != "" }, func(f Facts) (string,
 			string,
 		) {
@@ -132,6 +133,7 @@ func statesByPriority() []stateRule {
 			describeOutdated,
 		},
 		{VolumesOutOfSync, SeverityWarning, func(f Facts) bool { return f.Volumes != nil }, describeVolumeMismatch},
+		{NeedsAttention, SeverityWarning, func(f Facts) bool { return f.Warning != "" }, describeWarning},
 		{ChecksSkipped, SeverityWarning, func(f Facts) bool { return f.SkippedChecks != "" }, describeChecksSkipped},
 		{Healthy, SeverityOK, func(Facts) bool { return true }, describeHealthy},
 	}

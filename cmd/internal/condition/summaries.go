@@ -85,10 +85,11 @@ func describeEvacuatedRegion(f Facts) (summary, next string) {
 }
 
 func describeOtherProblem(f Facts) (summary, next string) {
-	if f.OtherProblem == "" {
-		return f.formatReadyCount() + ". " + f.Warning, ""
-	}
 	return fmt.Sprintf("%s, but %s", f.formatReadyCount(), f.OtherProblem), ""
+}
+
+func describeWarning(f Facts) (summary, next string) {
+	return f.formatReadyCount() + ". " + f.Warning, ""
 }
 
 func describePaused(f Facts) (summary, next string) {

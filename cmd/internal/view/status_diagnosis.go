@@ -23,9 +23,11 @@ func (s *Status) describeNotWritable() *condition.ProblemWithHint {
 	return nil
 }
 
+func isRestartPending(f diagnosis.Finding) bool { return f.Code == diagnosis.CodeRestartPending }
+
 // firstWarningOf returns the finding that may explain why a replica is down, or nil.
 func (s *Status) firstWarningOf(id regions.ReplicaID) *diagnosis.Finding {
-	at := slices.IndexFunc(s.Warnings, func(f diagnosis.Finding) bool { return f.Replica == id && f.Code != diagnosis.CodeRestartPending })
+	at := slices.IndexFunc(s.Warnings, func(f diagnosis.Finding) bool { return f.Replica == id && !isRestartPending(f) })
 	if at < 0 {
 		return nil
 	}
@@ -37,8 +39,7 @@ func (s *Status) describeWarnings() (lines []string) {
 	isSame := func(a diagnosis.Finding) func(diagnosis.Finding) bool {
 		return func(b diagnosis.Finding) bool { return a.Message == b.Message && a.Next == b.Next }
 	}
-	isPending := func(f diagnosis.Finding) bool { return f.Code == diagnosis.CodeRestartPending }
-	all := append(slices.DeleteFunc(slices.Clone(s.Warnings), isPending), lists.Filter(s.Warnings, isPending)...)
+	all := append(slices.DeleteFunc(slices.Clone(s.Warnings), isRestartPending), lists.Filter(s.Warnings, isRestartPending)...)
 	for i, f := range all {
 		if slices.IndexFunc(all, isSame(f)) == i {
 			names := lists.Map(lists.Filter(all, isSame(f)), func(f diagnosis.Finding) string { return f.Replica.String() })

@@ -46,6 +46,7 @@ func TestUsageMeasuredInThePod(t *testing.T) {
 		{Replica: measured, Volume: &diagnosis.Usage{UsedBytes: 99, CapacityBytes: 100}}, {Replica: other, Volume: &diagnosis.Usage{}},
 	})
 	assert.DeepEqual(t, s.diskUsage.Unknown[0].Replicas, []regions.ReplicaID{other})
+	s.reportFindings(findingIn("use1", diagnosis.CodeRestartPending, "it lacks a fix", ""))
 	state, _ := s.buildStatus().Classify()
 	assert.Equal(t, state, condition.HighDiskUsage)
 	assert.Equal(t, s.buildStatus().CheckSurvival().Result, safety.GoalMet)

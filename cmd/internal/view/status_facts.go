@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -74,6 +75,7 @@ func (s *Status) collectFacts() condition.Facts {
 	}
 	f.Quorum, f.UnfinishedRestore, f.Fenced = quorumSection{s}.collectFacts(), s.Restore.describeUnfinished(), s.describeFencedClusters()
 	f.OtherProblem, f.NotWritable, f.Warning = s.firstOtherProblem(f), s.describeNotWritable(), cmp.Or(s.describeWarnings()...)
+	f.OnlyRestartPending = len(lists.Filter(s.Warnings, isRestartPending)) == len(s.Warnings)
 	return f
 }
 
