@@ -22,7 +22,7 @@ DATA, PROCESSES = "/data/pgdata", "/proc"
 HISTORY = "/tmp/crashes.json"  # it outlives the container, but not the pod
 
 # With less than FULL, the next WAL segments do not fit. A standby needs ROOMY to take over, so that the role cannot go back and forth.
-FULL, ROOMY = 32 << 20, 128 << 20
+SEGMENT, FULL, ROOMY = 16 << 20, 32 << 20, 128 << 20
 
 # So many crashes within so many seconds are a crash loop.
 CRASH_LOOP, CRASH_LOOP_SECONDS = 3, 300

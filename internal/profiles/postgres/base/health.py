@@ -68,8 +68,8 @@ def weakened_setting(store: Store, live: dict[str, str], is_primary: bool, allow
 def why_not_streaming(store: Store, status: PatroniStatus) -> str:
     """Suggests a replacement only if the primary shows that this standby cannot catch up."""
     leader = store.text("leader")
-    if problem := fitness.volume_problem():
-        return f"its volume is {problem}"
+    if problem := fitness.volume_problem(fitness.ROOMY):  # which also postpones a pg_rewind
+        return f"its volume is {problem.replace('full', 'full or nearly so')}"
     if leader in ("", NAME):
         return "there is no primary yet"
     [(position,)] = query(connect(), "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0'")

@@ -12,7 +12,6 @@ import signal
 import time
 
 import configuration
-import volume
 from clients import (
     CA,
     CERT,
@@ -114,15 +113,7 @@ def check_volumes() -> None:
 def start() -> NoReturn:
     if not shutil.which("patroni"):
         raise Failure("The image has no Patroni. Build spec.image from docs/examples/postgres/Dockerfile.")
-    # pg_basebackup writes backup_label first and pg_control last. Patroni neither uses nor removes a copy that was interrupted.
-    if os.path.exists(f"{DATA}/backup_label") and not os.path.exists(f"{DATA}/global/pg_control"):
-        print("Removing an incomplete copy of the primary.", flush=True)
-        volume.remove_tablespaces(DATA)
-        for name in sorted(os.listdir(DATA), key=lambda name: name == "backup_label"):
-            if os.path.isdir(f"{DATA}/{name}"):
-                shutil.rmtree(f"{DATA}/{name}")
-            else:
-                os.remove(f"{DATA}/{name}")
+    remove_incomplete_copy()
     with contextlib.suppress(OSError):  # there may be no data yet, and a read-only volume is for `quorate status` to report
         os.chmod(DATA, 0o700)  # fsGroup makes it group-writable
     if had_data := has_data():
@@ -168,6 +159,23 @@ def start() -> NoReturn:
     with open(PATRONI_FILE, "w") as file:
         json.dump(settings, file, indent=2)
     os.execvp("python3", ["python3", PATRONI_SCRIPT, PATRONI_FILE])
+
+
+def remove_incomplete_copy() -> None:
+    """pg_basebackup writes pg_wal and the tablespaces first, then backup_label, and pg_control last. Patroni neither uses nor removes a
+    copy that was interrupted."""
+    names = os.listdir(DATA) if os.path.isdir(DATA) else []
+    if os.path.exists(f"{DATA}/global/pg_control") or "backup_label" not in names and names != ["pg_wal"]:
+        return
+    print("Removing an incomplete copy of the primary.", flush=True)
+    for directory in set(glob.glob(f"{VOLUME}/*")) - {DATA}:  # the links to the tablespaces may not exist yet
+        for files in glob.glob(f"{glob.escape(directory)}/**/PG_[0-9]*_[0-9]*/", recursive=True):
+            shutil.rmtree(files)
+    for name in sorted(names, key=lambda name: name == "backup_label"):
+        if os.path.isdir(f"{DATA}/{name}") and not os.path.islink(f"{DATA}/{name}"):
+            shutil.rmtree(f"{DATA}/{name}")
+        else:
+            os.remove(f"{DATA}/{name}")
 
 
 def check_major_version() -> None:
@@ -228,7 +236,8 @@ def create_database(desired: configuration.Desired, source: Source | None, prepa
         write_json(intent, {"source": source})
         generation = f"{POD.rsplit('-', 1)[0]}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{os.urandom(4).hex()}"
         stored = configuration.desired_document(desired, {"quorate": {"single_copy": single_copy}}, generation)
-        if problems := configuration.find_problems(stored, desired, {}):
+        # A restore or a recovery must accept every topology that the original ran with.
+        if problems := configuration.find_problems(stored, desired, {} if source is None else {"postgresql": stored["postgresql"]}):
             raise Failure("; ".join(problems) + ". Correct the topology, and re-run the command")
         point = prepare()
         # Patroni first starts the server as a standby, with at least the limits of its last run.

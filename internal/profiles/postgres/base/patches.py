@@ -13,7 +13,7 @@ from patroni import global_config
 from patroni.collections import CaseInsensitiveDict, CaseInsensitiveSet
 from patroni.dcs.etcd import DnsCachingResolver
 from patroni.ha import Ha
-from patroni.postgresql import Postgresql
+from patroni.postgresql import Postgresql, misc
 from patroni.postgresql.config import ConfigHandler
 from patroni.postgresql.sync import parse_sync_standby_names
 
@@ -36,6 +36,7 @@ NO_STANDBY = '"no synchronous standby: commits wait until Patroni has selected o
 FULL_SECONDS = 10
 
 CRASH_RECOVERY = "doing crash recovery in a single user mode"  # Patroni's name for the action
+CRASHED = misc.PostgresqlState.CRASHED if hasattr(misc, "PostgresqlState") else "crashed"  # an enumeration since Patroni 4.1
 
 log = logging.getLogger("patroni.quorate")
 
@@ -93,15 +94,13 @@ def process_multisync_replication(original: Method, ha: Ha) -> None:
     original(ha)
 
 
-def process_sync_replication_prepromote(original: Method, ha: Ha) -> bool:
-    """For the same reason, a primary that returns from a crash keeps its synchronous standby."""
-    server, standbys = ha.state_handler, recorded_standbys(ha)
-    if not is_strict() or not standbys:
-        return bool(original(ha))
-    if not ha.dcs.write_sync_state(server.name, standbys, 0, version=ha.cluster.sync.version):
-        return False
-    server.sync_handler.set_synchronous_standby_names(standbys)
-    return True
+def recover(original: Method, ha: Ha) -> str:
+    """After its container has restarted, a primary that still has the leader key starts as one, as it does after a crash of the server.
+    Patroni would promote it again, and forget the synchronous standby, which does not know the new timeline."""
+    server = ha.state_handler
+    if server.role == "primary" and ha.has_lock(False) and recorded_standbys(ha):
+        server.set_state(CRASHED)
+    return str(original(ha))
 
 
 def get_effective_tags(original: Method, ha: Ha) -> dict[str, object]:
@@ -112,8 +111,9 @@ def get_effective_tags(original: Method, ha: Ha) -> dict[str, object]:
 
 
 def is_healthiest_node(original: Method, ha: Ha) -> bool:
-    """A standby that cannot write would fail as the primary, and its promotion would leave the last primary ineligible."""
-    return bool((not fitness.volume_problem() or ha.cluster.sync.leader_matches(ha.state_handler.name)) and original(ha))
+    """A promotion that fails for lack of space would leave no other member eligible. The last primary needs only its new segment."""
+    needed = fitness.SEGMENT if ha.cluster.sync.leader_matches(ha.state_handler.name) else fitness.FULL
+    return bool(not fitness.volume_problem(needed) and original(ha))
 
 
 def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) -> Any:
@@ -178,7 +178,7 @@ def handle_long_action_in_progress(original: Method, ha: Ha) -> str:
 
 def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
     """A pg_rewind that fails halfway destroys the data directory, and Patroni would not try again."""
-    message: str | None = None if fitness.volume_problem() else original(ha)
+    message: str | None = None if fitness.volume_problem(fitness.ROOMY) else original(ha)
     return message
 
 
@@ -186,7 +186,7 @@ def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
 WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (write_postgresql_conf, ConfigHandler, "write_postgresql_conf", "set_synchronous_standby_names"),
     (process_multisync_replication, Ha, "_process_multisync_replication", "process_sync_replication"),
-    (process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", "enforce_primary_role"),
+    (recover, Ha, "recover", "_run_cycle"),
     (get_effective_tags, Ha, "get_effective_tags", "touch_member"),
     (is_healthiest_node, Ha, "is_healthiest_node", "process_unhealthy_cluster"),
     (handle_starting_instance, Ha, "handle_starting_instance", "_run_cycle"),
@@ -226,7 +226,7 @@ def missing_internals() -> list[str]:
         (Ha, "is_healthiest_node", "_released_leader_key_timestamp"), (Ha, "_handle_crash_recovery", CRASH_RECOVERY),
         (Ha, "handle_long_action_in_progress", "cancellable"), (Ha, "is_failover_possible", "failover_limitation"),
         (Ha, "_process_multisync_replication", "active"), (Ha, "_process_multisync_replication", "voters"),
-        (Ha, "process_sync_replication_prepromote", "write_sync_state"), (Ha, "demote", "graceful"), (Ha, "demote", "immediate"),
+        (Ha, "recover", "recovery_conf_exists"), (Ha, "demote", "graceful"), (Ha, "demote", "immediate"),
     ]
     return [name for owner, caller, name in used if name not in names_in(getattr(owner, caller).__code__)]
 

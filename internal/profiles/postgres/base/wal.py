@@ -9,26 +9,29 @@ import fitness
 
 FAILED = "/tmp/archive-failed"
 
-# A shutdown waits for the archiver, and Patroni archives all waiting segments before a crash recovery or pg_rewind. So unless the server
-# is up, a push gets little time, and none is tried soon after a failure.
-SECONDS_WHILE_UP, SECONDS_WHILE_DOWN, RETRY_SECONDS = 600, 10, 60
+# Patroni archives all waiting segments before a pg_rewind, and a shutdown waits for the archiver. A hanging repository must not hold up
+# either for long, but giving up on a slow one leaves a gap in the archive.
+SECONDS_WITH_SERVER, SECONDS_WITHOUT, RETRY_SECONDS = 600, 60, 120
 
 
-def is_server_up() -> bool:
-    return fitness.postmaster()[1] == "ready"
-
-
-def has_failed_recently() -> bool:
+def count_recent_failures() -> int:
+    """The file has one byte for each consecutive failure."""
     try:
-        return 0 <= time.time() - os.stat(FAILED).st_mtime < RETRY_SECONDS
+        found = os.stat(FAILED)
     except OSError:
-        return False
+        return 0
+    return found.st_size if 0 <= time.time() - found.st_mtime < RETRY_SECONDS else 0
+
+
+def should_give_up() -> bool:
+    server, status = fitness.postmaster()
+    return status != "ready" and count_recent_failures() >= (2 if server else 1)
 
 
 def pgbackrest(*arguments: str) -> None:
     """It also serves for pgBackRest's other commands."""
     is_push = arguments[:1] == ("archive-push",)
-    if is_push and not is_server_up() and has_failed_recently():
+    if is_push and should_give_up():
         raise SystemExit("archiving has just failed, so the segment waits until the server is up")
     import archive
 
@@ -37,7 +40,8 @@ def pgbackrest(*arguments: str) -> None:
     code = push(arguments, archive.push_environment())
     with contextlib.suppress(OSError):
         if code:
-            open(FAILED, "w").close()
+            with open(FAILED, "a") as file:
+                file.write(".")
         else:
             os.remove(FAILED)
     raise SystemExit(code)
@@ -54,7 +58,7 @@ def push(arguments: tuple[str, ...], environment: dict[str, str]) -> int | str:
         waiter.start()
         while waiter.is_alive():
             waiter.join(1)
-            limit = SECONDS_WHILE_UP if is_server_up() else SECONDS_WHILE_DOWN
+            limit = SECONDS_WITH_SERVER if fitness.postmaster()[0] else SECONDS_WITHOUT
             if waiter.is_alive() and time.monotonic() - began > limit:
                 process.kill()
                 return f"the repository has not stored the segment within {limit}s"

@@ -121,4 +121,4 @@ class Archive(pod.TestCase):
         self.start_server()
         self.assertEqual([is_pushed(), is_pushed(0)], [True, True])
         self.start_server("stopping")
-        self.assertEqual([is_pushed(), is_pushed()], [True, False])
+        self.assertEqual([is_pushed(), is_pushed(), is_pushed()], [True, True, False])

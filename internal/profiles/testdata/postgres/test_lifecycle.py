@@ -39,6 +39,12 @@ class Start(pod.TestCase):
                 else:
                     self.assertRaises(Failure, lifecycle.check_volumes)
 
+    def test_copy_that_was_interrupted_in_a_tablespace_is_removed(self):
+        for path in f"{self.data}/pg_wal/1", f"{self.root}/data/cold/PG_17_202406281/5/1", f"{self.root}/data/notes/PG_17":
+            pod.write(path)
+        self.start()
+        self.assertEqual([os.listdir(f"{self.root}/data/{name}") for name in ("pgdata", "cold", "notes")], [[], [], ["PG_17"]])
+
     def test_full_volume_does_not_prevent_a_start(self):
         self.patch("lifecycle.write_json", side_effect=OSError(28, "No space left on device"))
         with self.assert_failure():  # a new replica
@@ -99,6 +105,14 @@ class Start(pod.TestCase):
 
 
 class CreateDatabase(pod.TestCase):
+    def test_only_a_new_database_needs_memory_headroom(self):
+        self.postgres.shown["shared_memory_size"] = 900
+        topology = desired(parameters={"shared_buffers": "880MB"})
+        with self.assert_failure():
+            lifecycle.create_database(topology, None, self.fail)
+        lifecycle.create_database(topology, {"prefer": ""}, lambda: pod.write(f"{self.staged}/PG_VERSION"))
+        self.assertTrue(clients.has_data())
+
     def initialise(self, **changes):
         lifecycle.initialise(json.dumps(desired(**changes)))
 

@@ -93,6 +93,16 @@ class Failover(TestCase):
         wait_for("another primary", lambda: self.stored("leader") not in ("", self.primary.name))
         self.wait_until_healthy()
 
+    def test_container_crashes_before_any_standby_reconnects(self):
+        sh(f"ip netns exec {self.primary.cluster} iptables -A INPUT -p tcp --dport 5432 -j REJECT --reject-with tcp-reset")
+        for _ in range(3):
+            wait_for("the primary", lambda: self.primary.is_primary() and self.primary.run("grep @ /tmp/crashes.json").returncode == 0)
+            self.expect_leader_for(4, self.primary)
+            self.primary.kill_container()
+            self.primary.start_container()
+        self.expect_takeover()
+        self.wait_until_healthy()
+
     def test_region_is_lost_before_the_standbys_reconnect(self):
         """Patroni would have removed the synchronous standby from /sync."""
         sh(f"ip netns exec {self.primary.cluster} iptables -A INPUT -p tcp --dport 5432 -j REJECT --reject-with tcp-reset")
@@ -103,6 +113,9 @@ class Failover(TestCase):
         self.assertEqual(self.primary.report("diagnose")["cause"]["code"], "no-standby")
         self.primary.kill()
         self.expect_takeover()
+        sh(f"ip netns exec {self.primary.cluster} iptables -F")
+        self.primary.start()
+        self.wait_until_healthy()
 
     def test_waiting_and_exhausted_connections_cause_no_failover(self):
         self.primary.run_in_background("for i in $(seq 110); do psql -U postgres -c 'select pg_sleep(75)' & done; wait")
@@ -172,6 +185,19 @@ class Durability(TestCase):
             self.assertEqual([self.commit(primary) for _ in range(3)], [False] * 3)
             client.wait()
         self.other.start_container()
+
+    def test_switchover_waits_for_a_slow_repository(self):
+        with open(f"{self.primary.root}/usr/local/pgbackrest", "w") as file:
+            file.write('#!/bin/sh\n[ "$1" != archive-push ] || sleep 15\nexec /usr/local/real "$@"\n')
+        sh(f"cd {self.primary.root}/usr; mv bin/pgbackrest local/real; chmod 755 local/pgbackrest; mv local/pgbackrest bin")
+        self.configure(archive=REPOSITORY)
+        self.expect_success(self.primary.admin("pgbackrest", "stanza-create"))
+        for _ in range(2):
+            self.wait_for_commit(self.primary)
+            self.primary.psql("select pg_switch_wal()")
+        self.expect_success(self.primary.admin("switchover", self.synchronous.name))
+        self.wait_until_healthy()
+        self.assertEqual(self.primary.run("ls /data/pgdata/pg_wal/archive_status | grep -E '^[0-9A-F]{24}.ready'").stdout, "")
 
     def test_clone_has_no_slot_and_catches_up_under_load(self):
         sh(f"tc -n {self.primary.cluster} qdisc add dev eth0 root tbf rate 200mbit burst 256k latency 50ms")
