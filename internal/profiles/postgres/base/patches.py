@@ -98,7 +98,8 @@ def recover(original: Method, ha: Ha) -> str:
     """After its container has restarted, a primary that still has the leader key starts as one, as it does after a crash of the server.
     Patroni would promote it again, and forget the synchronous standby, which does not know the new timeline."""
     server = ha.state_handler
-    if server.role == "primary" and ha.has_lock(False) and recorded_standbys(ha):
+    if (role := server.get_postgres_role_from_data_directory()) == "primary" and ha.has_lock(False) and recorded_standbys(ha):
+        server.set_role(role)
         server.set_state(CRASHED)
     return str(original(ha))
 
@@ -226,7 +227,8 @@ def missing_internals() -> list[str]:
         (Ha, "is_healthiest_node", "_released_leader_key_timestamp"), (Ha, "_handle_crash_recovery", CRASH_RECOVERY),
         (Ha, "handle_long_action_in_progress", "cancellable"), (Ha, "is_failover_possible", "failover_limitation"),
         (Ha, "_process_multisync_replication", "active"), (Ha, "_process_multisync_replication", "voters"),
-        (Ha, "recover", "recovery_conf_exists"), (Ha, "demote", "graceful"), (Ha, "demote", "immediate"),
+        (Ha, "recover", "recovery_conf_exists"), (Postgresql, "start", "get_postgres_role_from_data_directory"),
+        (Ha, "demote", "graceful"), (Ha, "demote", "immediate"),
     ]
     return [name for owner, caller, name in used if name not in names_in(getattr(owner, caller).__code__)]
 

@@ -132,7 +132,9 @@ class Member:
         self.run(f"kill -9 {pid}")
 
     def fill_volume(self):
-        self.run("fallocate -l $(($(df --output=avail -B1 /data | tail -1) - 65536)) /data/filler")
+        """The server may take space between the two commands, and then nothing is allocated."""
+        fill = "fallocate -l $(($(df --output=avail -B1 /data | tail -1) - 65536)) /data/filler"
+        wait_for("the volume to be full", lambda: self.run(fill).returncode == 0)
 
     def free_volume(self):
         os.remove(f"{self.root}/data/filler")

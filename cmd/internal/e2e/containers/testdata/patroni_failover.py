@@ -1,5 +1,8 @@
 """Failovers of the postgres profile under adverse conditions. patroni_cluster.py says how to run it."""
 import json
+import os
+import pathlib
+import shlex
 import subprocess
 import unittest
 
@@ -274,6 +277,29 @@ class Defaults(TestCase):
     def test_shared_memory_needs_headroom(self):
         for size, problems in ("900MB", 1), ("600MB", 0):
             self.assertEqual(len(self.primary.report("compare", configuration(parameters={"shared_buffers": size}))["problems"]), problems)
+
+
+class Image(TestCase):
+    def check(self):
+        """Runs the profile's image check, for a topology with an archive."""
+        base = pathlib.Path(os.environ["SCRIPTS"])
+        pathlib.Path(self.other.root, "tmp/profile.yaml").write_text((base.parent / "profile.yaml").read_text())
+        check = json.loads(self.other.run("python3 -c 'import json, sys, yaml; print(json.dumps(yaml.safe_load(sys.stdin)))' "
+                                          "< /tmp/profile.yaml").stdout)["upgrade"]["imageCheck"]
+        values = {"{target}": "", "{configuration}": json.dumps({"archive": REPOSITORY}, separators=(",", ":"))}
+        argv = [values.get(word, word) for word in check["run"]["argv"]] + [(base / name).read_text() for name in check.get("scripts", [])]
+        return self.other.run(shlex.join(argv)).returncode
+
+    def test_image_needs_pgbackrest(self):
+        self.assertEqual(self.check(), 0)
+        os.remove(f"{self.other.root}/usr/bin/pgbackrest")
+        self.assertEqual(self.check(), 1)
+
+    def test_image_needs_a_patroni_that_the_launcher_can_change(self):
+        self.assertEqual(self.check(), 0)
+        with open(f"{self.other.root}/usr/lib/python3/dist-packages/patroni/postgresql/config.py", "a") as file:
+            file.write("\nConfigHandler.set_synchronous_standby_names = lambda self, value: None\n")
+        self.assertEqual(self.check(), 1)
 
 
 unittest.main()
