@@ -297,8 +297,8 @@ class Image(TestCase):
 
     def test_image_needs_a_patroni_that_the_launcher_can_change(self):
         self.assertEqual(self.check(), 0)
-        with open(f"{self.other.root}/usr/lib/python3/dist-packages/patroni/postgresql/config.py", "a") as file:
-            file.write("\nConfigHandler.set_synchronous_standby_names = lambda self, value: None\n")
+        sh(f"cd {self.other.root}/usr/lib/python3/dist-packages/patroni/postgresql; rm __pycache__/config.*.pyc; "
+           "echo 'ConfigHandler.set_synchronous_standby_names = lambda self, value: None' >> config.py")
         self.assertEqual(self.check(), 1)
 
 
