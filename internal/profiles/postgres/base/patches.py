@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import os
 import subprocess
 import threading
 import time
@@ -14,7 +15,9 @@ from patroni.collections import CaseInsensitiveDict, CaseInsensitiveSet
 from patroni.dcs.etcd import DnsCachingResolver
 from patroni.ha import Ha
 from patroni.postgresql import Postgresql, misc
+from patroni.postgresql.bootstrap import Bootstrap
 from patroni.postgresql.config import ConfigHandler
+from patroni.postgresql.rewind import Rewind
 from patroni.postgresql.sync import parse_sync_standby_names
 
 import fitness
@@ -34,6 +37,10 @@ NO_STANDBY = '"no synchronous standby: commits wait until Patroni has selected o
 
 # A query that fills the volume with temporary files fails, and frees them within this time.
 FULL_SECONDS = 10
+
+# libpq has no environment variables for most of these, and Patroni builds the connection strings.
+SERVICE_FILE = "/tmp/copy-service.conf"
+SERVICE = "[copy]\nconnect_timeout=10\nkeepalives_idle=10\nkeepalives_interval=5\nkeepalives_count=4\ntcp_user_timeout=30000\n"
 
 CRASH_RECOVERY = "doing crash recovery in a single user mode"  # Patroni's name for the action
 CRASHED = misc.PostgresqlState.CRASHED if hasattr(misc, "PostgresqlState") else "crashed"  # an enumeration since Patroni 4.1
@@ -102,6 +109,16 @@ def recover(original: Method, ha: Ha) -> str:
         server.set_role(role)
         server.set_state(CRASHED)
     return str(original(ha))
+
+
+def write_pgpass(original: Method, config: ConfigHandler, record: dict[str, Any]) -> dict[str, str]:
+    """Returns the environment of pg_basebackup and pg_rewind. They would wait for two hours for a primary that has been cut off, while
+    its successor has no standby."""
+    if not os.path.exists(SERVICE_FILE):  # a running program may be reading it
+        with open(f"{SERVICE_FILE}.new", "w") as file:
+            file.write(SERVICE)
+        os.replace(file.name, SERVICE_FILE)
+    return {**original(config, record), "PGSERVICEFILE": SERVICE_FILE, "PGSERVICE": "copy"}
 
 
 def get_effective_tags(original: Method, ha: Ha) -> dict[str, object]:
@@ -186,6 +203,7 @@ def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
 # Each wrapper, the method that it wraps, and a method from which Patroni calls that one.
 WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (write_postgresql_conf, ConfigHandler, "write_postgresql_conf", "set_synchronous_standby_names"),
+    (write_pgpass, ConfigHandler, "write_pgpass", "_write_recovery_params"),
     (process_multisync_replication, Ha, "_process_multisync_replication", "process_sync_replication"),
     (recover, Ha, "recover", "_run_cycle"),
     (get_effective_tags, Ha, "get_effective_tags", "touch_member"),
@@ -228,6 +246,7 @@ def missing_internals() -> list[str]:
         (Ha, "handle_long_action_in_progress", "cancellable"), (Ha, "is_failover_possible", "failover_limitation"),
         (Ha, "_process_multisync_replication", "active"), (Ha, "_process_multisync_replication", "voters"),
         (Ha, "recover", "recovery_conf_exists"), (Postgresql, "start", "get_postgres_role_from_data_directory"),
+        (Bootstrap, "create_replica", "write_pgpass"), (Rewind, "pg_rewind", "write_pgpass"),
         (Ha, "demote", "graceful"), (Ha, "demote", "immediate"),
     ]
     return [name for owner, caller, name in used if name not in names_in(getattr(owner, caller).__code__)]

@@ -216,6 +216,17 @@ class Durability(TestCase):
             self.assertEqual(self.primary.query(f"select flush_lsn {stream}"), "")
         self.wait_until_healthy()
 
+    def test_primary_is_cut_off_during_a_clone(self):
+        """Commits wait until the clone has given up its source, and has copied the new primary."""
+        self.expect_success(self.primary.psql(BULK.format(30_000)))
+        sh(f"tc -n {self.primary.cluster} qdisc add dev eth0 root tbf rate 10mbit burst 256k latency 50ms")
+        self.other.kill_container()
+        sh(f"rm -r {self.other.root}/data/pgdata")
+        self.other.start_container()
+        wait_for("the clone", lambda: self.primary.query("select 1 from pg_stat_progress_basebackup where backup_streamed > 0"))
+        sh(f"ip link set {self.primary.cluster} down")
+        self.assertEqual(self.wait_for_commit(self.synchronous, self.other, seconds=180), self.synchronous)
+
     def test_retry_must_write(self):
         """The guide's advice: only the retry that writes waits for a standby."""
         for member in self.synchronous, self.other:
