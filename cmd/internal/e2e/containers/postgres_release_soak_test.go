@@ -111,21 +111,24 @@ func TestPostgresArchivingRate(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) { s.Storage = "8Gi" })
 	d.useRepository(d.startRepository(), "uploader")
 	d.install()
-	d.sandbox.setLink(t, "eu1", "s3", 100*time.Millisecond, "unlimited")
+	for _, cluster := range d.clusters() {
+		d.sandbox.setLink(t, cluster, "s3", 100*time.Millisecond, "unlimited")
+	}
 	for revision := 1; revision <= 2; revision++ {
 		d.writeTopology(func(s *topologySettings) { s.Revision = revision })
 		d.mustRunAndLog("apply", "--auto-approve")
 		d.archiveNow()
-		began, start := time.Now(), d.query("eu1", "select pg_current_wal_lsn()")
+		primary := d.primaryCluster() // the restart moves it
+		began, start := time.Now(), d.query(primary, "select pg_current_wal_lsn()")
 		d.sql("create table bulk as select n, md5(n::text), repeat('x', 200) from generate_series(1, 2500000) n")
 		loaded := time.Since(began)
-		waiting := d.query("eu1", "select count(*) from pg_ls_archive_statusdir() where name ~ 'ready'")
-		size, err := strconv.Atoi(d.query("eu1", "select div(pg_current_wal_lsn() - '"+start+"', 1 << 20)"))
+		waiting := d.query(primary, "select count(*) from pg_ls_archive_statusdir() where name ~ 'ready'")
+		size, err := strconv.Atoi(d.query(primary, "select div(pg_current_wal_lsn() - '"+start+"', 1 << 20)"))
 		assert.NilError(t, err)
 		d.archiveNow()
 		t.Logf("revision %d: %d MiB of WAL in %s, with %s segments then waiting; archived after %s", revision, size,
 			loaded.Round(time.Second), waiting, time.Since(began).Round(time.Second))
-		spooled := d.inPod("eu1", "find /tmp/pgbackrest/spool -name '*.ok'").Stdout
+		spooled := d.inPod(primary, "find /tmp/pgbackrest/spool -name '*.ok'").Stdout
 		assert.Equal(t, strings.Contains(spooled, ".ok"), revision == 2)
 		d.sql("drop table bulk")
 	}

@@ -250,7 +250,7 @@ class Histories(unittest.TestCase):
             shutil.rmtree("/tmp/survivor")
 
     def test_more_replication_origins_than_the_default(self):
-        name = configuration.ORIGINS if int(sql("show server_version_num")[0][0]) >= 180000 else "max_replication_slots"
+        name = "max_active_replication_origins" if int(sql("show server_version_num")[0][0]) >= 180000 else "max_replication_slots"
         parameters = {**PARAMETERS, name: "20"}
         control("stop")
         start(parameters=parameters)
