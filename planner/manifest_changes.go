@@ -26,7 +26,7 @@ func compareObjects(ps *planState, b *planBuilder) {
 		}
 		noteDeletedObjects(ps, b, s)
 		for _, o := range s.objects {
-			if ps.keepsScripts && ps.isScriptsObject(o.Ref) && o.Live != nil && ps.initialised {
+			if ps.leavesScriptsAlone(o) {
 				continue
 			}
 			if !isRecreatedHookJob(o) {
@@ -55,6 +55,10 @@ func compareObjects(ps *planState, b *planBuilder) {
 		}
 	}
 	checkAPIWarnings(ps, b)
+}
+
+func (ps *planState) leavesScriptsAlone(o regions.ObjectState) bool {
+	return ps.keepsScripts && ps.isScriptsObject(o.Ref) && o.Live != nil && ps.initialised
 }
 
 // listAllAsCreated is used for offline plans.
