@@ -58,6 +58,7 @@ func TestWriteAuditFollowsTheLeader(t *testing.T) {
 		locked := make(chan struct{})
 		close(locked)
 		result := d.NewWriteAuditor(regions.ReplicaID{}).Run(ctx, locked)
+		synctest.Wait() // the last leader query of replica 0 may not have started yet, and must not find a free slot
 		close(recovered)
 		synctest.Wait()
 		assert.Check(t, result.Unread == "" && result.Lost == 0 && result.Acknowledged == 40, "%+v", result)
