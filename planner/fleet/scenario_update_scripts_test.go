@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -57,6 +58,22 @@ func (f *testSimulator) onSelfTest(test func(cluster, mounted string) (passes bo
 	})
 }
 
+// failQueriesFor makes a query fail in all replicas, from its next call on.
+func (f *testSimulator) failQueriesFor(verb string, duration time.Duration) {
+	var until time.Time
+	f.mutateLocked(func() {
+		f.queries.exec = func(argv []string, _ *rollout.ExecResult) error {
+			if simulatedVerb(argv) != verb {
+				return nil
+			}
+			if until = cmp.Or(until, time.Now().Add(duration)); time.Now().Before(until) {
+				return errors.New("stream error")
+			}
+			return nil
+		}
+	})
+}
+
 func (f *testSimulator) assertScriptsFailIn(c *preparedRun, cluster string) {
 	f.t.Helper()
 	err := c.executePlan()
@@ -107,6 +124,30 @@ func TestScriptsAreUpdatedOneClusterAtATime(t *testing.T) {
 			f.sickenWhile(hasNewScript, map[regions.ReplicaID]sickness{north0: lagging})
 			f.assertScriptsFailIn(f.prepareApply(next, "upgrade"), "north")
 			f.assertScripts("old", "old", "new")
+		},
+		"a health check that fails briefly does not hide that": func(f *testSimulator) {
+			f.installWithLeader(old)
+			f.sickenWhile(hasNewScript, map[regions.ReplicaID]sickness{west0: lagging})
+			c := f.prepareApply(next, "upgrade").withoutReplanning()
+			f.failQueriesFor(verbHealth, 10*time.Second)
+			f.assertScriptsFailIn(c, "west")
+			f.assertScripts("old", "old", "old")
+		},
+		"a leader query that fails briefly does not change the order": func(f *testSimulator) {
+			f.installWithLeader(old)
+			f.sickenWhile(hasNewScript, map[regions.ReplicaID]sickness{east0: lagging})
+			c := f.prepareApply(next, "upgrade").withoutReplanning()
+			f.failQueriesFor(verbLeader, 10*time.Second)
+			f.assertScriptsFailIn(c, "east")
+			f.assertScripts("old", "new", "new")
+		},
+		"a health check that keeps failing is reported": func(f *testSimulator) {
+			f.installWithLeader(old)
+			c := f.prepareApply(next, "upgrade").withoutReplanning()
+			f.failQueriesFor(verbHealth, time.Hour)
+			_ = c.executePlan() // the later steps may wait for the health check
+			f.assertScripts("new", "new", "new")
+			assert.Equal(f.t, len(lists.Filter(c.events, func(e rollout.Event) bool { return e.Code == "scripts-partly-checked" })), 3)
 		},
 		"a ready replica that cannot be tested receives nothing": func(f *testSimulator) {
 			f.installWithLeader(old)

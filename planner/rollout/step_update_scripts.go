@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/evidence"
@@ -21,7 +22,9 @@ const (
 	minMountTimeout = 3 * time.Minute
 	// scriptsHealthTimeout is how long a replica that was healthy may fail the health check with new scripts.
 	scriptsHealthTimeout = time.Minute
-	scriptsPollInterval  = 2 * time.Second
+	// scriptsEvidenceTimeout is how long a failing leader query or health check is retried. A sick database then receives the scripts.
+	scriptsEvidenceTimeout = 30 * time.Second
+	scriptsPollInterval    = 2 * time.Second
 )
 
 // updateScriptsStep updates the ConfigMap with the profile's scripts in one cluster at a time. It waits only for the end of a pause.
@@ -42,6 +45,8 @@ type scriptsUpdate struct {
 	previous *scripts.Previous
 	// running are the replicas in which a command could run before the update. Only they are tested.
 	running []regions.ReplicaID
+	// unknown lists the evidence that was missing before the update.
+	unknown []string
 }
 
 // scriptsFailure is why new scripts are not kept.
@@ -50,11 +55,7 @@ type scriptsFailure struct{ error }
 func (s updateScriptsStep) performStep(ctx context.Context) error {
 	var untested []scriptsUpdate // they keep their previous files until another cluster has passed
 	for remaining, hasPassed := s.step.Payload.Peers, false; len(remaining) > 0; {
-		var u scriptsUpdate
-		err := s.recoveryGuard().runWhenSafe(ctx, nil, func(ctx context.Context, seen clusterSnapshot) (err error) {
-			u, err = s.beginUpdate(ctx, seen, s.nextCluster(ctx, seen, remaining))
-			return err
-		})
+		u, err := s.updateNextCluster(ctx, remaining)
 		if err != nil {
 			return err
 		}
@@ -74,14 +75,39 @@ func (s updateScriptsStep) performStep(ctx context.Context) error {
 	return nil
 }
 
+// updateNextCluster writes the desired files together with the previous ones.
+func (s updateScriptsStep) updateNextCluster(ctx context.Context, remaining []string) (u scriptsUpdate, err error) {
+	var retryUntil time.Time
+	err = s.recoveryGuard().runWhenSafe(ctx, nil, func(ctx context.Context, seen clusterSnapshot) (err error) {
+		if u, err = s.prepareUpdate(ctx, seen, s.nextCluster(ctx, seen, remaining)); err != nil || u.previous == nil {
+			return err
+		}
+		retryUntil = cmp.Or(retryUntil, s.run.Now().Add(min(scriptsEvidenceTimeout, s.waitTimeout()/2)))
+		if len(u.unknown) > 0 {
+			unknown := regions.SafeLine(strings.Join(u.unknown, "; "))
+			if len(u.running) > 0 && s.run.Now().Before(retryUntil) {
+				return pendingError("the database's state before updating the scripts (" + unknown + ")")
+			}
+			event := s.run.newStepEvent(EventNote, s.step, "updating the scripts in "+u.cluster+" with fewer checks: "+unknown+
+				". Run `quorate status` afterwards")
+			event.Code = "scripts-partly-checked"
+			s.run.emitEvent(event)
+		}
+		return s.write(ctx, u, "update", scripts.FilesOf(u.object).WithPrevious(*u.previous))
+	})
+	return u, err
+}
+
 // nextCluster prefers a cluster whose update was interrupted, then one in which the scripts can be tested. The leader's is last.
-func (s updateScriptsStep) nextCluster(ctx context.Context, seen clusterSnapshot, remaining []string) string {
+func (s updateScriptsStep) nextCluster(ctx context.Context, seen clusterSnapshot, remaining []string) (u scriptsUpdate) {
 	var leader regions.ReplicaID
-	if s.run.Profile.Hooks.Handover != nil {
-		leader = s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), nil).Leader
+	if s.run.Profile.Hooks.Handover != nil && len(remaining) > 1 {
+		if leader = s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), nil).Leader; leader.Cluster == "" {
+			u.unknown = []string{"no leader is known, so its cluster may not be the last"}
+		}
 	}
 	rank := func(cluster string) int {
-		live, _ := s.run.ConfigMaps.ConfigMap(ctx, cluster, scripts.Name(s.run.Topology, s.run.Profile.Scripts)) // beginUpdate reports it
+		live, _ := s.run.ConfigMaps.ConfigMap(ctx, cluster, scripts.Name(s.run.Topology, s.run.Profile.Scripts)) // prepareUpdate reports it
 		switch {
 		case live[scripts.PreviousKey] != "":
 			return -1
@@ -90,13 +116,14 @@ func (s updateScriptsStep) nextCluster(ctx context.Context, seen clusterSnapshot
 		}
 		return 1 - min(1, len(s.databaseClient().client().RunningPods(seen.states[cluster])))
 	}
-	return slices.MinFunc(remaining, func(a, b string) int { return rank(a) - rank(b) })
+	u.cluster = slices.MinFunc(remaining, func(a, b string) int { return rank(a) - rank(b) })
+	return u
 }
 
-// beginUpdate writes the desired files together with the previous ones. An interrupted update keeps those that it has stored.
-func (s updateScriptsStep) beginUpdate(ctx context.Context, seen clusterSnapshot, cluster string) (scriptsUpdate, error) {
-	spec, db := s.run.Profile.Scripts, s.databaseClient().client()
-	u := scriptsUpdate{cluster: cluster, object: scripts.Find(s.run.Topology, spec, s.run.Desired[cluster])}
+// prepareUpdate reads the cluster's state before the update. An interrupted update keeps the state that it has stored.
+func (s updateScriptsStep) prepareUpdate(ctx context.Context, seen clusterSnapshot, u scriptsUpdate) (scriptsUpdate, error) {
+	spec, db, cluster := s.run.Profile.Scripts, s.databaseClient().client(), u.cluster
+	u.object = scripts.Find(s.run.Topology, spec, s.run.Desired[cluster])
 	name := scripts.Name(s.run.Topology, spec)
 	live, err := s.run.ConfigMaps.ConfigMap(ctx, cluster, name)
 	if err != nil {
@@ -117,15 +144,14 @@ func (s updateScriptsStep) beginUpdate(ctx context.Context, seen clusterSnapshot
 		u.previous.Healthy = lists.Filter(u.previous.Healthy, func(id regions.ReplicaID) bool { return id.Cluster == cluster })
 		u.running = append(lists.Difference(u.running, u.previous.Healthy), u.previous.Healthy...)
 	}
-	desired := scripts.FilesOf(u.object)
-	if u.previous == nil && maps.Equal(desired, live) {
-		return u, nil
-	}
-	if u.previous == nil {
-		healthy, _ := s.healthyReplicas(ctx, seen, cluster)
+	if u.previous == nil && !maps.Equal(scripts.FilesOf(u.object), live) {
+		healthy, problem, isKnown := s.healthyReplicas(ctx, seen, cluster)
 		u.previous = &scripts.Previous{Files: live, Healthy: healthy}
+		if !isKnown {
+			u.unknown = append(u.unknown, "the health check already fails in every replica, so it cannot detect broken scripts: "+problem)
+		}
 	}
-	return u, s.write(ctx, u, "update", desired.WithPrevious(*u.previous))
+	return u, nil
 }
 
 func pendingChecksumsError(id regions.ReplicaID, cause error) error {
@@ -142,14 +168,16 @@ func (s updateScriptsStep) write(ctx context.Context, u scriptsUpdate, verb stri
 }
 
 // healthyReplicas returns the cluster's ready replicas in which the health check finds no fault, and the first problem that it finds.
-func (s updateScriptsStep) healthyReplicas(ctx context.Context, seen clusterSnapshot, cluster string) ([]regions.ReplicaID, string) {
+func (s updateScriptsStep) healthyReplicas(ctx context.Context, seen clusterSnapshot, cluster string) (
+	healthy []regions.ReplicaID, problem string, isKnown bool,
+) {
 	in := s.newCollector().Collect(ctx, s.plannerInput(seen), s.run.plan, evidence.Health)
 	result := in.Evidence[evidence.Health]
 	if in.Health.FailsEverywhere || result.Status != evidence.Known && result.Status != evidence.Unsupported {
-		return nil, cmp.Or(in.Health.Problem, result.Cause)
+		return nil, cmp.Or(in.Health.Problem, result.Cause), false
 	}
 	ready := lists.Filter(planner.ExpectedReplicas(seen.states[cluster]), func(id regions.ReplicaID) bool { return isReady(seen, id) })
-	return lists.Difference(ready, in.Health.Unhealthy), cmp.Or(in.Health.Problem, "its pod is not ready")
+	return lists.Difference(ready, in.Health.Unhealthy), cmp.Or(in.Health.Problem, "its pod is not ready"), true
 }
 
 // test returns a scriptsFailure if the new files must not stay.
@@ -159,14 +187,15 @@ func (s updateScriptsStep) test(ctx context.Context, u scriptsUpdate) error {
 		return nil
 	}
 	err := s.waitForFiles(ctx, u, scripts.FilesOf(u.object), s.selfTest)
+	passed := "their self-test"
 	if err == nil && u.previous != nil && len(u.previous.Healthy) > 0 {
-		err = s.waitUntilHealthy(ctx, u)
+		err, passed = s.waitUntilHealthy(ctx, u), passed+" and the health check"
 	}
 	if errors.As(err, new(waitTimeoutError)) {
 		return scriptsFailure{err}
 	}
 	if err == nil {
-		s.emitNote("the scripts have passed their test in " + u.cluster)
+		s.emitNote("the scripts have passed " + passed + " in " + u.cluster)
 	}
 	return err
 }
@@ -226,7 +255,7 @@ func (s updateScriptsStep) waitUntilHealthy(ctx context.Context, u scriptsUpdate
 			if err != nil {
 				return nil, err
 			}
-			healthy, problem := s.healthyReplicas(ctx, seen, u.cluster)
+			healthy, problem, _ := s.healthyReplicas(ctx, seen, u.cluster)
 			if worse := lists.Difference(u.previous.Healthy, healthy); len(worse) > 0 {
 				return []string{joinReplicaIDs(worse) + " to be as healthy as before (" + regions.SafeLine(problem) + ")"}, nil
 			}
