@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import logging
 import os
+import signal
 import subprocess
 import threading
 import time
@@ -136,8 +137,25 @@ def is_healthiest_node(original: Method, ha: Ha) -> bool:
 
 def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) -> Any:
     watch.observe()
+    has_crashed, stopped = max(watch.history.get("crashes", []), default=0) > watch.recovered, threading.Event()
     watch.observe(stopping=watch.history.get("server", ""))
-    return original(server, *arguments, **options)
+    threading.Thread(target=end_stalled_shutdown, args=(watch.history["stopping"], has_crashed, stopped), daemon=True).start()
+    try:
+        return original(server, *arguments, **options)
+    finally:
+        stopped.set()
+
+
+def end_stalled_shutdown(checkpointer: str, has_crashed: bool, stopped: threading.Event) -> None:
+    """A fast shutdown never ends if the server is recovering from a crash, such as that of its last checkpoint on a full volume. Patroni
+    would wait for it, and keep the leader key."""
+    while not stopped.wait(1):
+        pid, status = fitness.postmaster()
+        if status == "stopping" and (has_crashed or checkpointer and fitness.find_checkpointer() not in ("", checkpointer)):
+            log.warning("The server has crashed, so it gets an immediate shutdown.")
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid), signal.SIGQUIT)
+            return
 
 
 def is_down(server: Postgresql) -> bool:

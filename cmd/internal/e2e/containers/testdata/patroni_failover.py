@@ -44,6 +44,15 @@ class Failover(TestCase):
         self.primary.free_volume()
         self.wait_until_healthy()
 
+    def test_last_checkpoint_crashes_the_server(self):
+        """The insert makes the crash recovery last until Patroni has asked for the shutdown."""
+        self.expect_success(self.primary.psql(BULK.format(100_000)))
+        self.primary.fill_volume()
+        self.primary.run("cat /dev/zero >> /data/filler")
+        self.expect_takeover()
+        self.primary.free_volume()
+        self.wait_until_healthy()
+
     def test_full_volume_without_a_crash(self):
         self.primary.fill_volume()
         self.expect_takeover()
