@@ -20,7 +20,7 @@ func (a *app) detectStyle(terminal bool) view.Style {
 		return view.Style{}
 	}
 	plain := a.settings.GetBool("no-color") || a.env("NO_COLOR") != "" || a.isDumbTerminal()
-	style := view.Style{Colour: !plain, ASCII: !a.isUTF8Locale()}
+	style := view.Style{Colour: !plain, ASCII: !a.isUTF8Locale(), Suggestions: a.suggestions}
 	if a.termWidth != nil {
 		style.Width = a.termWidth()
 	}

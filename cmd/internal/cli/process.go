@@ -27,6 +27,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/suggest"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/planner/rollout"
@@ -57,6 +58,9 @@ type process struct {
 	reports              reportFiles
 	now                  func() time.Time
 	random               io.Reader
+	// suggestions completes the commands on standard error, and also on standard output if completesOutput is set.
+	suggestions     *suggest.Completer
+	completesOutput bool
 }
 
 // Main runs the command line of this process and returns its exit code.
@@ -116,6 +120,7 @@ func (p *process) runCommandLine(ctx context.Context, args []string) int {
 	if p.dataOut = out; p.outTerminal {
 		p.dataOut = p.out
 	}
+	p.out, p.err = suggestingWriter{p.out, p.outputSuggestions}, suggestingWriter{p.err, func() *suggest.Completer { return p.suggestions }}
 	root := newRootCommand(p) //nolint:contextcheck // commands get ctx from ExecuteContext, when they run
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
@@ -175,7 +180,7 @@ func formatError(err error) string {
 // printError prints err and the suggested next step to standard error.
 func (p *process) printError(err error) {
 	text := formatError(err) + "\nNext: " + nextStepHint(err)
-	style := view.Style{}
+	style := view.Style{Suggestions: p.suggestions}
 	if p.errScreen != nil && p.termWidth != nil {
 		style.Width = p.termWidth()
 	}

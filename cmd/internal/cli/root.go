@@ -23,6 +23,7 @@ import (
 type app struct {
 	// hasChangedClusters is set once a run of this command may have changed something.
 	hasChangedClusters bool
+	hasTopologyArg     bool // an argument has replaced -f
 	*process
 	settings    *viper.Viper
 	log         *slog.Logger
@@ -115,6 +116,7 @@ func (a *app) loadSettings(cmd *cobra.Command) error {
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("invalid --output %q: must be text or json", out)),
 			"pass --output text or --output json. If you did not pass --output, check QUORATE_OUTPUT and the settings file")
 	}
+	a.completeSuggestions(cmd)
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(a.settings.GetString("log-level"))); err != nil {
 		err := fmt.Errorf("invalid --log-level %q: must be debug, info, warn or error", a.settings.GetString("log-level"))

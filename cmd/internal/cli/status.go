@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -110,9 +109,7 @@ func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, obser
 		status.WrongClusterError = mismatchErr.Error()
 	}
 	status.DesiredDigest, status.CanRemoveMembers = planner.RollbackDigest(w.Topology, w.Desired), w.Profile.Members.CanRemove()
-	if file := a.settings.GetString("file"); filepath.Base(file) != defaultTopologyFile {
-		status.File = file
-	}
+	status.Suggestions = a.suggestions
 	status.CanRebuild, status.HasHealthCheck = w.Profile.Snapshots != nil || w.Profile.Archive != nil, w.Profile.Hooks.Gate != nil
 	status.AddArchive(in.Archive)
 	status.AddEvidence(in.Reports, in.Evidence)

@@ -23,6 +23,8 @@ func (a *app) useTopologyArg(cmd *cobra.Command, args []string) error {
 	}
 	a.settings.Set("file", args[0])
 	a.session.File = expandHomeDir(args[0], a.env)
+	a.hasTopologyArg = true
+	a.completeSuggestions(cmd)
 	return nil
 }
 

@@ -80,7 +80,7 @@ func (d *testDeployment) checkManualImageChange() {
 		d.t.Error("a run started")
 	}
 	refused := d.expectExit(12, "apply", "--auto-approve", "--force-manager", "somebody-else")
-	if !strings.Contains(refused.stdout, "quorate apply --force-manager somebody`") {
+	if !strings.Contains(refused.stdout, "quorate apply --force-manager somebody -f ") {
 		d.t.Errorf("the refusal names no command:\n%s", refused.stdout)
 	}
 	d.expectExit(0, "apply", "--auto-approve", "--force-manager", "somebody")

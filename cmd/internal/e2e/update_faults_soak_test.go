@@ -27,7 +27,7 @@ func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
 	}
 	if doc := d.readStatus(0); countReadyReplicas(doc) != 5 || doc.Exposure.Slack != 1 {
 		t.Errorf("%d replicas are ready with quorum margin %d, want 5 with margin 1", countReadyReplicas(doc), doc.Exposure.Slack)
-	} else if doc.WayOut == nil || !strings.Contains(r.stderr, "`quorate rollback`") {
+	} else if doc.WayOut == nil || !strings.Contains(r.stderr, "`quorate rollback -f ") {
 		t.Errorf("no rollback hint in the status %+v or in\n%s", doc.WayOut, r.stderr)
 	}
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1"; s.Timeout = longStepTimeout })

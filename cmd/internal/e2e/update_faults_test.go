@@ -47,7 +47,7 @@ func (d *testDeployment) checkConcurrentApplyIsLockedOut(first quorateProcess) {
 		t.Errorf("the second run does not say who holds the lock:\n%s", second.stderr)
 	}
 	d.expectExit(11, "unlock", d.lockHolderRunID())
-	first.waitForProgress(t, "`quorate resume`")
+	first.waitForProgress(t, "`quorate resume -f ")
 	d.expectExit(0, "resume")
 }
 

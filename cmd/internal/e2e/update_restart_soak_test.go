@@ -34,7 +34,7 @@ func TestRollingRestartResumesAfterKill(t *testing.T) {
 	assert.NilError(t, run.Signal(syscall.SIGKILL))
 	run.Wait()
 	refused := d.expectExit(12, "restart", "usw1", "--dry-run")
-	assert.Assert(t, strings.Contains(refused.stdout, "finish it with `quorate restart`"), refused.stdout)
+	assert.Assert(t, strings.Contains(refused.stdout, "finish it with `quorate restart -f "), refused.stdout)
 	d.expectExit(0, "restart", "--auto-approve")
 
 	podEvents.Close()

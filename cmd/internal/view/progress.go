@@ -82,6 +82,7 @@ func (p *ProgressPrinter) Event(e rollout.Event) {
 	line := p.formatEvent(e)
 	if line != "" {
 		line = sanitizeLine(p.style.colourise(ansiFaint, formatElapsed(p.state.elapsedSinceStart(e.Time))) + "  " + line)
+		line = p.style.Suggestions.Complete(line)
 	}
 	if p.live != nil {
 		p.live.handleEvent(e, line)

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
+	"quorate.dev/quorate/cmd/internal/suggest"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/diagnosis"
@@ -98,8 +99,8 @@ type Status struct {
 	CanRebuild bool `json:"-"`
 	// DesiredDigest identifies what a rollback would revert (see [planner.RollbackDigest]).
 	DesiredDigest string `json:"-"`
-	// File is the topology file, if suggested commands need -f to find it.
-	File string `json:"-"`
+	// Suggestions completes the commands in the summary and the next step, which JSON has too.
+	Suggestions *suggest.Completer `json:"-"`
 	// HasRunExited reports whether a run has exited although its lock has not expired. It may be nil.
 	HasRunExited       func(describeRun string) bool `json:"-"`
 	topology           *regions.Topology

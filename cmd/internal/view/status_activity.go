@@ -1,9 +1,7 @@
 package view
 
 import (
-	"regexp"
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/regions"
@@ -57,19 +55,6 @@ func (s *Status) adjustResumeCommand(next string, r regions.KnownRun, changes []
 		return "quorate apply -f FILE-OF-THAT-RUN"
 	}
 	return next
-}
-
-// planningCommandPattern matches the suggested commands that plan from a topology file.
-var planningCommandPattern = regexp.MustCompile("`quorate (apply|plan|replace|rollback|recover --|backup restore )[^`]*")
-
-// addFileFlag adds -f to the planning commands in a sentence.
-func (s *Status) addFileFlag(sentence string) string {
-	return planningCommandPattern.ReplaceAllStringFunc(sentence, func(command string) string {
-		if s.File == "" || strings.Contains(command, " -f ") {
-			return command
-		}
-		return command + " -f " + regions.SafeValue(s.File)
-	})
 }
 
 func inferRunActivity(f condition.Facts, command string, changes []regions.Change) (activity condition.Operation, where string) {

@@ -6,6 +6,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/cmd/internal/suggest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -32,7 +33,10 @@ func TestResumeCommandNamesTopologyFile(t *testing.T) {
 			s.topology.Spec.Advertised = "{pod}.bank.{namespace}.svc.cluster.local"
 		}
 		status := s.buildStatus()
-		status.File = test.file
+		if test.file != "" {
+			flags := []suggest.Flag{{Names: []string{"-f"}, Value: test.file}}
+			status.Suggestions = &suggest.Completer{Commands: []string{"apply"}, Flags: flags}
+		}
 		status.evaluateCondition()
 		assert.Check(t, strings.Contains(status.Sentence, "`"+test.command+"`"), "%+v: %s", test, status.Sentence)
 	}

@@ -16,7 +16,7 @@ func (p statusPage) detailLines() []string {
 	all := append(quorumSection{p.Status}.detailLines(p.style), lists.FlatMap(p.Clusters, p.clusterDetails)...)
 	all = append(all, tombstoneSection{p.Status}.detailLines(p.style)...)
 	all = slices.Concat(all, p.lockDetails(), p.deploymentDetails(), []string{volumeDriftSection{p.Status}.nextStepHint(p.style)},
-		diskUsageSection{p.Status}.detailLines(p.style), lists.Map(p.Leadership.detailLines(), p.addFileFlag))
+		diskUsageSection{p.Status}.detailLines(p.style), lists.Map(p.Leadership.detailLines(), p.Suggestions.Complete))
 	return slices.DeleteFunc(all, func(line string) bool { return line == "" })
 }
 
@@ -117,7 +117,7 @@ func (p statusPage) deploymentDetails() []string {
 	out := []string{p.paintUnlessInSummary(ansiYellow, regions.SafeLine(planner.NameCollisionWarning(p.SharedNames)))}
 	out = append(out, p.paintUnlessInSummary(ansiYellow, p.votingChangeWarning()))
 	for _, stale := range p.StaleConfig {
-		out = append(out, p.paintUnlessInSummary(ansiYellow, p.addFileFlag(stale.String())))
+		out = append(out, p.paintUnlessInSummary(ansiYellow, p.Suggestions.Complete(stale.String())))
 	}
 	for _, problem := range p.HealthProblems {
 		if problem = regions.SafeLine(problem); !(diskUsageSection{p.Status}).isDuplicateOfAlarm(problem) &&
@@ -126,7 +126,7 @@ func (p statusPage) deploymentDetails() []string {
 		}
 	}
 	for _, warning := range p.describeWarnings() {
-		out = append(out, p.paintUnlessInSummary(ansiYellow, p.addFileFlag(warning)))
+		out = append(out, p.paintUnlessInSummary(ansiYellow, p.Suggestions.Complete(warning)))
 	}
 	if p.Upgrade != nil && p.State != condition.UpgradeUnfinalized {
 		out = append(out, p.Upgrade.describeRollbackWindow())

@@ -23,7 +23,7 @@ func (s *Status) evaluateCondition() {
 		facts.ActiveRun.ReadyTimes = nil // the estimated time remaining changes on its own
 	}
 	summary, next := condition.Describe(facts)
-	s.summary, s.nextStep = s.addFileFlag(summary), s.addFileFlag(next)
+	s.summary, s.nextStep = s.Suggestions.Complete(summary), s.Suggestions.Complete(next)
 	s.Sentence = strings.TrimSpace(s.summary + " " + s.nextStep)
 }
 

@@ -131,7 +131,7 @@ func (s tombstoneSection) detailLines(style Style) []string {
 	var out []string
 	for _, problem := range []*condition.ProblemWithHint{f.DescribeListed(), f.DescribeReachable()} {
 		if problem != nil && !strings.Contains(s.Sentence, problem.Summary) {
-			out = append(out, style.colourise(ansiYellow, s.addFileFlag(problem.Summary+"; "+problem.Next)))
+			out = append(out, style.colourise(ansiYellow, s.Suggestions.Complete(problem.Summary+"; "+problem.Next)))
 		}
 	}
 	return out

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"quorate.dev/quorate/cmd/internal/suggest"
 )
 
 // Style describes the terminal's capabilities.
@@ -16,6 +18,8 @@ type Style struct {
 	Width int
 	// ASCII restricts the output to ASCII (RFC 20).
 	ASCII bool
+	// Suggestions completes the commands in a text that is wrapped, or that a live display shows.
+	Suggestions *suggest.Completer
 }
 
 // SGR codes. The colours come from the terminal's palette, so they follow its theme.

@@ -122,14 +122,14 @@ func (s Style) writeNote(w io.Writer, text string) {
 
 // writeWrapped sanitizes a line and wraps it between words, with a hanging indent.
 func (s Style) writeWrapped(w io.Writer, line string, hangingIndent int) {
-	line = sanitizeLine(line)
+	line = s.Suggestions.Complete(sanitizeLine(line))
 	if s.Width == 0 || s.Width-hangingIndent < minWrapWidth || displayWidth(line) <= s.Width {
 		fmt.Fprintln(w, line)
 		return
 	}
 	lead := len(line) - len(strings.TrimLeft(line, " "))
 	current, used := line[:lead], false
-	for word := range strings.SplitSeq(line[lead:], " ") {
+	for _, word := range s.Suggestions.Words(line)[lead:] {
 		if used && displayWidth(current)+1+displayWidth(word) > s.Width {
 			fmt.Fprintln(w, strings.TrimRight(current, " "))
 			current, used = strings.Repeat(" ", hangingIndent), false

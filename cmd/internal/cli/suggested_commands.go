@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/cmd/internal/suggest"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// completeSuggestions makes the commands in all further messages act on the deployment of this one. A value from the settings file needs
+// no flag of its own.
+func (a *app) completeSuggestions(cmd *cobra.Command) {
+	c := &suggest.Completer{}
+	for _, child := range cmd.Root().Commands() {
+		if !slices.Contains([]string{"completion", "explain", "help", "init", "man", "schema", "version"}, child.Name()) {
+			c.Commands = slices.Concat(c.Commands, []string{child.Name()}, child.Aliases)
+		}
+	}
+	for _, names := range [][]string{{"-f", "--file"}, {"--kubeconfig"}, {"--config"}} {
+		name := strings.TrimPrefix(names[len(names)-1], "--")
+		value := a.settings.GetString(name)
+		isGiven := cmd.Flags().Changed(name) || a.env("QUORATE_"+strings.ToUpper(name)) != "" || name == "file" && a.hasTopologyArg
+		if isGiven && value != "" && (value != defaultTopologyFile || a.settings.InConfig(name) || a.env("QUORATE_FILE") != "") {
+			quoted := regions.SafeLine(planner.ShellQuote(expandHomeDir(value, a.env)))
+			c.Flags = append(c.Flags, suggest.Flag{Names: names, Value: quoted})
+		}
+	}
+	a.suggestions = c
+	a.completesOutput = !a.wantsJSON() && !slices.Contains([]string{"completion", "profile", "schema"}, cmd.Name())
+}
+
+// suggestingWriter completes the commands in each write, which must consist of whole lines.
+type suggestingWriter struct {
+	to        io.Writer
+	completer func() *suggest.Completer
+}
+
+func (w suggestingWriter) Write(text []byte) (int, error) {
+	if _, err := io.WriteString(w.to, w.completer().Complete(string(text))); err != nil {
+		return 0, err
+	}
+	return len(text), nil
+}
+
+// outputSuggestions returns nil if standard output is a document.
+func (p *process) outputSuggestions() *suggest.Completer {
+	if !p.completesOutput {
+		return nil
+	}
+	return p.suggestions
+}
