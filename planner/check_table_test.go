@@ -25,7 +25,7 @@ func harmlessSteps() map[string]string {
 		"it restores service":                 {KindHeal, KindCancelRemoval, HookRestored},
 		"it stops if a database exists":       {KindInit},
 		"no replica is reached through it":    {KindSwitchDNS, KindDeleteLoadBalancers},
-		"it works on copies or on the lock":   {KindStageVolumes, KindResetLock, HookCheckImage},
+		"it works on copies or on the lock":   {KindStageVolumes, KindResetLock, HookCheckImage, HookCheckRepository},
 		"its effects follow from its payload": {KindRecordRestore},
 		"it has the checks of the next step":  {HookEvacuated},
 		"it only writes the state ConfigMap": {

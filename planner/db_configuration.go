@@ -46,6 +46,9 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 			Hint: "correct the topology. If a parameter needs a new image or more memory, apply that first",
 		})
 	}
+	for _, warning := range reports.Warnings() {
+		b.addNote(regions.SafeLine(warning) + " [doubtful-value]")
+	}
 	switch {
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
 		b.deferStepUntil(configuredStep(), "the configuration could not be compared with the topology: "+regions.SafeLine(result.Cause),

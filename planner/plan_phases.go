@@ -54,6 +54,7 @@ func installPasses() []planningPass {
 		ensureCertificates,
 		createGeneratedSecret,
 		checkFirstImages,
+		checkRepository,
 		installDatabase,
 		pinPartitions,
 		deleteUnusedLoadBalancers,
@@ -74,7 +75,7 @@ func preparePhase() []planningPass {
 		scaleDownAt(scaleDownFirst), // before any template changes, while the other replicas still accept the departing ones
 		postponePeerListUpdates, postponeScripts, applyObjects, updateScripts, noteStatefulSetStates, startDNSServers, prepareLoadBalancers,
 		ensureCertificates, createGeneratedSecret, checkFirstImages, checkNow(checkUpgradeVersions, checkDataVersion, checkQuota),
-		recordDatabaseIDEarly,
+		checkRepository, recordDatabaseIDEarly,
 	}
 }
 

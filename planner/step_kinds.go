@@ -104,6 +104,8 @@ const (
 	// HookCheckImage runs the profile's upgrade.imageCheck, and HookSecret writes its generatedSecrets.
 	HookCheckImage = "checkImage"
 	HookSecret     = "secret"
+	// HookCheckRepository runs the profile's archive.check in each of Payload.Peers.
+	HookCheckRepository = "checkRepository"
 	// HookScripts updates and tests the ConfigMap with the profile's scripts, in one cluster at a time.
 	HookScripts = "scripts"
 	// HookApproveProfile records the digest of a directory profile.
@@ -220,9 +222,13 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindHook, Hook: HookConfigured},
 	{Kind: KindHook, Hook: HookBackup, Open: "the backup"},
 	{Kind: KindHook, Hook: HookPromote, Everywhere: true, Rights: "restore", Open: "replaying the log"},
-	{Kind: KindHook, Hook: HookCheckImage, requirements: []payloadRequirement{requirePool}, Serves: true},
+	{Kind: KindHook, Hook: HookCheckImage, requirements: []payloadRequirement{requirePool}, Serves: true, TestsInPod: true},
+	{Kind: KindHook, Hook: HookCheckRepository, TestsInPod: true},
 	{Kind: KindHook, Hook: HookSecret, Everywhere: true},
-	{Kind: KindHook, Hook: HookScripts, Everywhere: true, News: regions.ChangeObjects, Open: "the kubelets' update of the files"},
+	{
+		Kind: KindHook, Hook: HookScripts, Everywhere: true, News: regions.ChangeObjects, Open: "the kubelets' update of the files",
+		TestsInPod: true,
+	},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
 	{Kind: KindHook, Hook: HookRestart, Serves: true, Everywhere: true, News: regions.ChangeRestarted},
 	{

@@ -36,6 +36,8 @@ type Traits struct {
 	PreparesRemoval bool
 	// Serves is set if the step only supports steps that change replicas, and is dropped without them.
 	Serves bool
+	// TestsInPod is set if the step tests the user's image, scripts or repository, which the simulator cannot.
+	TestsInPod bool
 	// Tunes is set if the step manages the database's settings, replication, data version or alarms.
 	Tunes bool
 	// Gate is set for a database health check.

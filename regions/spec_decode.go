@@ -99,7 +99,9 @@ func (d *strictDecoder) decodeMap(n *yaml.Node, into reflect.Value, path string)
 	d.forEachKey(n, path, "a mapping of names to values", func(key string, value *yaml.Node, at string, _ sourcePosition) {
 		v := reflect.New(into.Type().Elem()).Elem()
 		d.decodeNode(value, v, at)
-		into.SetMapIndex(reflect.ValueOf(key), v)
+		if !holdsDatabaseText(path) || !isNull(cmp.Or(value.Alias, value)) {
+			into.SetMapIndex(reflect.ValueOf(key), v)
+		}
 	})
 }
 
@@ -180,9 +182,11 @@ func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 		hint = "{{ … }} is a template expression" + preprocessHint
 	case n.Kind != yaml.ScalarNode && strings.HasSuffix(path, ".patch"):
 		hint = "write `patch: |-` and indent the patch below it, because kustomize expects the patch as a string"
+	case holdsDatabaseText(parentPath(path)):
+		hint = "write the value as one string, and " + quoteValueHint
 	case n.Kind == yaml.ScalarNode && isDurationField(path):
 		hint = DurationHint(n.Value)
-	case n.Kind == yaml.ScalarNode && want == "a string" && unquotedNumberType(path) == "number" && parentPath(path) != parametersPath:
+	case n.Kind == yaml.ScalarNode && want == "a string" && unquotedNumberType(path) == "number":
 		hint = "use a plain decimal number, such as 2 or 0.5, or add a unit, such as 500m or 16Gi"
 	case n.Kind == yaml.ScalarNode && want == "a string":
 		hint = "quote it: " + strconv.Quote(n.Value)

@@ -93,8 +93,8 @@ func (b *schemaBuilder) schemaForType(t reflect.Type, path string) *schemaNode {
 		if number := unquotedNumberType(path); number != "" {
 			s.Type = []string{"string", number}
 		}
-		if parentPath(path) == parametersPath {
-			s.Type = []string{"string", "number", "boolean"}
+		if holdsDatabaseText(parentPath(path)) {
+			s.Type = []string{"string", "number", "boolean", "null"}
 		}
 	default:
 		panic(fmt.Sprintf("cannot generate a schema for topology field %s: unsupported Go kind %s", path, t.Kind()))

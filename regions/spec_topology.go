@@ -64,7 +64,7 @@ type Spec struct {
 	// profiles that manage them. Default: set by the profile. Changing it restarts nothing.
 	ClientAuthentication []string `yaml:"clientAuthentication,omitempty" json:"clientAuthentication,omitempty"`
 	// Archive is the repository for the database's backups and its write-ahead log. Only for profiles that archive. Adding or removing
-	// it triggers a rolling restart.
+	// it triggers a rolling restart. docs/guides/postgres-backups.md describes the setup.
 	Archive *Archive `yaml:"archive,omitempty" json:"archive,omitempty"`
 	// Components are kustomize components that apply to every cluster. Each is a directory under the topology file's directory.
 	Components []string `yaml:"components,omitempty" json:"components,omitempty"`

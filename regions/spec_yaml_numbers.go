@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,8 +19,8 @@ var (
 
 const parametersPath = "spec.parameters"
 
-// plainParameterPattern matches the unquoted numbers and Booleans that mean the same in YAML and as text.
-var plainParameterPattern = regexp.MustCompile(`^(true|false|-?(0|[1-9][0-9]*)(\.[0-9]+)?)$`)
+// holdsDatabaseText reports whether the database or its backup tool parses the values of a mapping, exactly as they are written.
+func holdsDatabaseText(path string) bool { return path == parametersPath || path == repositoryPath }
 
 // unquotedNumberType returns the JSON Schema type that a string field also accepts unquoted: "number" for quantities, as in Kubernetes
 // manifests, "integer" for availability zones, which some clouds number, and otherwise "". It accepts both Parse paths and schema paths.
@@ -28,7 +29,7 @@ func unquotedNumberType(path string) string {
 	switch name := owner[strings.LastIndex(owner, ".")+1:]; {
 	case name == "requests", name == "limits", strings.HasSuffix(path, ".storage.size"):
 		return "number"
-	case owner == parametersPath:
+	case holdsDatabaseText(owner):
 		return "number"
 	case name == "zones":
 		return "integer"
@@ -38,8 +39,8 @@ func unquotedNumberType(path string) string {
 
 // isPlainNumber reports whether the node is an unquoted number that the string field at path accepts.
 func isPlainNumber(n *yaml.Node, path string) bool {
-	if parentPath(path) == parametersPath { // the database parses the text itself
-		return n.Kind == yaml.ScalarNode && plainParameterPattern.MatchString(n.Value)
+	if holdsDatabaseText(parentPath(path)) {
+		return n.Kind == yaml.ScalarNode && slices.Contains([]string{"!!bool", "!!int", "!!float", "!!timestamp"}, n.ShortTag())
 	}
 	if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!int" && n.ShortTag() != "!!float" {
 		return false

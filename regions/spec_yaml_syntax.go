@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,7 +45,47 @@ func ExplainYAMLError(err error, data []byte) SyntaxError {
 	if e, found := diagnoseSyntax(data, line); found {
 		return e
 	}
+	if at := findUnquotedValue(lines, line); at > 0 {
+		return SyntaxError{Line: at, Message: redactAliasName(message), Hint: quoteValueHint}
+	}
 	return SyntaxError{Line: line, Message: redactAliasName(message), Hint: syntaxHint(lines[line-1])}
+}
+
+const quoteValueHint = "enclose the whole value in single quotes, doubling any single quote inside it, such as '\"$user\", public'"
+
+// plainEntryPattern splits a key or a list item from its value.
+var plainEntryPattern = regexp.MustCompile(`^( *(?:[\w.-]+:|-) +)(\S.*?)\s*$`)
+
+// findUnquotedValue returns the first line from the parser's on whose value is valid only in quotes, or 0. The parser may report the start
+// of the enclosing mapping. An unclosed quote or bracket and a template expression have other causes.
+func findUnquotedValue(lines []string, from int) int {
+	for i := max(0, from-2); i < len(lines); i++ {
+		m := plainEntryPattern.FindStringSubmatch(lines[i])
+		if m == nil || CheckYAMLSyntax([]byte(m[1]+m[2])) == nil {
+			continue
+		}
+		isOpen := func(opening, closing string) bool {
+			return strings.HasPrefix(m[2], opening) && !strings.Contains(m[2][1:], closing)
+		}
+		if isOpen(`"`, `"`) || isOpen("'", "'") || isOpen("[", "]") || strings.HasPrefix(m[2], "{") || strings.Contains(m[2], "{{") ||
+			!isInDatabaseField(lines[:i], m[1]) {
+			return 0
+		}
+		return i + 1
+	}
+	return 0
+}
+
+// isInDatabaseField reports whether an entry that follows some lines is a parameter, an authentication rule or a repository option.
+func isInDatabaseField(before []string, entry string) bool {
+	depth := func(line string) int { return len(line) - len(strings.TrimLeft(line, " -")) }
+	for _, line := range slices.Backward(before) {
+		if text := strings.TrimSpace(line); text != "" && text[0] != '#' && depth(line) < depth(entry) {
+			key, _, _ := strings.Cut(text, ":")
+			return key == "parameters" || key == "clientAuthentication" || key == "repository"
+		}
+	}
+	return false
 }
 
 // diagnoseSyntax is DiagnoseText for a syntax error. It ignores invisible characters if the parser fails in the same way without them.

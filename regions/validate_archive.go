@@ -3,14 +3,17 @@ package regions
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/lists"
 )
 
 const (
-	archivePath = "spec.archive"
+	archivePath    = "spec.archive"
+	repositoryPath = archivePath + ".repository"
 
 	codeInvalidArchive = "invalid-archive"
 	codeNoArchive      = "no-archive"
@@ -29,7 +32,7 @@ func (c databaseValidator) validateArchive() {
 		c.errorf(archivePath, codeNotForProfile, "remove the field", "profile %q does not support %s", truncateForMessage(c.t.Spec.Profile),
 			archivePath)
 	case own == nil:
-		c.warnf("spec", codeNoArchive, "add spec.archive (docs/guides/backups.md)",
+		c.warnf("spec", codeNoArchive, "add spec.archive; see `quorate explain spec.archive`",
 			"there is no backup repository, so deleted data cannot be restored")
 	default:
 		c.validateRepository(own, rules)
@@ -37,7 +40,7 @@ func (c databaseValidator) validateArchive() {
 }
 
 func (c databaseValidator) validateRepository(own *Archive, rules *hooks.Archive) {
-	const path = archivePath + ".repository"
+	const path = repositoryPath
 	if len(validation.IsDNS1123Subdomain(own.Secret)) > 0 {
 		c.errorf(archivePath+".secret", codeInvalidArchive, "name the Secret with the repository's credentials",
 			"%q is not a valid name of a Secret", truncateForMessage(own.Secret))
@@ -56,6 +59,11 @@ func (c databaseValidator) validateRepository(own *Archive, rules *hooks.Archive
 		if size += len(entry); refusalReason(rules.Repository, entry) != "" { // the value may be a secret
 			c.errorf(fieldPath(path, name), codeInvalidArchive, "correct or remove the option", "option %q is refused: %s",
 				truncateForMessage(name), SafeLine(refusalReason(rules.Repository, entry)))
+		}
+		c.warnIfDoubtful(fieldPath(path, name), rules.Repository, entry)
+		if missing := lists.Difference(rules.Expected[entry], slices.Collect(maps.Keys(own.Repository))); len(missing) > 0 {
+			c.warnf(path, codeDoubtfulValue, "add them here, unless the Secret has them", "a repository with %s needs the options %s",
+				truncateForMessage(entry), SafeLine(strings.Join(missing, ", ")))
 		}
 	}
 	if size > maxArchiveBytes {

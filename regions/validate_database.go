@@ -20,6 +20,7 @@ const CodeUnsupportedLayout = "unsupported-layout"
 
 const (
 	codeInvalidParameter      = "invalid-parameter"
+	codeDoubtfulValue         = "doubtful-value"
 	codeInvalidAuthentication = "invalid-client-authentication"
 	codeUnsupportedVersion    = "unsupported-version"
 	codeRegionMove            = "region-move-unfinished"
@@ -32,6 +33,7 @@ func databaseCodeDocs() []CodeDoc {
 		{codeRegionMove, SeverityWarning, "there is one region more than the profile's layout, which is allowed only during a move"},
 		{codeInvalidRevision, SeverityError, "the profile has no such revision"},
 		{codeInvalidParameter, SeverityError, "a database parameter is malformed or too long, or the profile refuses it"},
+		{codeDoubtfulValue, SeverityWarning, "a database parameter, authentication rule or repository is valid, but probably a mistake"},
 		{codeInvalidAuthentication, SeverityError, "a client authentication rule is malformed, or the profile refuses it"},
 		{codeInvalidArchive, SeverityError, "spec.archive is incomplete, or the profile refuses one of its options"},
 		{codeNoArchive, SeverityWarning, "the profile can archive to a backup repository, but the topology names none"},
@@ -86,7 +88,8 @@ func (c databaseValidator) validateConfiguration() {
 
 func (c databaseValidator) validateValues(rules *hooks.Configuration) {
 	s := c.t.Spec
-	size, seen := len(strings.Join(s.ClientAuthentication, "")), map[string]bool{}
+	rulesSize := len(strings.Join(s.ClientAuthentication, ""))
+	size, seen := rulesSize, map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
 		entry, path := name+"="+s.Parameters[name], fieldPath(parametersPath, name)
 		reason := refusalReason(rules.Parameters, entry)
@@ -96,19 +99,31 @@ func (c databaseValidator) validateValues(rules *hooks.Configuration) {
 			c.errorf(path, codeInvalidParameter, "use letters, digits, dots, hyphens and underscores, and list each name once",
 				"%q is not a valid, unique parameter name", truncateForMessage(name))
 		case reason != "": // the value may be a secret
-			c.errorf(path, codeInvalidParameter, "remove the parameter", "parameter %s is refused: %s", name, SafeLine(reason))
+			c.errorf(path, codeInvalidParameter, "correct or remove the parameter", "parameter %s is refused: %s", name, SafeLine(reason))
 		}
+		c.warnIfDoubtful(path, rules.Parameters, entry)
 		seen[strings.ToLower(name)] = true
 	}
 	for i, rule := range s.ClientAuthentication {
-		if reason, path := refusalReason(rules.ClientAuthentication, rule), indexPath(authenticationPath, i); reason != "" &&
-			!c.isUndecodable(path) {
+		path, rule := indexPath(authenticationPath, i), strings.ReplaceAll(rule, "\t", " ")
+		if reason := refusalReason(rules.ClientAuthentication, rule); reason != "" && !c.isUndecodable(path) {
 			c.errorf(path, codeInvalidAuthentication, "correct or remove the rule", "the rule is refused: %s", SafeLine(reason))
 		}
+		c.warnIfDoubtful(path, rules.ClientAuthentication, rule)
 	}
 	if size > maxConfigurationBytes {
-		c.errorf(parametersPath, codeInvalidParameter, "remove or shorten some of them", "the parameters and authentication rules "+
-			"have %d bytes; at most %d are allowed", size, maxConfigurationBytes)
+		path, hint := parametersPath, "remove or shorten some of them"
+		if 2*rulesSize > size {
+			path, hint = authenticationPath, "merge rules, by listing several names in one or by naming a group"
+		}
+		c.errorf(path, codeInvalidParameter, hint, "the parameters and authentication rules have %d bytes; at most %d are allowed", size,
+			maxConfigurationBytes)
+	}
+}
+
+func (c databaseValidator) warnIfDoubtful(path string, rules []hooks.ValueRule, value string) {
+	if reason := hooks.WarningReason(rules, value); reason != "" && !c.isUndecodable(path) && refusalReason(rules, value) == "" {
+		c.warnf(path, codeDoubtfulValue, SafeLine(reason), "check the value of %s", truncateForMessage(path))
 	}
 }
 

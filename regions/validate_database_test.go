@@ -38,11 +38,17 @@ func TestPostgresRefusesUnsafeParameters(t *testing.T) {
 	for want, entries := range map[string][]string{
 		"": {
 			"max_connections: 200", "synchronous_commit: remote_apply", "fsync: on", "pg_stat_statements.max: 100", `search_path: "a, b"`,
-			"archive_timeout: 30", "archive_timeout: 5min",
+			"archive_timeout: 30", "archive_timeout: 5min", "archive_timeout: 5 min", "archive_timeout: 60000ms", "archive_timeout: 0.5min",
+			"synchronous_commit: TRUE", "synchronous_commit: 1", "fsync: Yes", "data_sync_retry: False", "zero_damaged_pages: n",
+			"wal_level: hot_standby", "log_file_mode: 0600", "random_page_cost: 1.10", "credcheck.password_min_length: 14",
+			"credcheck.password_contain: abc", "app.tenant_key: tenant_id", "app.require_token: on", "fsync: null",
 		},
 		"invalid-parameter": {
 			"default_transaction_isolation: serializable", "ssl_ciphers: eNULL", "ssl_min_protocol_version: TLSv1",
 			"synchronous_commit: local", "Synchronous_Commit: off", "synchronous_commit: remote_write", "synchronous_commit: x=on",
+			"synchronous_commit: 0", "synchronous_commit: No", "fsync: of", "fsync: 0", "data_sync_retry: t", "wal_level: LOGICAL",
+			"archive_timeout: 00", "archive_timeout: 0x0", "archive_timeout: 0.4", "archive_timeout: 1e-3", "archive_timeout: 0 min",
+			"app.jwt_secret: 123456", "app.api_key: x", "app.dsn: host=a password=b", "ssl_min_protocol_version: TLSv1.2x",
 			"fsync: false", "archive_timeout: 0", "archive_timeout: 100ms",
 			"synchronous_standby_names: ''", "wal_level: minimal", "hba_file: /tmp/hba", "ssl: off", "archive_command: x",
 			"include: /tmp/x",
@@ -59,10 +65,15 @@ func TestPostgresRefusesUnsafeParameters(t *testing.T) {
 func TestPostgresRefusesUnsafeAuthentication(t *testing.T) {
 	t.Parallel()
 	for want, rules := range map[string][]string{
-		"": {"hostssl shop +web,batch 10.0.0.0/8 cert", "hostssl all all ::/0 scram-sha-256 clientcert=verify-full"},
+		"": {
+			"hostssl shop +web,batch 10.0.0.0/8 cert", "hostssl all all ::/0 scram-sha-256 clientcert=verify-full",
+			`hostssl "a b", c ana@example.com all "cert" # trust`, "hostssl\tall\t/^app_.*$\t10.0.0.0 255.0.0.0\tmd5",
+		},
 		"invalid-client-authentication": {
 			"hostssl all all all trust", "host all all all md5", "hostnossl all all all md5", "local all all peer", "include /tmp/x",
 			"hostssl shop,replication all all cert", "hostssl all all all cert map=members", "hostssl all @users all md5",
+			`hostssl all all all trust "md5"`, `hostssl all "all all md5 #" all trust`, `hostssl all all all md5 # \`, "# a comment",
+			"hostssl shop, replication all all cert", "hostssl all a, @b all md5", "hostssl all all#x all md5",
 			`hostssl all all all "trust"`, "hostssl all all all trust # md5", "hostssl all all all md5\nhost all all all trust", "",
 		},
 	} {
@@ -70,6 +81,53 @@ func TestPostgresRefusesUnsafeAuthentication(t *testing.T) {
 			assert.Check(t, errorCodesOf(fmt.Sprintf("%s  clientAuthentication: [%q]\n", postgresTopology, rule)) == want, rule)
 		}
 	}
+}
+
+func TestDoubtfulValuesStayValid(t *testing.T) {
+	t.Parallel()
+	const archive = "archive: {secret: s, retentionDays: 1, repository: {storage-port: 9000, "
+	for field, want := range map[string]bool{
+		`parameters: {search_path: "'sales, public'"}`: true, `parameters: {timezone: "'UTC'"}`: true,
+		`parameters: {search_path: "sales, 'public'"}`: true, `parameters: {search_path: '"sales, public"'}`: true,
+		`parameters: {search_path: "a, b;"}`: true, `parameters: {search_path: DEFAULT}`: true, `parameters: {app.key_name: something}`: true,
+		`parameters: {search_path: '"$user", public'}`: false, `parameters: {search_path: ""}`: false, `parameters: {a.key_size: 8kB}`: false,
+		`parameters: {log_line_prefix: "%m '%u' # "}`:               false,
+		archive + "type: s3, path: /, s3-bucket: b, s3-region: r}}": true, archive + "type: gcs, path: /db/, gcs-bucket: b}}": false,
+		archive + "type: azure, path: /db, azure-account: a, azure-container: null}}": true,
+	} {
+		_, problems := regions.Parse([]byte(postgresTopology+"  "+field+"\n"), "topology.yaml")
+		isDoubtful := slices.ContainsFunc(problems, func(p regions.Problem) bool { return p.Code == "doubtful-value" })
+		assert.Check(t, len(problems.Errors()) == 0 && isDoubtful == want, "%s: %v", field, problems)
+	}
+}
+
+func TestParametersAreReadAsWritten(t *testing.T) {
+	t.Parallel()
+	topology, _ := regions.Parse([]byte(postgresTopology+`  parameters: {a: &none null, b: ~, c: , d: *none, e: "", f: 0600, g: False, `+
+		`h: "null"}`), "topology.yaml")
+	assert.DeepEqual(t, topology.Spec.Parameters, map[string]string{"e": "", "f": "0600", "g": "False", "h": "null"})
+}
+
+func TestValueThatNeedsQuotes(t *testing.T) {
+	t.Parallel()
+	line := strings.Count(postgresTopology, "\n") + 3
+	for _, field := range []string{
+		"parameters:\n    a: 1\n    search_path: \"$user\", public", "parameters:\n    a: 1\n    log_line_prefix: %m [%p] ",
+		"parameters:\n    a: 1\n    log_line_prefix: time: %m", "parameters:\n    a: 1\n    log_line_prefix: [%p] %m",
+		"parameters:\n    a: 1\n    search_path: 'a', 'b'", "parameters:\n    a: 1\n    search_path: [a, b]",
+		"clientAuthentication:\n  - hostssl all all all md5\n  - \"hostssl\" all all all md5",
+	} {
+		_, problems := regions.Parse([]byte(postgresTopology+"  "+field+"\n"), "topology.yaml")
+		first := problems.Errors()[0]
+		assert.Check(t, first.Line == line && strings.Contains(first.Hint, "single quotes"), "%s: %+v", field, first)
+	}
+}
+
+func TestSizeLimitNamesTheLargerField(t *testing.T) {
+	t.Parallel()
+	rules := strings.Repeat("hostssl shop application_role_number_1 10.0.0.0/8 scram-sha-256, ", 150)
+	_, problems := regions.Parse([]byte(postgresTopology+"  clientAuthentication: ["+rules+"]\n"), "topology.yaml")
+	assert.Equal(t, problems.Errors()[0].Path, "spec.clientAuthentication")
 }
 
 func TestProfileRestrictsTopology(t *testing.T) {
@@ -116,7 +174,7 @@ func TestArchiveIsValidated(t *testing.T) {
 		"Days: 7":      {"Days: 0"},
 		"path: /shop":  {"path: shop", "path: /shop/../other", "s3-region: r"},
 		"type: s3":     {"type: tape"},
-		"s3-bucket: b": {"s3-key: k", "cipher-pass: p", "host: other", "retention-full: '1'", `s3-bucket: "a\nb"`},
+		"s3-bucket: b": {"storage-verify-tls: false", "s3-key: k", "cipher-pass: p", "host: other", "retention-full: '1'", `s3-bucket: "a\nb"`},
 	} {
 		for _, to := range all {
 			assert.Check(t, errorCodesOf(postgresTopology+strings.Replace(valid, from, to, 1)) == "invalid-archive", to)

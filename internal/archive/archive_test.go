@@ -26,15 +26,32 @@ func TestRequestFormat(t *testing.T) {
 	})
 }
 
+func TestCheckFormat(t *testing.T) {
+	t.Parallel()
+	topology := &regions.Topology{Spec: regions.Spec{Archive: &regions.Archive{Repository: map[string]string{"path": "/db"}, Secret: "s3"}}}
+	check := Check{ID: "run", Cluster: "us", Previous: "eu", Last: true, Generation: "db-1"}
+	assert.DeepEqual(t, check.Hook(&hooks.Archive{Check: &hooks.Hook{Argv: []string{"{request}"}}}, topology).Argv, []string{
+		`{"format_version":"1.0","id":"run","cluster":"us","previous":"eu","last":true,"generation":"db-1",` +
+			`"archive":{"repository":{"path":"/db"},"secret":"s3","retentionDays":0}}`,
+	})
+}
+
 func TestTimeNeedsZoneAndMustBePast(t *testing.T) {
 	t.Parallel()
 	want := time.Date(2026, 3, 2, 4, 0, 0, 500_000_000, time.UTC)
-	for _, text := range []string{"2026-03-02T04:00:00.5Z", "2026-03-02T05:00:00.5+01:00", "2026-03-02 04:00:00.5000001+00"} {
+	for _, text := range []string{
+		"2026-03-02T04:00:00.5Z", "2026-03-02T05:00:00.5+01:00", "2026-03-02 04:00:00.5000001+00", "2026-03-02 04:00:00.500 UTC",
+		"2026-03-02 01:00:00.5 -03", "2026-03-02 09:30:00.500000000 +0530", "2026-03-02t04:00:00,5z", " 2026-03-02  04:00:00.5 gmt ",
+		"Mon Mar  2 04:00:00.5 UTC 2026", "Mon Mar 02 04:00:00.5 2026 UTC", "Mon, 02 Mar 2026 05:00:00.5 +0100",
+		"Sun Mar  1 11:00:00.5 PM -05 2026", "Mon 02 Mar 2026 04:00:00.5 AM UTC", "2026-03-02 04:00:00.5 +0000 UTC",
+	} {
 		got, err := ParseTime(text, want.Add(time.Second))
 		assert.Check(t, err == nil && got == want, "%s: %v, %v", text, got, err)
 	}
 	for _, text := range []string{
 		"", "2026-03-02", "2026-03-02T04:00:00", "2026-03-02 04:00:00 CET", "2026-03-02T04:00:09Z", "0001-01-01T00:00:00Z",
+		"2026-03-02 03:00:00 UTC+2", "2026-03-01 04:00:00 CST", "02/03/2026 03:00:00 UTC", "Mon Mar  2 03:00:00 2026", "2026-03-01 UTC",
+		"2026-03-01 04:00:00 UTC [12] LOG", "2026-03-01 04:00:00+1", "2026-03-01 04:00:00-2026",
 	} {
 		_, err := ParseTime(text, want.Add(time.Second))
 		assert.Check(t, err != nil, text)

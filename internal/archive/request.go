@@ -3,7 +3,6 @@
 package archive
 
 import (
-	"fmt"
 	"regexp"
 	"time"
 
@@ -93,22 +92,25 @@ func (r Request) Hook(a *hooks.Archive, t *regions.Topology) hooks.Hook {
 	}{FormatVersion, r, dbconfig.DesiredOf(t)})
 }
 
-// ParseTime parses the target of a restore. A time without a zone is an error, because the user's machine and the database may disagree
-// about it.
-func ParseTime(text string, now time.Time) (time.Time, error) {
-	for _, layout := range []string{"2006-01-02T15:04:05Z07:00", "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z07"} {
-		at, err := time.Parse(layout, text)
-		switch {
-		case err != nil:
-		case at.After(now):
-			return at, fmt.Errorf("%s is in the future", at.Format(time.RFC3339))
-		case at.Unix() <= 0:
-			return at, fmt.Errorf("%s is before any backup", at.Format(time.RFC3339))
-		default:
-			return at.UTC().Truncate(time.Microsecond), nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("%q is not a time with a zone, such as 2026-03-02T04:00:00Z or 2026-03-02T05:00:00+01:00", text)
+// Check is the request of a profile's archive.check. One check visits the clusters in turn.
+type Check struct {
+	// ID is the same in all clusters, and differs between checks.
+	ID      string `json:"id"`
+	Cluster string `json:"cluster"`
+	// Previous is the latest cluster in which the check has passed, and Last is true if none follows.
+	Previous string `json:"previous,omitempty"`
+	Last     bool   `json:"last,omitempty"`
+	// Generation is the running database's ID, if there is one.
+	Generation string `json:"generation,omitempty"`
+}
+
+// Hook returns the command that runs the check for the topology's repository.
+func (c Check) Hook(a *hooks.Archive, t *regions.Topology) hooks.Hook {
+	return dbconfig.WithJSON(*a.Check, hooks.PlaceholderRequest, struct {
+		FormatVersion string `json:"format_version"`
+		Check
+		Archive *regions.Archive `json:"archive"`
+	}{FormatVersion, c, t.Spec.Archive})
 }
 
 var generationPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9-]{0,127}$`)

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
@@ -80,6 +81,10 @@ type Report struct {
 	Changes []Change `json:"changes"`
 	// Problems say why the desired configuration is invalid.
 	Problems []string `json:"problems"`
+	// Warnings are optional, and say what is doubtful in it.
+	Warnings []string `json:"warnings,omitempty"`
+	// Ineffective is optional. It names the parameters that are stored and loaded, but with which the server does not run.
+	Ineffective []string `json:"ineffective,omitempty"`
 	// Loaded is false while the replica's server runs, but has not read the stored configuration yet.
 	Loaded bool `json:"loaded"`
 	// Restarts are those that the replica needs in order to run with the desired configuration.
@@ -105,6 +110,11 @@ func (c Change) LowersRetention() bool {
 	before, beforeErr := strconv.Atoi(c.Before)
 	after, afterErr := strconv.Atoi(c.After)
 	return c.Name == RetentionSetting && beforeErr == nil && afterErr == nil && after < before
+}
+
+// ChangesRepository reports whether the change is to spec.archive.repository or spec.archive.secret.
+func (c Change) ChangesRepository() bool {
+	return strings.HasPrefix(c.Name, "archive.") && c.Name != RetentionSetting && c.Name != "archive.processes"
 }
 
 // Restart is a restart of one replica's server.
@@ -154,7 +164,7 @@ func (rs Reports) Overruling(outdated []regions.ReplicaID) Reports {
 	}
 	return lists.Map(rs, func(r Report) Report {
 		if slices.Contains(outdated, r.Replica) {
-			r.Changes, r.Problems = nil, nil
+			r.Changes, r.Problems, r.Warnings = nil, nil, nil
 		}
 		return r
 	})
@@ -177,6 +187,23 @@ func (rs Reports) Changes() []Change {
 // Problems returns the distinct problems.
 func (rs Reports) Problems() []string {
 	return lists.SortedUnique(lists.FlatMap(rs, func(r Report) []string { return r.Problems }))
+}
+
+// Warnings returns the distinct warnings, with one for each ineffective parameter.
+func (rs Reports) Warnings() []string {
+	return lists.SortedUnique(lists.FlatMap(rs, func(r Report) []string {
+		return append(lists.Map(r.Ineffective, rs.DescribeIneffective), r.Warnings...)
+	}))
+}
+
+// DescribeIneffective returns "" unless a server does not run with the stored value of the parameter.
+func (rs Reports) DescribeIneffective(name string) string {
+	where := lists.Filter(rs, func(r Report) bool { return slices.Contains(r.Ineffective, name) })
+	if len(where) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the value of %s has no effect in %s. Write it as the database prints it, or remove it", name,
+		strings.Join(lists.Map(where, func(r Report) string { return r.Replica.String() }), ", "))
 }
 
 // Loading returns the replicas that have not read the desired configuration.

@@ -23,6 +23,33 @@ type Client struct {
 	// ConnectionString is what applications connect with. {endpoints} is the comma-separated host:port of every replica. It is only
 	// displayed, so it is not part of a built-in profile's digest.
 	ConnectionString string `yaml:"connectionString" json:"-"`
+	// DiscardsUnreadInput runs the client through sh and cat, so that the command ends although the client has left input unread.
+	DiscardsUnreadInput bool `yaml:"discardsUnreadInput" json:",omitempty"`
+	// Loaders replace the client for input that it cannot read. If there is any, compressed input is also decompressed.
+	Loaders []Loader `yaml:"loaders" json:",omitempty"`
+}
+
+// Loader is the program for one format of dumps.
+type Loader struct {
+	// Name describes the format in a sentence.
+	Name string `yaml:"name"`
+	// Pattern is a regular expression for the start of the input.
+	Pattern string `yaml:"pattern"`
+	// Argv reads the dump from standard input. The user's arguments follow it.
+	Argv []string `yaml:"argv"`
+}
+
+func (c Client) validateInput() (errs []error) {
+	if c.Container != "" && (c.DiscardsUnreadInput || len(c.Loaders) > 0) {
+		errs = append(errs, errors.New("client: discardsUnreadInput and loaders need a client in the database container"))
+	}
+	for i, l := range c.Loaders {
+		at := fmt.Sprintf("client.loaders[%d]", i)
+		if errs = append(errs, validateRegexp(at+".pattern", l.Pattern)...); l.Name == "" || l.Pattern == "" || len(l.Argv) == 0 {
+			errs = append(errs, errors.New(at+`: the fields "name", "pattern" and "argv" are required`))
+		}
+	}
+	return errs
 }
 
 const placeholderEndpoints = "{endpoints}"

@@ -47,10 +47,13 @@ func (p SizedParameter) Value(memory, storage int64) string {
 	return strconv.FormatInt(min(size, cmp.Or(p.MaxMiB, size)), 10) + p.Unit
 }
 
-// ValueRule refuses a value in a topology.
+// ValueRule refuses a value in a topology, or warns about it.
 type ValueRule struct {
-	// Refuse is a regular expression for the values to refuse, and Unless an optional one for the exceptions.
+	// Refuse is a regular expression for the values to refuse.
 	Refuse string `yaml:"refuse"`
+	// Warn replaces Refuse for values that are valid, but probably a mistake.
+	Warn string `yaml:"warn" json:",omitempty"`
+	// Unless is an optional regular expression for the exceptions.
 	Unless string `yaml:"unless"`
 	// Reason is shown to the user.
 	Reason string `yaml:"reason"`
@@ -58,8 +61,18 @@ type ValueRule struct {
 
 // RefusalReason returns the reason of the first rule that refuses a value, or "". The rules must be valid.
 func RefusalReason(rules []ValueRule, value string) string {
+	return firstReason(rules, value, func(r ValueRule) string { return r.Refuse })
+}
+
+// WarningReason is RefusalReason for the rules that warn.
+func WarningReason(rules []ValueRule, value string) string {
+	return firstReason(rules, value, func(r ValueRule) string { return r.Warn })
+}
+
+func firstReason(rules []ValueRule, value string, patternOf func(ValueRule) string) string {
+	matches := func(pattern string) bool { return pattern != "" && regexp.MustCompile(pattern).MatchString(value) }
 	for _, r := range rules {
-		if regexp.MustCompile(r.Refuse).MatchString(value) && (r.Unless == "" || !regexp.MustCompile(r.Unless).MatchString(value)) {
+		if matches(patternOf(r)) && !matches(r.Unless) {
 			return r.Reason
 		}
 	}
@@ -87,9 +100,10 @@ func (c *Configuration) validate(fieldPath string, port int) []error {
 func validateValueRules(fieldPath string, rules []ValueRule) (errs []error) {
 	for i, r := range rules {
 		at := fmt.Sprintf("%s[%d]", fieldPath, i)
-		errs = slices.Concat(errs, validateRegexp(at+".refuse", r.Refuse), validateRegexp(at+".unless", cmp.Or(r.Unless, "^")))
-		if r.Refuse == "" || r.Reason == "" {
-			errs = append(errs, errors.New(at+`: the fields "refuse" and "reason" are required`))
+		errs = slices.Concat(errs, validateRegexp(at+".refuse", cmp.Or(r.Refuse, "^")), validateRegexp(at+".warn", cmp.Or(r.Warn, "^")),
+			validateRegexp(at+".unless", cmp.Or(r.Unless, "^")))
+		if (r.Refuse == "") == (r.Warn == "") || r.Reason == "" {
+			errs = append(errs, errors.New(at+`: the field "reason" is required, and either "refuse" or "warn"`))
 		}
 	}
 	return errs

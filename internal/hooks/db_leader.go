@@ -26,7 +26,7 @@ func (h Hooks) validateLeaderKeys(client *Client) []error {
 	}
 	if client != nil {
 		check("client", client.RunOn)
-		errs = append(errs, client.validateConnectionString()...)
+		errs = append(append(errs, client.validateConnectionString()...), client.validateInput()...)
 	}
 	return errs
 }

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -46,6 +47,75 @@ func (f *testSimulator) editArchiveReports(text string) {
 			}
 			return nil
 		}
+	})
+}
+
+// repositoryChecks fails the check of the repository in north, with an exit code or with an error.
+type repositoryChecks struct {
+	rollout.ImageRunner
+	err      error
+	requests *[]archive.Check
+}
+
+func (r repositoryChecks) RunInImage(ctx context.Context, run rollout.ImageRun, waiting func(string)) (rollout.ExecResult, error) {
+	var check archive.Check
+	if run.AsReplica && json.Unmarshal([]byte(run.Argv[len(run.Argv)-1]), &check) == nil {
+		*r.requests = append(*r.requests, archive.Check{Cluster: check.Cluster, Previous: check.Previous, Last: check.Last})
+	}
+	if check.Cluster == "north" {
+		return rollout.ExecResult{ExitCode: 1, Stderr: "403"}, r.err
+	}
+	return r.ImageRunner.RunInImage(ctx, run, waiting)
+}
+
+func (c *preparedRun) executeWithBrokenRepository(failure error) (requests []archive.Check, _ error) {
+	defer c.cancel()
+	ports := c.enginePorts()
+	ports.Images = repositoryChecks{ports.Images, failure, &requests}
+	err := rollout.Run(c.ctx, ports, c.work, c.plan)
+	return requests, err
+}
+
+func TestRepositoryIsCheckedBeforeItIsUsed(t *testing.T) {
+	without, w := postgresTopology(), postgresTopology().withArchive()
+	assertWarns := func(f *testSimulator, c *preparedRun, failure error) {
+		requests, err := c.executeWithBrokenRepository(failure)
+		assert.NilError(f.t, err)
+		assert.DeepEqual(f.t, requests, []archive.Check{
+			{Cluster: "east"}, {Cluster: "north", Previous: "east"}, {Cluster: "west", Previous: "east", Last: true},
+		})
+		assert.Assert(f.t, slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Code == "repository-unchecked" }))
+	}
+	isCheck := func(s planner.Step) bool { return s.Payload.Hook == planner.HookCheckRepository }
+	runScenarios(t, map[string]func(*testSimulator){
+		"a standby's wrong key stops the run before any restart": func(f *testSimulator) {
+			f.mustApply(without, "install")
+			for _, id := range []string{"first", "again"} {
+				_, err := f.prepareApply(w, id).executeWithBrokenRepository(nil)
+				refused, _ := errors.AsType[*rollout.CheckError](err)
+				assert.Assert(f.t, refused != nil && refused.Refusals[0].Code == "unusable-repository", err)
+				assert.Equal(f.t, refused.Refusals[0].Cluster, "north")
+			}
+			f.assertNoRestartsExcept()
+			f.mustApply(w, "corrected")
+			assert.Assert(f.t, !slices.ContainsFunc(f.prepareApply(w.withParameter("200"), "other").plan.Steps, isCheck))
+		},
+		"a failed check stops an installation": func(f *testSimulator) {
+			requests, err := f.prepareApply(w, "install").executeWithBrokenRepository(errors.New("the pod does not start"))
+			assert.Assert(f.t, err != nil && len(requests) == 2)
+		},
+		"a role that may not create the pod gets a warning": func(f *testSimulator) {
+			assertWarns(f, f.prepareApply(w, "install"), rollout.ErrForbidden)
+		},
+		"so does a restore": func(f *testSimulator) {
+			assertWarns(f, f.prepareArchiveRestore(w, archive.Source{}, "restore"), nil)
+		},
+		"--skip-preflight starts no pod": func(f *testSimulator) {
+			c := f.prepareApply(w, "skipped")
+			c.work.SkipPreflight = true
+			requests, err := c.executeWithBrokenRepository(nil)
+			assert.Assert(f.t, err == nil && len(requests) == 0, err)
+		},
 	})
 }
 

@@ -118,6 +118,21 @@ func TestConfigurationChanges(t *testing.T) {
 			})
 			f.assertRefused(f.prepareApply(raised, "raise"), "invalid-configuration")
 		},
+		"a changed value without effect fails the run, and later only warns": func(f *testSimulator) {
+			f.mustApply(w, "install")
+			f.mutateLocked(func() {
+				f.queries.exec = func(argv []string, result *rollout.ExecResult) error {
+					if simulatedVerb(argv) == verbCompare && strings.Contains(result.Stdout, `"changes":[]`) {
+						result.Stdout = strings.Replace(result.Stdout, `"loaded"`, `"ineffective":["max_connections"],"loaded"`, 1)
+					}
+					return nil
+				}
+			})
+			assert.Equal(f.t, f.mustFailAndGetStep(f.prepareApply(raised, "raise")).Payload.Hook, planner.HookConfigured)
+			again := f.prepareApply(raised, "again")
+			assert.Assert(f.t, strings.Contains(strings.Join(again.plan.Notes, ""), "[doubtful-value]"), again.plan.Notes)
+			f.mustRun(again)
+		},
 		"a rollback restores the previous values": func(f *testSimulator) {
 			f.mustApply(w, "install")
 			f.mustApply(raised, "raise")

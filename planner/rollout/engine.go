@@ -65,6 +65,8 @@ type RunConfig struct {
 	CheckTestWrite func() error
 	// Owner, if set, stops the run unless the deployment belongs to this Terraform state once the lock is held.
 	Owner *ownership.Claim
+	// SkipPreflight skips the check of a backup repository, which a temporary pod may be unable to reach.
+	SkipPreflight bool
 }
 
 // planExecution is one run of one plan.

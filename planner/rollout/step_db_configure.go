@@ -115,7 +115,7 @@ func (c configureStep) verifyStep(ctx context.Context) error {
 	return c.pollReports(ctx, func(dbconfig.Reports) error { return nil })
 }
 
-// checkConfiguredStep fails if a restart is still pending, as it can be after a failover during the run.
+// checkConfiguredStep fails if a changed value has no effect, or if a restart is still pending, as it can be after a failover.
 type checkConfiguredStep struct{ configurationStep }
 
 func (checkConfiguredStep) performStep(context.Context) error { return nil }
@@ -124,6 +124,14 @@ func (c checkConfiguredStep) verifyStep(ctx context.Context) error {
 	return c.pollReports(ctx, func(reports dbconfig.Reports) error {
 		if restarts := reports.Restarts(); len(restarts) > 0 {
 			return unplannedRestartError(restarts[0])
+		}
+		for _, changed := range c.run.plan.Settings {
+			if problem := reports.DescribeIneffective(changed.Name); problem != "" {
+				return &CheckError{Refusals: []planner.Refusal{{
+					Code: "invalid-configuration", Step: c.step.ID, Message: regions.SafeLine(problem),
+					Hint: "the other changes are in effect. Correct the topology, then re-run the command",
+				}}}
+			}
 		}
 		if pending := c.run.plan.DescribePendingPodRestarts(reports); pending != "" {
 			e := c.run.newStepEvent(EventNote, c.step, "warning: "+pending)

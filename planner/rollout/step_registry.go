@@ -67,6 +67,7 @@ func stepHandlers() []stepHandler {
 		{planner.KindHook, planner.HookBackup, requiresArchive(func(b stepBase) stepAction { return backupStep{b} })},
 		{planner.KindHook, planner.HookPromote, requiresArchive(func(b stepBase) stepAction { return promoteStep{b} })},
 		{planner.KindHook, planner.HookCheckImage, newCheckImageAction},
+		{planner.KindHook, planner.HookCheckRepository, newCheckRepositoryAction},
 		{planner.KindHook, planner.HookScripts, newUpdateScriptsAction},
 		{planner.KindHook, planner.HookSecret, newGeneratedSecretAction},
 		{planner.KindSwitchover, "", newSwitchoverAction},

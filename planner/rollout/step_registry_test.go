@@ -24,7 +24,7 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 		},
 		Members:       kustomize.Members{List: &kustomize.MemberTable{}, Drain: &hooks.Drain{}},
 		Upgrade:       kustomize.Upgrade{Finalization: &kustomize.Finalization{}, ImageCheck: &hooks.ImageCheck{}},
-		Configuration: &hooks.Configuration{}, Archive: &hooks.Archive{}, Scripts: &hooks.Scripts{},
+		Configuration: &hooks.Configuration{}, Archive: &hooks.Archive{Check: &hooks.Hook{}}, Scripts: &hooks.Scripts{},
 	}}}
 	x.Secrets, x.Images, x.ConfigMaps = struct{ GeneratedSecrets }{}, struct{ ImageRunner }{}, struct{ ConfigMapReader }{}
 	for _, kind := range planner.AllTraits() {

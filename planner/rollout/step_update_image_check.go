@@ -25,6 +25,9 @@ type ImageRun struct {
 	Cluster, Pool         string
 	Argv                  []string
 	StartTimeout, Timeout time.Duration // of the pod's start, and of the command
+	// AsReplica gives the pod the database container's variables and volumes, except its PVCs and whatever is mounted at Without.
+	AsReplica bool
+	Without   string
 }
 
 // checkImageStep runs the profile's upgrade.imageCheck.
@@ -55,7 +58,9 @@ func (c checkImageStep) performStep(ctx context.Context) error {
 	if err := c.journalIntent(ctx, c.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	run := ImageRun{cluster, c.step.Payload.Pool, argv, c.waitTimeout(), check.Run.TimeoutDuration()}
+	run := ImageRun{
+		Cluster: cluster, Pool: c.step.Payload.Pool, Argv: argv, StartTimeout: c.waitTimeout(), Timeout: check.Run.TimeoutDuration(),
+	}
 	result, err := c.run.Images.RunInImage(ctx, run, func(pending string) {
 		c.run.emitEvent(c.run.newStepEvent(EventStepWait, c.step, "waiting for "+pending))
 	})

@@ -133,6 +133,11 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 	w.writeLinef("  resources:\n    requests: {cpu: %s, memory: %s}\n    limits: {cpu: %s, memory: %s}", cpu, memory, cpu, memory)
 	b.writeParameters(w, memory)
 	b.writeSidecars(w)
+	if b.profile.Archive != nil {
+		w.writeComment(2, "Backups and point-in-time recovery. Create the Secret in every cluster, then enable this block.")
+		w.writeLinef("  # archive:\n  #   secret: %s-archive\n  #   retentionDays: 14\n  #   repository: %s", c.Name,
+			b.profile.Archive.Example)
+	}
 	if quota := regions.InitialDataQuota(c.Profile, c.Size); quota != "" {
 		w.writeComment(2, "The database rejects writes once its data reaches this size. You can raise the quota later.")
 		w.writeLinef("  dataQuota: %s", quota)

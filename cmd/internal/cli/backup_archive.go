@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +16,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 )
 
 // This file has the forms of the backup commands that use spec.archive instead of a file.
@@ -26,8 +29,8 @@ func sourceFlagNames() []string { return []string{"generation", "time"} }
 func (f *sourceFlags) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.generation, "generation", "", "with spec.archive, the `name` of the generation to read, which is its "+
 		"database's ID")
-	cmd.Flags().StringVar(&f.time, "time", "", "with spec.archive, restore the commits up to this `time`, such as 2026-03-02T04:00:00Z "+
-		"(default: all)")
+	cmd.Flags().StringVar(&f.time, "time", "", "with spec.archive, restore the commits up to this `time`, such as "+
+		"'2026-03-02 04:00:00 UTC' (default: all)")
 }
 
 // parse rejects an empty value, because an unset variable must not select the latest state.
@@ -45,6 +48,18 @@ func (f *sourceFlags) parse(cmd *cobra.Command, now time.Time) (source archive.S
 	}
 	return source, nil
 }
+
+// rejectSplitTime recognises a time that the shell has split at its spaces, whose other words would be taken for a snapshot file.
+func (f *sourceFlags) rejectSplitTime(cmd *cobra.Command, args []string) error {
+	whole := strings.Join(append([]string{f.time}, args...), " ")
+	if !cmd.Flags().Changed("time") || len(args) == 0 || !timeWordsPattern.MatchString(strings.Join(args, " ")) {
+		return nil
+	}
+	return failure.WithHint(failure.InvalidInput(errors.New("--time: the shell has split the time at its spaces")),
+		"quote it: --time "+planner.ShellQuote(regions.SafeLine(whole)))
+}
+
+var timeWordsPattern = regexp.MustCompile(`(^| )\d\d?:\d\d|^([A-Z]{1,5}|\+[\d:]+)$`)
 
 func rejectFlags(cmd *cobra.Command, what string, names ...string) error {
 	for _, name := range names {

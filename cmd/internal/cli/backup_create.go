@@ -20,7 +20,7 @@ func backupCreateCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create [FILE|-]", SuggestFor: []string{"save", "take"},
 		Short: "Save a snapshot to a file, or a backup to the repository",
-		Long: "With spec.archive, pass no FILE: the primary backs up to the repository (docs/guides/backups.md). The backup " +
+		Long: "With spec.archive, pass no FILE: the primary backs up to the repository. The backup " +
 			"continues if the connection breaks, and a second command waits for the same backup.\n\n" +
 			"Otherwise, save a snapshot in the database's standard format to FILE, or to standard output with -.\n\n" +
 			"The command needs no lock and no quorum, and works while clusters are unreachable. It uses a voting member with a quorum. " +
@@ -32,7 +32,8 @@ func backupCreateCommand(a *app) *cobra.Command {
 			"command may already have written part of the snapshot.\n\n" +
 			"`quorate status` shows the age of the last backup. A backup to a file, from a member with a quorum, satisfies " +
 			"rollout.requireBackup. The command needs the permissions printed by `quorate rbac --mode backup`.",
-		Example: "  quorate backup create ledger.db\n  quorate backup create ledger.db --from use1/ledger-0\n" +
+		Example: "  # To the repository\n  quorate backup create\n\n" +
+			"  # To a snapshot file\n  quorate backup create ledger.db\n  quorate backup create ledger.db --from use1/ledger-0\n" +
 			"  quorate backup create - | gzip > ledger.db.gz",
 		Args: atMostOneArg("one file name, or - for standard output"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -34,12 +34,17 @@ func backupRestoreCommand(a *app) *cobra.Command {
 			"volumes, and start the replicas on the new ones. The restored database has a new ID and a higher revision. Data written " +
 			"after the snapshot is missing from it. No volume is deleted, and --undo returns to the previous volumes and database ID.\n\n" +
 			"With spec.archive, pass no FILE. The command then installs the deployment, which must have no data, from the repository: " +
-			"its latest state, or that at --time. See docs/guides/backups.md.\n\n" +
+			"its latest state, or that at --time.\n\n" +
 			"After an interruption or crash, re-run the command to resume. See docs/guides/disaster-recovery.md.",
 		Example: "  quorate backup restore ledger.db --dry-run\n  quorate backup restore ledger.db\n\n" +
 			"  # Without a prompt, over the existing deployment \"ledger\"\n" +
-			"  quorate backup restore ledger.db --overwrite ledger --auto-approve\n\n  quorate backup restore --undo",
+			"  quorate backup restore ledger.db --overwrite ledger --auto-approve\n\n  quorate backup restore --undo\n\n" +
+			"  # From a repository, into the new deployment of restored.yaml\n" +
+			"  quorate backup restore -f restored.yaml --time '2026-03-02 04:00:00 UTC'",
 		Args: func(cmd *cobra.Command, args []string) error {
+			if err := c.source.rejectSplitTime(cmd, args); err != nil {
+				return err
+			}
 			if len(args) == 0 || !c.undo && len(args) == 1 {
 				return nil
 			}

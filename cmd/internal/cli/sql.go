@@ -37,7 +37,8 @@ func sqlCommand(a *app) *cobra.Command {
 			"By default, sql uses the leader if the profile sets client.runOn, and otherwise the first cluster that responds. " +
 			"It prints which replica it selected. In a terminal it opens the " +
 			"client's interactive shell, if there is one. Piped input is passed to the client, and standard output contains only the " +
-			"client's output.\n\nArguments after -- are passed to the client. They are visible in process lists and in the cluster's " +
+			"client's output. If the profile has loaders, the input may also be a compressed or binary dump.\n\n" +
+			"Arguments after -- are passed to the client. They are visible in process lists and in the cluster's " +
 			"audit log, so pass secrets on standard input.\n\nThe command needs the permissions printed by `quorate rbac --mode sql`. " +
 			"It takes no lock, and exits with code 18 if the client fails.",
 		Example: "  quorate sql\n" +
@@ -87,7 +88,10 @@ func (a sqlCmd) runDatabaseClient(ctx context.Context, o sqlOptions, args []stri
 		if o.statementSet && streams.Sizes == nil {
 			streams.In = nil // do not consume the input of a calling shell loop
 		}
-		return w.RunDatabaseClient(ctx, target, streams, args...)
+		if streams.In == nil || streams.Sizes != nil {
+			return w.RunDatabaseClient(ctx, target, nil, streams, args...)
+		}
+		return a.runWithInput(ctx, w, target, streams, args)
 	})
 	if err == nil && code != 0 {
 		return failure.WithHint(clientExitError{code}, "see the client's error message above")

@@ -165,8 +165,17 @@ func (all Entries) Find(query string) Entries {
 	if len(exact) > 0 {
 		return exact
 	}
-	return lists.Filter(all, func(e Entry) bool { return strings.HasSuffix(normalise(e.Name), "."+query) })
+	if found := lists.Filter(all, func(e Entry) bool { return strings.HasSuffix(normalise(e.Name), "."+query) }); len(found) > 0 {
+		return found
+	}
+	if m := mapKeyPattern.FindStringSubmatch(query); m != nil {
+		return all.Find(m[1] + m[2])
+	}
+	return nil
 }
+
+// mapKeyPattern matches the path of an entry in a map, whose key the user or the profile chooses.
+var mapKeyPattern = regexp.MustCompile(`^(?:spec\.)?(?:(parameters|archive\.repository)[.\[].+|(sidecars)\..+)$`)
 
 // Names returns all codes and fields, sorted.
 func (all Entries) Names() []string {

@@ -30,6 +30,19 @@ func (n schemaNode) paths(prefix string) (out []string) {
 	return out
 }
 
+func TestPathOfMapEntryFindsItsField(t *testing.T) {
+	t.Parallel()
+	all, err := Load()
+	assert.NilError(t, err)
+	for query, want := range map[string]string{
+		"spec.parameters.work_mem": "spec.parameters", `spec.parameters["app.x"]`: "spec.parameters",
+		"spec.sidecars.etcd.image": "spec.sidecars", "archive.repository.s3-endpoint": "spec.archive.repository",
+	} {
+		found := all.Find(query)
+		assert.Check(t, len(found) == 1 && found[0].Name == want, "%s: %v", query, found)
+	}
+}
+
 func TestEveryCodeAndFieldHasAnEntry(t *testing.T) {
 	t.Parallel()
 	all, err := Load()

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -30,6 +32,9 @@ func RunInImage(ctx context.Context, client Client, t *regions.Topology, objects
 	}
 	spec, timeout := &pod.Object.Spec, run.StartTimeout+run.Timeout
 	spec.InitContainers, spec.Volumes, spec.Containers[0].VolumeMounts, spec.Containers[0].Command = nil, nil, nil, run.Argv
+	if run.AsReplica {
+		template.copyEnvironment(spec, run.Without)
+	}
 	spec.ActiveDeadlineSeconds = new(int64(timeout.Seconds()) + 1)
 	if err := pod.Create(ctx); err != nil {
 		return result, err
@@ -61,6 +66,21 @@ func RunInImage(ctx context.Context, client Client, t *regions.Topology, objects
 		return pending, nil
 	})
 	return result, errors.Join(err, pod.Delete(ctx))
+}
+
+// copyEnvironment omits the variables that quorate generates for a member. A volume claim template is not among the pod's volumes.
+func (t *Template) copyEnvironment(spec *corev1.PodSpec, withoutMount string) {
+	spec.Containers[0].EnvFrom = t.database.EnvFrom
+	spec.Containers[0].Env = lists.Filter(t.database.Env, func(e corev1.EnvVar) bool {
+		return e.ValueFrom == nil || !strings.HasPrefix(e.Name, "QUORATE_")
+	})
+	for _, mount := range t.database.VolumeMounts {
+		for _, volume := range t.set.Spec.Template.Spec.Volumes {
+			if volume.Name == mount.Name && mount.MountPath != withoutMount {
+				addMount(spec, mount, volume.VolumeSource)
+			}
+		}
+	}
 }
 
 func exitStatus(pod *corev1.Pod) *corev1.ContainerStateTerminated {

@@ -21,7 +21,7 @@ import (
 
 // ErrNoFiles is the error for a snapshot file if the profile has an archive instead.
 var ErrNoFiles = failure.WithHint(failure.InvalidInput(errors.New("this database backs up to a repository, not to a file")),
-	"set spec.archive (docs/guides/backups.md), and run the command without a file")
+	"set spec.archive (see `quorate explain spec.archive`), and run the command without a file")
 
 // RequireArchive fails unless the topology has a repository.
 func RequireArchive(t *regions.Topology) error {
@@ -29,7 +29,7 @@ func RequireArchive(t *regions.Topology) error {
 		return nil
 	}
 	return failure.WithHint(failure.InvalidInput(errors.New("the topology has no backup repository")),
-		"add spec.archive (docs/guides/backups.md)")
+		"add spec.archive; see `quorate explain spec.archive`")
 }
 
 // ArchiveResult describes a backup that was taken or verified.

@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-multierror"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"quorate.dev/quorate/cmd/internal/clientinput"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -119,13 +122,23 @@ func (w *Clusters) findExecTargetIn(ctx context.Context, name string) (ExecTarge
 	return ExecTarget{}, fmt.Errorf("%s: no replica is ready (%s)", name, strings.Join(missing, ", "))
 }
 
-// RunDatabaseClient runs the database client in a replica's container and returns its exit code.
-func (w *Clusters) RunDatabaseClient(ctx context.Context, target ExecTarget, streams kube.Streams, args ...string) (int, error) {
+// RunDatabaseClient runs the database client in a replica's container and returns its exit code. A loader replaces the client.
+func (w *Clusters) RunDatabaseClient(ctx context.Context, target ExecTarget, loader *hooks.Loader, streams kube.Streams,
+	args ...string,
+) (int, error) {
 	c, scope := w.clientAndScope(target.ID.Cluster)
 	argv := target.Profile.Client.Command(w.currentAdvertisedHost(ctx, target.ID), target.Profile.SeedPort, args...)
 	request := kube.ExecRequest{Namespace: scope.Namespace, Pod: target.ID.Pod(), Container: scope.Container, Argv: argv}
 	if w.Topology.Spec.Base != "" {
 		request.Argv = clientArgvWithoutShadowedFlags(ctx, c.Exec, target.Profile, planner.Hostname(w.Topology, target.ID), request)
+	}
+	if loader != nil {
+		request.Argv = slices.Concat(loader.Argv, args)
+	}
+	if target.Profile.Client.DiscardsUnreadInput && streams.In != nil && streams.Sizes == nil {
+		drain := clientinput.NewDrain(request.Argv, streams.In, streams.Err)
+		defer drain.Close()
+		request.Argv, streams.In, streams.Err = drain.Argv, drain.In, drain.Err
 	}
 	code, err := c.Attach(ctx, request, streams)
 	if isForbidden(err) && !errors.Is(err, regions.ErrProfileNotApproved) {

@@ -20,9 +20,9 @@ import (
 )
 
 // RunInstallPreflight refuses to install a deployment that the clusters cannot run. It is skipped once every cluster has a StatefulSet.
-// Warnings do not block the installation.
+// Warnings do not block the installation. skip also applies to the checks in the run that follows.
 func (s *Session) RunInstallPreflight(ctx context.Context, w *Clusters, seen []planner.Observation, plan *planner.Plan, skip bool) error {
-	seen = planner.WithoutRemovedClusters(w.PlanInput(seen)).Observed
+	seen, s.skipsPreflight = planner.WithoutRemovedClusters(w.PlanInput(seen)).Observed, skip
 	installs := slices.ContainsFunc(seen, func(o planner.Observation) bool {
 		return o.Unreachable == "" && len(o.State.StatefulSets) == 0
 	})
@@ -57,7 +57,7 @@ func (s *Session) RunInstallPreflight(ctx context.Context, w *Clusters, seen []p
 		}
 		return n
 	}
-	fmt.Fprintf(s.Narration, "preflight: %d checks passed, %d warnings; for details, run quorate preflight\n", countLevel(preflight.OK),
+	fmt.Fprintf(s.Narration, "preflight: %d checks passed, %d warnings; for details, run `quorate preflight`\n", countLevel(preflight.OK),
 		countLevel(preflight.Warning))
 	return nil
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 
 	"quorate.dev/quorate/cmd/internal/helperpod"
 	"quorate.dev/quorate/planner/rollout"
@@ -24,5 +25,9 @@ func (p profilePort) WriteSecret(ctx context.Context, cluster string, data map[s
 func (profilePort) RandomValue() string { return rand.Text() }
 
 func (p profilePort) RunInImage(ctx context.Context, run rollout.ImageRun, waiting func(string)) (rollout.ExecResult, error) {
-	return helperpod.RunInImage(ctx, p.w.ByName[run.Cluster], p.w.Topology, p.w.Desired[run.Cluster], run, waiting)
+	result, err := helperpod.RunInImage(ctx, p.w.ByName[run.Cluster], p.w.Topology, p.w.Desired[run.Cluster], run, waiting)
+	if run.AsReplica && isForbidden(err) {
+		err = fmt.Errorf("%w: %w", rollout.ErrForbidden, err)
+	}
+	return result, err
 }

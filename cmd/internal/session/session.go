@@ -15,6 +15,8 @@ import (
 
 // Session holds the settings and the external dependencies of one invocation.
 type Session struct {
+	skipsPreflight bool
+
 	File       string   // the topology file
 	AlsoRead   []string // directories outside the git work tree that may hold referenced files
 	Kubeconfig string   // empty means kubectl's default

@@ -134,7 +134,7 @@ func describeGuaranteedTolerance(steady, updating regions.Failure, guaranteed *p
 
 func describeToleratedLoss(f regions.Failure) string {
 	if f == regions.FailureNone {
-		return "is not required to tolerate any failure"
+		return "tolerates no further failure"
 	}
 	return "tolerates the loss of one " + string(f)
 }

@@ -107,6 +107,9 @@ func (r *RehearsalPrinter) printStepDone(e rollout.Event) {
 	}
 	p := ProgressPrinter{style: r.style}
 	line := p.formatEvent(e)
+	if step.Traits().TestsInPod {
+		line += r.style.colourise(ansiYellow, " (check not simulated)")
+	}
 	if tolerance := step.Exposure; tolerance != nil && (step.Disruptive() || step.Traits().Counts) && r.goalApplies {
 		r.lowestTolerance = weakestOf(r.lowestTolerance, tolerance)
 		if step.Disruptive() {

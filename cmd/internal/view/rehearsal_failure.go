@@ -104,8 +104,8 @@ func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []fleet
 		}
 		return
 	}
-	t.Style.writeWrapped(t.Out, fmt.Sprintf("Simulated %s. Worst case for each failure, most severe first:",
-		pluralise(trials, "failure scenario", "failure scenarios")), 0)
+	t.Style.writeWrapped(t.Out, fmt.Sprintf("Worst case of each failure, most severe first (%s; equivalent failures share one):",
+		pluralise(trials, "simulation", "simulations")), 0)
 	rows := [][]string{{"FAILURE", "QUORUM LOSS", "DELAY", "WORST TIMING"}}
 	for _, o := range outcomes {
 		alike := slices.DeleteFunc(slices.Clone(outcomes), func(other fleet.ScenarioOutcome) bool { return other.Loss.Part != o.Loss.Part })
@@ -119,6 +119,8 @@ func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []fleet
 		rows = append(rows, []string{what, t.Style.describeQuorumLoss(o), describeDelay(o), describeFailureTiming(plan, o)})
 	}
 	t.Style.writeTableWithHeader(t.Out, "  ", rows)
+	t.Style.writeNote(t.Out, "DELAY is how much later all replicas are ready and the run is complete. It includes the assumed "+
+		"outage (--outage-duration), and is not downtime. The pause in writes during a failover is not simulated; a drill measures it")
 	if plan.Promise.Conditional {
 		t.Style.writeNote(t.Out, "these results hold only "+survival.MembershipCondition+", which the profile cannot verify")
 	}

@@ -75,6 +75,11 @@ client:
   argv: [psql, --no-psqlrc, --username=postgres, --set=ON_ERROR_STOP=1]
   shell: true
   statement: --command=
+  discardsUnreadInput: true
+  loaders:
+    - name: an archive from pg_dump
+      pattern: ^(PGDMP\x01|toc\.dat\x00)
+      argv: [pg_restore, --username=postgres, --dbname=postgres, --exit-on-error]
   connectionString: postgresql://{endpoints}/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5
 
 scripts:
@@ -103,55 +108,93 @@ configuration:
     # Crash recovery replays up to max_wal_size.
     - {name: max_wal_size, storagePercent: 10, minMiB: 96, maxMiB: 8192, unit: MB}
     - {name: min_wal_size, storagePercent: 2, minMiB: 48, maxMiB: 2048, unit: MB}
-  # Each rule sees NAME=VALUE.
+  # Each rule sees NAME=VALUE, and lists every spelling that the server reads as a safe value.
   parameters:
     - refuse: (?i)^synchronous_commit=
-      unless: (?i)^\w+=(on|remote_apply)$
-      reason: with any value but on or remote_apply, a commit is acknowledged before a standby has stored it
+      unless: (?i)^\w+=(on|true|yes|1|remote_apply)$
+      reason: it must be on or remote_apply. Otherwise, a commit is acknowledged before a standby has stored it
     - refuse: (?i)^(fsync|full_page_writes|wal_log_hints|hot_standby)=
-      unless: (?i)^\w+=(on|true)$
+      unless: (?i)^\w+=(on|1|t|tr|tru|true|y|ye|yes)$
       reason: crash recovery and failover need it to be on
     - refuse: (?i)^default_transaction_isolation=serializable
       reason: a standby could then not answer Patroni's queries. Set it for your application with ALTER ROLE
     - refuse: (?i)^(data_sync_retry|ignore_checksum_failure|ignore_invalid_pages|zero_damaged_pages|allow_system_table_mods|allow_alter_system)=
-      unless: (?i)^\w+=(off|false)$
-      reason: it can lose or corrupt data, or bypass these checks
-    - refuse: (?i)^wal_level=
-      unless: (?i)^\w+=replica$
+      unless: (?i)^\w+=(off?|0|f|fa|fal|fals|false|no?)$
+      reason: it must be off. Otherwise, it can lose or corrupt data, or bypass these checks
+    - refuse: (?i)^wal_level=logical$
       reason: without a standby, a logical subscriber could acknowledge commits in its place
-    - refuse: (?i)^(synchronous_standby_names|primary_\w+|recovery_(target\w*|min_apply_delay|end_command)|restore_command|wal_receiver_(status_interval|create_temp_slot)|wal_keep_segments)=
+    - refuse: (?i)^wal_level=
+      unless: (?i)^\w+=(replica|hot_standby|archive)$
+      reason: the standbys need it to be replica
+    - refuse: (?i)^wal_keep_segments=
+      reason: PostgreSQL 13 has replaced it with wal_keep_size, at 16MB per segment
+    - refuse: (?i)^(synchronous_standby_names|primary_\w+|recovery_(target\w*|min_apply_delay|end_command)|restore_command|wal_receiver_(status_interval|create_temp_slot))=
       reason: Patroni manages replication
+    - refuse: (?i)^archive_timeout=
+      unless: (?i)^\w+= *\+?((0x0*[1-9a-f][0-9a-f]*|0*[1-9]\d*(\.\d*)?(e\+?\d)?) *(s|min|h|d)?|0?\.[1-9]\d* *(min|h|d)|[1-9]\d{3,} *ms|[1-9]\d{6,} *us) *$
+      reason: it must be at least one second. Otherwise, an idle server does not archive its latest commits
     - refuse: (?i)^(archive_\w+|listen_addresses|port|cluster_name|unix_socket_\w+|data_directory|\w+_file|include\w*|ssl\w*)=
-      unless: (?i)^(ssl_min_protocol_version=TLSv1\.[23]|archive_timeout=[1-9]\d*(s|min|h|d)?)$
-      reason: the profile manages files, sockets, TLS and archiving, except archive_timeout in s, min, h or d
-    - refuse: (?i)^[^=]*\.[^=]*(password|secret|token|key)[^=]*=|password\s*=
+      unless: (?i)^(ssl_min_protocol_version=TLSv1\.[23]$|archive_timeout=)
+      reason: the profile manages files, sockets, TLS and archiving, except archive_timeout and an ssl_min_protocol_version of TLSv1.2 or TLSv1.3
+    - refuse: (?i)^[^=]*\.[^=]*(password|secret|token|(secret|api|private|access|encryption|signing|jwt|master)_?key(_id|_base)?)=|=.*password\s*=
+      unless: (?i)^[^=]*=(on|off|true|false|yes|no|\d{0,2})$
       reason: every client of Patroni's API can read the parameters. Set a secret with ALTER ROLE or ALTER DATABASE
+    - warn: (?i)^[^=]*\.[^=]*(password|secret|token|key)[^=]*=
+      unless: (?i)^[^=]*=(on|off|true|false|yes|no|\d{0,5} ?[a-z]{0,3})$
+      reason: if this is a secret, set it with ALTER ROLE or ALTER DATABASE, because every client of Patroni's API can read the parameters
+    - warn: (?i)^[^=]*= *'|^search_path=.*'
+      reason: the single quotes become part of the value. Remove them, because only postgresql.conf and SET need them
+    - warn: (?i)^(search_path|temp_tablespaces|\w+_preload_libraries)= *"[^"]*,[^"]*" *$
+      reason: the double quotes make the list one name. Remove them
+    - warn: (?i)^(search_path|temp_tablespaces|\w+_preload_libraries)=([^"]*[#;]| *(default|null|none) *$)
+      reason: the server reads all of the value as a list of names. Remove any comment or semicolon, or omit the parameter for its default
   clientAuthentication:
     - refuse: ^
-      unless: ^hostssl\s
-      reason: every rule must start with hostssl, so that clients use TLS
-    - refuse: (?i)^hostssl\s+(\S*,)?replication[,\s]
+      unless: ^\s*hostssl\s
+      reason: every rule must start with hostssl, so that clients use TLS. List the rules of an included file here, and use YAML's comments
+    - refuse: (?i)^\s*hostssl\s+([^\s,]*,\s*)*replication[,\s]
       reason: only the members may replicate
-    - refuse: ^hostssl\s
-      unless: ^hostssl(\s+[\w+.-]+(,[\w+.-]+)*){2}\s+[\w.:/-]+\s+(scram-sha-256|md5|cert|reject)(\s+client(cert|name)=[\w-]+)*$
-      reason: write `hostssl DATABASES USERS ADDRESS METHOD`, with the method scram-sha-256, md5, cert or reject. trust is never allowed
+    - refuse: \\$
+      reason: a backslash continues the line. Write each rule as one entry
+    - refuse: ^[^"#]*[\s,]@
+      reason: the pods have no files for @. List the names, or grant a role to the users and write +ROLE
+    - refuse: ^[^#]*\smap=
+      reason: user name maps are not supported. Name the role like the certificate's common name, or like its subject with clientname=DN
+    # A name is a sequence of quoted and unquoted parts. The plan also checks the method that the server reads.
+    - refuse: ^
+      unless: '^\s*hostssl(\s+([^\s",#@]|"[^"]*")([^\s",#]|"[^"]*")*(,\s*([^\s",#@]|"[^"]*")([^\s",#]|"[^"]*")*)*){2}\s+([\w.:/-]+|"[\w.:/-]+"|[\da-fA-F.:]+\s+[\da-fA-F.:]+)\s+"?(scram-sha-256|md5|cert|reject)"?(\s+client(cert|name)="?[\w-]+"?)*\s*(#.*)?$'
+      reason: >-
+        write `hostssl DATABASES USERS ADDRESS METHOD`. The method must be scram-sha-256, md5, cert or reject, and the only options are
+        clientcert and clientname
 
 archive:
   run:
     argv: [python3, /scripts/admin.py, archive, "{request}"]
     timeout: 2m
+  check:
+    argv: [python3, /scripts/admin.py, check-repository, "{request}"]
+    timeout: 3m
   copy:
     argv: [/usr/bin/python3, /scripts/admin.py, copy-volume, "{source}", "{dataDir}"]
     timeout: 20h
   dataDirectory: /data
+  example: "{type: s3, path: /db, s3-bucket: BUCKET, s3-region: REGION, s3-endpoint: HOST}"
   required: [type, path]
+  expected:
+    type=s3: [s3-bucket, s3-endpoint, s3-region]
+    type=gcs: [gcs-bucket]
+    type=azure: [azure-account, azure-container]
+    type=sftp: [sftp-host, sftp-host-user, sftp-host-key-hash-type]
   # Each rule sees NAME=VALUE, without pgBackRest's prefix repo1-.
   repository:
     - refuse: ^(s3-(key|key-secret|token|sse-customer-key)|azure-key|gcs-key|cipher-pass|sftp-private-key-passphrase)=
       reason: it is a secret. Put it into the Secret of spec.archive.secret, under the same name
     - refuse: ^path=
-      unless: ^path=(/\w[\w.-]*)+$
+      unless: ^path=(/|(/\w[\w.-]*)+/?)$
       reason: it must start with a slash, and have only letters, digits, dots, hyphens and underscores between slashes
+    - refuse: ^(storage-verify-tls|s3-verify-tls|s3-requester-pays)=
+      unless: =[yn]$
+      reason: pgBackRest accepts only y or n
     - refuse: ^type=
       unless: ^type=(s3|gcs|azure|sftp|posix|cifs)$
       reason: it must be s3, gcs, azure, sftp, posix or cifs

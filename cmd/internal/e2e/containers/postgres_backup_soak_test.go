@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // repository is an S3 server with TLS, which pgBackRest requires.
@@ -126,11 +127,29 @@ func (d *postgresDeployment) suspendRepository(r repository) (resume func()) {
 	return resume
 }
 
+// checkWrongKeyInStandby gives a standby's region a key that can read, but not write.
+func (d *postgresDeployment) checkWrongKeyInStandby() {
+	d.t.Helper()
+	started := func() []string {
+		return lists.Map(d.clusters(), func(cluster string) string { return d.query(cluster, "select pg_postmaster_start_time()") })
+	}
+	before := started()
+	d.mustKubectl("us1", "-n", d.settings.Name, "patch", "secret", "archive", "--patch", `{"stringData": {"s3-key": "reader"}}`)
+	r := d.expectExit(1, "apply", "--auto-approve")
+	d.t.Log(r.Stderr)
+	assert.Assert(d.t, cmp.Contains(r.Stderr, "[unusable-repository]"))
+	assert.DeepEqual(d.t, started(), before)
+	assert.Equal(d.t, d.query("eu1", "show archive_command"), "true")
+	d.mustKubectl("us1", "-n", d.settings.Name, "delete", "secret", "archive")
+}
+
 // Archiving is enabled on a running database. The repository then hangs during a failover, which leaves a gap.
 func TestPostgresBackups(t *testing.T) {
 	d := newPostgresDeployment(t, "archived")
 	d.install()
 	store, c := d.startRepository(), d.startClient("application")
+	d.useRepository(store, "uploader")
+	d.checkWrongKeyInStandby()
 	d.useRepository(store, "uploader")
 	c.beginPhase("archiving is enabled")
 	d.mustRunAndLog("apply", "--auto-approve")

@@ -23,23 +23,29 @@ import (
 // newestPostgres selects PostgreSQL 18 with Patroni 4.1.
 const newestPostgres = "newest"
 
-func TestPatroniFailover(t *testing.T)       { runPatroniTests(t, "") }
-func TestPatroniNewestFailover(t *testing.T) { runPatroniTests(t, newestPostgres) }
+func TestPatroniFailover(t *testing.T) { runPatroniTests(t, "testdata/patroni_failover.py", "") }
+func TestPatroniNewestFailover(t *testing.T) {
+	runPatroniTests(t, "testdata/patroni_failover.py", newestPostgres)
+}
+func TestPatroniInputs(t *testing.T) { runPatroniTests(t, "testdata/patroni_inputs.py", "") }
+func TestPatroniNewestInputs(t *testing.T) {
+	runPatroniTests(t, "testdata/patroni_inputs.py", newestPostgres)
+}
 
-// runPatroniTests runs each test of testdata/patroni_failover.py in namespaces of its own, without Kubernetes.
-func runPatroniTests(t *testing.T, version string) {
+// runPatroniTests runs each test of a file in namespaces of its own, without Kubernetes.
+func runPatroniTests(t *testing.T, file, version string) {
 	skipUnlessConfigured(t)
 	scripts, err := filepath.Abs("../../../../internal/profiles/postgres/base")
 	assert.NilError(t, err)
-	env := append(os.Environ(), "ROOTFS="+postgresRoot(t, version), "SCRIPTS="+scripts,
+	env := append(os.Environ(), "ROOTFS="+postgresRoot(t, version), "SCRIPTS="+scripts, "QUORATE="+binaryPaths.quorate,
 		"ETCD="+filepath.Join(os.Getenv("QUORATE_CONTAINER_TOOLS"), "etcd-v3.6.16", "etcd"))
-	tests := regexp.MustCompile(`def (test_\w+)`).FindAllStringSubmatch(mustReadFile(t, "testdata/patroni_failover.py"), -1)
+	tests := regexp.MustCompile(`def (test_\w+)`).FindAllStringSubmatch(mustReadFile(t, file), -1)
 	assert.Assert(t, len(tests) > 0)
 	for _, test := range tests {
 		t.Run(test[1], func(t *testing.T) {
 			t.Parallel()
 			cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
-				"sh", "-ec", `mount -t tmpfs run /run; python3 -B testdata/patroni_failover.py -k "*.$0"`, test[1])
+				"sh", "-ec", `mount -t tmpfs run /run; python3 -B "$1" -k "*.$0"`, test[1], file)
 			cmd.Env = env
 			r := subprocess.Run(t, cmd)
 			assert.Assert(t, r.Code == 0 && strings.Contains(r.Stderr, "Ran 1 test"), r.Stderr)

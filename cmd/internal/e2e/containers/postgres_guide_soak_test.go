@@ -3,6 +3,7 @@
 package containers
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 func TestPostgresGuide(t *testing.T) {
 	user := followFirstDeployment(t, "PostgreSQL", 1)
 	assert.NilError(t, os.WriteFile(filepath.Join(user.dir, "shop.sql"), []byte("create table orders as select 42 as n;\n"), 0o600))
+	user.checkDumps()
 	inSandbox := strings.NewReplacer("use1", "eu1", `'\password web'`, `"alter role web password 'secret'"`)
 	for _, command := range subprocess.ShellCommands(mustReadFile(t, postgresGuide), "") {
 		if strings.Contains(command, "< all.sql") {
@@ -29,6 +31,34 @@ func TestPostgresGuide(t *testing.T) {
 		}
 	}
 	assert.Equal(t, user.runInShell("quorate sql -- --dbname shop -Atc 'table orders'"), "42\n")
+	assert.Equal(t, user.runInShell(`quorate sql -- --dbname shop -Atc "select count(*), to_regrole('\"Ana B\"') from items"`),
+		"300000|\"Ana B\"\n")
+}
+
+// checkDumps writes the other files that the guide loads, with the real programs. They are far larger than the buffers of an exec.
+func (d *etcdDeployment) checkDumps() {
+	d.t.Helper()
+	const inPod = "kubectl --context eu1 -n bank exec bank-0 -- "
+	d.runInShell(`set -e; quorate sql --execute 'create database source'; quorate sql --execute 'create role "Ana B" login'
+		quorate sql -- -d source -c 'create table items as select n, md5(n::text) from generate_series(1, 300000) n'
+		until ` + inPod + `psql -U postgres -d source -c 'table items limit 0'; do sleep 1; done
+		for format in plain custom tar; do ` + inPod + `pg_dump -U postgres --format $format source > shop.$format; done
+		cp shop.custom shop.dump; gzip -k shop.plain; head -c 3000000 shop.plain.gz > truncated.gz
+		` + inPod + `pg_dumpall -U postgres --roles-only | grep -E '^(CREATE|ALTER) ROLE (postgres|"Ana B")' > roles.sql
+		quorate sql --execute 'drop role "Ana B"'`)
+	for _, load := range []string{"%s < shop.tar", "%s < shop.plain.gz", "(sleep 10; cat shop.custom) | %s"} {
+		d.runInShell("quorate sql -- -d source -c 'drop table items' && " + fmt.Sprintf(load, "quorate sql -- -d source"))
+		assert.Equal(d.t, d.runInShell("quorate sql -- -d source -Atc 'select count(*) from items'"), "300000\n", load)
+	}
+	for command, code := range map[string]int{
+		"%s < shop.plain": 18, "%s < shop.custom": 18, "yes 'select x;' | %s": 18, "yes | %s -c 'select 1'": 0,
+		"%s -c 'create schema s; alter table items set schema s' -f - < truncated.gz; code=$?; " +
+			"quorate sql -- -d source -c 'drop table if exists items; alter table s.items set schema public' >&2; (exit $code)": 10,
+	} {
+		exited := d.runInShell("{ " + fmt.Sprintf(command, "timeout 120 quorate sql -- -d source") + "; } >&2; echo $?")
+		assert.Equal(d.t, exited, fmt.Sprintln(code), command)
+	}
+	d.runInShell("quorate sql --execute 'drop database source'")
 }
 
 func TestFirstDeploymentOfEtcd(t *testing.T) {

@@ -26,6 +26,7 @@ COMMANDS = {
     "database-id": ("health", 9),
     "diagnose": ("diagnosis", 14),
     "archive": ("archive", 110),
+    "check-repository": ("repository_check", 170),
     "last-backup": ("archive", 25),
     "pgbackrest": ("wal", 0),
     "copy-volume": ("volume", 0),

@@ -217,11 +217,11 @@ def api_password() -> str:
 
 def request(what: str, host: str, port: int, path: str, body: Body | None = None, headers: Mapping[str, str] | None = None,
             timeout: float = 5) -> tuple[int, str]:
-    context = ssl.create_default_context(cafile=CA)
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # a CA from the user may lack extensions that Go does not require
-    context.load_cert_chain(CERT, KEY)
-    connection = http.client.HTTPSConnection(host, port, context=context, timeout=timeout)
     try:
+        context = ssl.create_default_context(cafile=CA)
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # a CA from the user may lack extensions that Go does not require
+        context.load_cert_chain(CERT, KEY)
+        connection = http.client.HTTPSConnection(host, port, context=context, timeout=timeout)
         connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body), headers or {})
         response = connection.getresponse()
         return response.status, response.read().decode()
@@ -238,8 +238,7 @@ if TYPE_CHECKING:
 
 def patroni(path: str, body: Body | None = None, host: str = "127.0.0.1", timeout: float = 5) -> PatroniStatus | str:
     """Calls Patroni's REST API. A GET returns the decoded response, even if PostgreSQL is down."""
-    login = base64.b64encode(f"member:{api_password()}".encode()).decode()
-    headers = None if body is None else {"Authorization": f"Basic {login}"}
+    headers = None if body is None else {"Authorization": "Basic " + encode(f"member:{api_password()}")}
     status, text = request("Patroni", host, 8008, path, body, headers, timeout)
     if body is None:
         member: PatroniStatus = json.loads(text)

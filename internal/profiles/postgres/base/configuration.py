@@ -2,18 +2,16 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import json
 import os
-import re
-import shutil
 
+import repository_check
+import validation
 from clients import CA, CERT, DATA, KEY, Failure, Store, connect, patroni, pending_pod_restart, query, read_json, role, run
-from repository import Repository
+from validation import MINIMUMS, ORIGINS, STANDBY_LIMITS, Verdict
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from subprocess import CompletedProcess
     from typing import Any, NotRequired, TypedDict
 
     from clients import ArchiveSettings, Connection, Document, PatroniStatus, StoredSettings
@@ -42,6 +40,8 @@ if TYPE_CHECKING:
 
     class Report(TypedDict, total=False):
         problems: list[str]
+        warnings: list[str]
+        ineffective: list[str]
         loaded: bool
         restarts: list[Restart]
         changes: list[Change]
@@ -72,23 +72,9 @@ LOCAL_PARAMETERS = {
     "allow_alter_system": "off",
 }
 
-# A standby needs at least the primary's value of these. Each has its default, and the minimum below which Patroni silently ignores it.
-STANDBY_LIMITS = {
-    "max_connections": (100, 25), "max_locks_per_transaction": (64, 32), "max_prepared_transactions": (0, 0),
-    "max_wal_senders": (10, 10), "max_worker_processes": (8, 2),
-}
-MINIMUMS = {"max_replication_slots": 10, "wal_keep_size": 16, **{name: limits[1] for name, limits in STANDBY_LIMITS.items()}}
-
-# Since PostgreSQL 18, a server does not start with more replication origins than this allows.
-ORIGINS = "max_active_replication_origins"
-
 # Backends need the rest of the memory limit. With cgroup v2, exceeding it kills the whole container.
 MAX_SHARED_PERCENT = 75
 
-# For temporary servers. With some container runtimes, huge pages that the pod has not requested cause SIGBUS.
-NO_HUGE_PAGES = "--huge_pages=off"
-
-SCRATCH = "/tmp/scratch"
 MEMORY_LIMIT = int(os.environ.get("QUORATE_MEMORY_LIMIT", 0))  # the init container has none
 
 
@@ -106,6 +92,17 @@ def internal_rules(generation: str | None = None) -> list[str]:
     ]
 
 
+def parameters_of(document: Document) -> dict[str, str]:
+    return document.get("postgresql", {}).get("parameters") or {}
+
+
+def own_parameters(desired: Desired, stored: Document) -> dict[str, str]:
+    """Returns the topology's parameters. A value that is already stored keeps its spelling, because a change could restart the server."""
+    parameters = {name.lower(): value for name, value in desired["parameters"].items()}
+    return {name: value if parameters_of(stored).get(name) == value else validation.respell(name, value)
+            for name, value in parameters.items()}
+
+
 def desired_document(desired: Desired, stored: Document, generation: str | None = None) -> Document:
     """Returns the value of /config. Of the stored one, it keeps an operator's pause and the state after a recovery."""
     archive, single_copy = desired.get("archive"), stored.get("quorate", {}).get("single_copy")
@@ -119,7 +116,7 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
         "archive_mode": "on", "archive_command": "python3 /scripts/admin.py pgbackrest archive-push %p" if archive else "true",
         **({"archive_timeout": "60s"} if archive else {}),
         **(DEAD_CLIENTS if revision >= 2 else {}),
-        **{name.lower(): value for name, value in desired["parameters"].items()},
+        **own_parameters(desired, stored),
     }
     rules = internal_rules(generation) + (desired["clientAuthentication"] or DEFAULT_RULES)
     pause: Document = {"pause": stored["pause"]} if "pause" in stored else {}
@@ -157,98 +154,21 @@ def flatten(document: Document) -> dict[str, str]:
     return {name: (value if isinstance(value, str) else json.dumps(value)) or "''" for name, value in settings.items()}
 
 
-def initdb(directory: str, *options: str) -> None:
-    shutil.rmtree(directory, ignore_errors=True)
-    result = run("initdb", "--username=postgres", "--auth=reject", "--encoding=UTF8", "--locale-provider=builtin", "--locale=C.UTF-8",
-                 "--set=huge_pages=off", *options, directory)
-    if result.returncode != 0:
-        raise Failure(f"initdb failed: {' '.join(result.stderr.split())}")
-    with open(f"{directory}/postgresql.conf", "r+") as file:  # initdb has also stored that setting
-        text = re.sub(r"(?m)^huge_pages = off", "#huge_pages = try", file.read())
-        file.seek(0)
-        file.write(text)
-        file.truncate()
-
-
-def server_errors(result: CompletedProcess[str]) -> str:
-    lines = re.findall(r"(?:LOG|WARNING|ERROR|FATAL|HINT|DETAIL): +(.*)|^postgres: (.*)", result.stderr, re.MULTILINE)
-    text = ". ".join(line for line in map("".join, lines) if "contains errors" not in line and "is shut down" not in line)
-    return re.sub(r' in file "\S+" line \d+', "", text) or f"postgres exited with code {result.returncode}"
-
-
 def memory_limit(desired: Desired) -> int:
     """Parameters change before the pods do, so they must fit both the current and the desired limit."""
     return min(MEMORY_LIMIT, desired["memoryLimitBytes"] or MEMORY_LIMIT)
 
 
-def repository_problem(desired: ArchiveSettings, current: ArchiveSettings | None) -> str | None:
-    """Tries a repository before it replaces another. That is possible only if the pod already mounts its Secret."""
-    options = desired["repository"]
-    if not shutil.which("pgbackrest"):
-        return "spec.archive needs pgBackRest, which the running image lacks; build it from docs/examples/postgres/Dockerfile"
-    if options["type"] in ("posix", "cifs") and options["path"].split("/")[1] in ("tmp", "data", "dev", "run"):
-        return f"the repository path {options['path']} is lost with the pod or its volume; mount a file system that all replicas share"
-    if current and current["secret"] == desired["secret"] and current["repository"] != options:
-        try:
-            Repository(desired).generations()
-        except Failure as failure:
-            return f"the new repository does not work: {failure}"
-    return None
-
-
-def find_problems(document: Document, desired: Desired, stored: Document) -> list[str]:
+def judge(document: Document, desired: Desired, stored: Document) -> Verdict:
     """Checks the repository. It then checks parameters and authentication rules with this image's server, on an empty database."""
-    archive = desired.get("archive")
-    if archive and (problem := repository_problem(archive, stored.get("quorate", {}).get("archive"))):
-        return [problem]
-    with open(f"{SCRATCH}.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.exists(f"{SCRATCH}/complete"):
-            initdb(SCRATCH, "--no-sync", "--wal-segsize=1")
-            open(f"{SCRATCH}/complete", "w").close()
-        parameters = document["postgresql"]["parameters"]
-        # Revision 1 keeps accepting the shared_buffers that it has.
-        is_kept = parameters.get("shared_buffers") == stored.get("postgresql", {}).get("parameters", {}).get("shared_buffers")
-        percent = 100 if is_kept and desired.get("profileRevision", 1) == 1 else MAX_SHARED_PERCENT
-        return (parameter_problems(parameters, memory_limit(desired) >> 20, percent)
-                or rule_problems(document["postgresql"]["pg_hba"], parameters))
-
-
-def parameter_problems(parameters: dict[str, str], limit: int, percent: int) -> list[str]:
-    with open(f"{SCRATCH}/desired.conf", "w") as file:
-        for name, value in parameters.items():
-            escaped = value.replace("\\", "\\\\").replace("'", "''")
-            file.write(f"{name} = '{escaped}'\n")
-
-    def show(name: str) -> CompletedProcess[str]:
-        return run("postgres", "-D", SCRATCH, f"--config-file={SCRATCH}/desired.conf", "-C", name)
-
-    # To compute this, the server loads the preloaded libraries and checks the parameters against each other.
-    memory = show("shared_memory_size")
-    if memory.returncode != 0 or "WARNING" in memory.stderr:
-        return [server_errors(memory)]
-    problems = [f"{name} must be at least {least}" for name, least in MINIMUMS.items() if name in parameters and
-                int(show(name).stdout) < least]
-    problems += [f"{name} must be a decimal integer" for name in STANDBY_LIMITS if not re.fullmatch(r"0|[1-9]\d*", parameters[name])]
-    if "transaction_timeout" in parameters and 0 < int(show("transaction_timeout").stdout) < 5000:
-        problems.append("transaction_timeout must be 0 or at least 5s, because it also limits every login; set a lower one with ALTER ROLE")
-    if int(memory.stdout) * 100 >= limit * percent:
-        problems.append(f"the parameters need {int(memory.stdout)} MiB of shared memory, which must be less than {percent}% of the memory "
-                        f"limit of {limit} MiB; lower them, or first apply a higher limit in spec.resources")
-    return problems
-
-
-def rule_problems(rules: list[str], parameters: dict[str, str]) -> list[str]:
-    with open(f"{SCRATCH}/pg_hba.conf", "w") as file:
-        file.write("\n".join(rules) + "\n")
-    libraries = [f"--{name}={parameters.get(name, '')}" for name in ("session_preload_libraries", "local_preload_libraries")]
-    result = run("postgres", "--single", "-D", SCRATCH, "--ssl=on", "--shared_buffers=1MB", "--fsync=off", "--exit_on_error=on", *libraries,
-                 NO_HUGE_PAGES, "postgres",
-                 stdin="select line_number || ' ' || error as invalid from pg_hba_file_rules where error is not null\n")
-    if result.returncode != 0:
-        return [server_errors(result)]
-    return [f"the authentication rule `{rules[int(line) - 1]}` is invalid: {error}"
-            for line, error in re.findall(r'invalid = "(\d+) (.*)"\t', result.stdout)]
+    archive, parameters = desired.get("archive"), document["postgresql"]["parameters"]
+    if archive and (problem := repository_check.find_problem(archive, stored.get("quorate", {}).get("archive"))):
+        return Verdict(problems=[problem])
+    # Revision 1 keeps accepting the shared_buffers that it has.
+    is_kept = parameters.get("shared_buffers") == parameters_of(stored).get("shared_buffers")
+    percent = 100 if is_kept and desired.get("profileRevision", 1) == 1 else MAX_SHARED_PERCENT
+    return validation.judge(parameters, document["postgresql"]["pg_hba"], parameters_of(stored), memory_limit(desired) >> 20, percent,
+                            desired["storageBytes"] >> 20)
 
 
 def loaded_document() -> Document:
@@ -267,11 +187,13 @@ def plan_restarts(connection: Connection, status: PatroniStatus, parameters: dic
 
     Standbys restart first (order 1), because they need a raised limit before the primary has it, and show whether the server starts at
     all. The primary follows (2). A standby cannot lower a limit before the primary has, so that comes last (3)."""
-    rows = query(connection, "select lower(name), setting, pending_restart from pg_settings where context = 'postmaster'")
-    live = {name: setting for name, setting, _ in rows}
-    needs_restart = changed & set(live)
-    pending = needs_restart | {name for name, _, flag in rows if flag} | set(status.get("pending_restart_reason", {}))
-    pending = pending - set(STANDBY_LIMITS) | {name for name in STANDBY_LIMITS if parameters[name] != live[name]}
+    rows = query(connection, "select lower(name), setting, pending_restart, boot_val from pg_settings where context = 'postmaster'")
+    live = {name: setting for name, setting, *_ in rows}
+    # The server asks for a restart for any parameter that is removed, also if it was empty.
+    unused = {name for name, setting, _, default in rows if name not in parameters and setting == default == ""}
+    needs_restart = changed & set(live) - unused
+    pending = needs_restart | {name for name, _, flag, _ in rows if flag} | set(status.get("pending_restart_reason", {}))
+    pending = pending - unused - set(STANDBY_LIMITS) | {name for name in STANDBY_LIMITS if parameters[name] != live[name]}
     if status["role"] == "primary":
         by_order = {2: pending}
     else:
@@ -287,14 +209,21 @@ def compare(text: str) -> None:
     before, after = flatten(stored), flatten(document)
     changed = differences(before, after)
     needs_check = changed or memory_limit(desired) < MEMORY_LIMIT
-    report: Report = {"problems": find_problems(document, desired, stored) if needs_check else [], "loaded": True, "restarts": []}
+    verdicts = [judge(document, desired, stored)] if needs_check else []
+    report: Report = {"loaded": True, "restarts": []}
     needs_restart: set[str] = set()
     # A server that is down gets the configuration when it starts.
     if run("pg_isready", "--quiet", "--username=postgres").returncode not in (1, 2):
         loaded = loaded_document()
         report["loaded"] = all(loaded.get(key) == stored.get(key) for key in ("postgresql", "quorate"))
-        report["restarts"], needs_restart = plan_restarts(connect(), patroni("/patroni"), document["postgresql"]["parameters"],
-                                                          differences(flatten(loaded), after))
+        connection, parameters, is_loaded = connect(), parameters_of(document), report["loaded"] and not changed
+        report["restarts"], needs_restart = plan_restarts(connection, patroni("/patroni"), parameters, differences(flatten(loaded), after))
+        verdicts.append(validation.judge_running(connection, parameters, is_loaded, desired["storageBytes"] >> 20))
+        if is_loaded and (ineffective := validation.find_ineffective(connection, own_parameters(desired, stored))):
+            report["ineffective"] = ineffective
+    report["problems"] = [problem for verdict in verdicts for problem in verdict.problems]
+    if warnings := [warning for verdict in verdicts for warning in verdict.warnings]:
+        report["warnings"] = warnings
     report["changes"] = [{"name": name, "before": before.get(name, ""), "after": after.get(name, ""), "restart": name in needs_restart}
                          for name in sorted(changed)]
     with contextlib.suppress(Failure):  # a Patroni that is not running yet starts with these scripts
@@ -309,7 +238,7 @@ def configure(text: str) -> None:
     if not store.text("initialize"):
         raise Failure("the database is not initialised")
     document = desired_document(desired, store.json("config"))
-    if problems := find_problems(document, desired, store.json("config")):
+    if problems := judge(document, desired, store.json("config")).problems:
         raise Failure("; ".join(problems))
     store.put({"config": json.dumps(document)})
 

@@ -19,7 +19,7 @@ configMapGenerator:
   - name: {{scalar (print .Name "-scripts")}}
     files:
       [admin.py, archive.py, clients.py, configuration.py, diagnosis.py, fitness.py, health.py, jobs.py, leadership.py, lifecycle.py,
-       patches.py, repository.py, restore.py, run_patroni.py, volume.py, wal.py]
+       patches.py, repository.py, repository_check.py, restore.py, run_patroni.py, scratch.py, validation.py, volume.py, wal.py]
     options:
       disableNameSuffixHash: true
       labels:

@@ -12,6 +12,7 @@ import signal
 import time
 
 import configuration
+import scratch
 from clients import (
     CA,
     CERT,
@@ -205,7 +206,7 @@ def system_identifier(directory: str) -> str:
 
 def initialise(desired: str) -> None:
     def prepare() -> None:
-        configuration.initdb(STAGED, "--data-checksums")
+        scratch.initdb(STAGED, "--data-checksums")
         run_single_user(GROUPS, {})
 
     create_database(json.loads(desired), None, prepare)
@@ -214,7 +215,7 @@ def initialise(desired: str) -> None:
 def run_single_user(statements: str, limits: dict[str, str]) -> None:
     result = run("postgres", "--single", "-D", STAGED, "--config-file=/dev/null", f"--data_directory={STAGED}", "--hba_file=/dev/null",
                  "--ident_file=/dev/null", "--exit_on_error=on", "--wal_log_hints=on", "--search_path=pg_catalog",
-                 "--default_transaction_read_only=off", configuration.NO_HUGE_PAGES,
+                 "--default_transaction_read_only=off", scratch.NO_HUGE_PAGES,
                  *(f"--{name}={value}" for name, value in limits.items()), "postgres", stdin=statements)
     if result.returncode != 0:
         raise Failure(f"cannot create the roles: {' '.join(result.stderr.split())[-400:]}")
@@ -237,7 +238,7 @@ def create_database(desired: configuration.Desired, source: Source | None, prepa
         generation = f"{POD.rsplit('-', 1)[0]}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{os.urandom(4).hex()}"
         stored = configuration.desired_document(desired, {"quorate": {"single_copy": single_copy}}, generation)
         # A restore or a recovery must accept every topology that the original ran with.
-        if problems := configuration.find_problems(stored, desired, {} if source is None else {"postgresql": stored["postgresql"]}):
+        if problems := configuration.judge(stored, desired, {} if source is None else {"postgresql": stored["postgresql"]}).problems:
             raise Failure("; ".join(problems) + ". Correct the topology, and re-run the command")
         point = prepare()
         # Patroni first starts the server as a standby, with at least the limits of its last run.

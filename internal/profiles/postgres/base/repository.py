@@ -100,11 +100,12 @@ def parse_history(text: str) -> list[tuple[int, int]]:
 class Repository:
     """One generation, or the directory of all generations."""
 
-    def __init__(self, settings: ArchiveSettings | None, generation: str = "", revision: int = 1) -> None:
+    def __init__(self, settings: ArchiveSettings | None, generation: str = "", revision: int = 1, *, stanza: str = STANZA,
+                 secret: dict[str, str] | None = None) -> None:
         if not settings:
             raise Failure("no repository is configured; set spec.archive, and run `quorate apply`")
         self.generation = generation
-        options = {**settings["repository"], **self.read_secret(settings["secret"])}
+        options = {**settings["repository"], **(self.read_secret(settings["secret"]) if secret is None else secret)}
         options.update({
             "path": f"{options['path'].rstrip('/')}/{generation}".rstrip("/") or "/", "bundle": "y",
             "retention-full-type": "time", "retention-full": str(settings["retentionDays"]),
@@ -113,7 +114,7 @@ class Repository:
         options = {f"repo1-{name}": value for name, value in options.items()}
         # archive-push-queue-max is unset, so no WAL is ever dropped.
         options.update({
-            "stanza": STANZA, "pg1-path": DATA, "pg1-socket-path": "/tmp", "pg1-user": "postgres", "lock-path": "/tmp/pgbackrest",
+            "stanza": stanza, "pg1-path": DATA, "pg1-socket-path": "/tmp", "pg1-user": "postgres", "lock-path": "/tmp/pgbackrest",
             "log-level-file": "off", "log-timestamp": "n", "io-timeout": "20", "archive-timeout": "600", "start-fast": "y",
             "compress-type": "zst", "config": "/dev/null", "spool-path": "/tmp/pgbackrest/spool",
             "process-max": str(settings.get("processes") or (DEFAULT_PROCESSES if revision >= 2 else 1)),
@@ -153,6 +154,7 @@ class Repository:
         if unknown := re.search(r"environment contains invalid option '(?:repo1-)?(.*)'", output + errors):
             raise Failure(f"pgBackRest has no repository option {unknown[1]}; correct spec.archive.repository or its Secret")
         if process.returncode != 0:
+            errors = errors or "".join(re.findall(r"ERROR: .*", output, re.DOTALL))  # it reports an invalid option there
             raise Failure(f"pgbackrest {arguments[0]} failed: {first_lines(errors) or f'exit code {process.returncode}'}")
         return output
 

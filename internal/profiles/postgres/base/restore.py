@@ -9,9 +9,10 @@ import shutil
 import signal
 import subprocess
 
-import configuration
 import jobs
 import lifecycle
+import scratch
+import validation
 import volume
 from clients import (
     DATA,
@@ -229,14 +230,14 @@ def replay(directory: str, source: tuple[Repository, TargetTimeline] | None, req
         "listen_addresses": "", "unix_socket_directories": SOCKETS, "hot_standby": "off", "max_worker_processes": "0", "autovacuum": "off",
         "wal_log_hints": "on", "log_timezone": "UTC", "log_line_prefix": "", "lc_messages": "C",
         "event_triggers": "off", "session_replication_role": "replica",  # no ordinary trigger fires
-        **{name: value for name, value in desired.items() if name == configuration.ORIGINS},
+        **{name: value for name, value in desired.items() if name == validation.ORIGINS},
         **{name: max(int(control[key]), int(desired.get(name, 0))) for name, key in CONTROL_LIMITS.items()},
         "max_replication_slots": desired.get("max_replication_slots", "10"), "recovery_target_timeline": timeline,
         "shared_preload_libraries": desired.get("shared_preload_libraries", ""),
         "restore_command": RESTORE_COMMAND if repository else "false", "recovery_target_action": "promote", **target,
     }
     environment = {**repository.environment, "PGBACKREST_PG1_PATH": directory} if repository else None
-    arguments = [configuration.NO_HUGE_PAGES, *(f"--{name}={value}" for name, value in parameters.items())]
+    arguments = [scratch.NO_HUGE_PAGES, *(f"--{name}={value}" for name, value in parameters.items())]
     while True:
         try:
             return run_server(directory, arguments, environment, progress)

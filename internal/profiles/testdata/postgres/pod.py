@@ -227,7 +227,9 @@ class Postgres:
                 write(f"{arguments[-1]}/postgresql.conf", "huge_pages = off\n" * ("--set=huge_pages=off" in arguments))
             case "postgres" if "-C" in arguments:
                 file = dict(line.split(" = ") for line in pathlib.Path(options["config-file"]).read_text().splitlines())
-                return 0, str({**file, **self.shown}[arguments[-1]]).strip("'"), ""
+                return 0, str({**file, **self.shown}[arguments[-1]]).strip("'").removesuffix("MB"), ""
+            case "postgres" if "--describe-config" in arguments:
+                return 0, "jit\tuser\tQuery Tuning\tBOOLEAN\tTRUE\napplication_name\tuser\tLogging\tSTRING\t\n", ""
             case "postgres" if "--single" in arguments:
                 self.statements.append(stdin)
             case "postgres":
@@ -257,6 +259,7 @@ class TestCase(unittest.TestCase):
         self.now, self.free_bytes, self.detached = EPOCH + 1000, 1 << 30, []
         self.environments, self.signals = {}, []  # of the programs that subprocess.Popen has started
         self.enterContext(mock.patch.dict(sys.modules, psycopg2=self.sql))
+        self.patch("validation.patroni_filter", lambda: lambda name, value: value != "discarded")
         for target, fake in {
             "time.time": lambda: self.now, "time.monotonic": lambda: self.now, "time.sleep": self.sleep,
             "http.client.HTTPSConnection": self.connect, "subprocess.run": self.run_program, "subprocess.Popen": self.start_program,

@@ -7,6 +7,8 @@ from pod import GENERATION, SETTINGS, desired
 
 import clients
 import configuration
+import repository_check
+import scratch
 from configuration import desired_document
 
 
@@ -38,7 +40,7 @@ class DesiredDocument(pod.TestCase):
         self.assertEqual(desired_document(desired(), {})["maximum_lag_on_failover"], 1 << 62)
 
     def test_temporary_servers_use_no_huge_pages_and_the_database_keeps_the_default(self):
-        configuration.initdb(self.staged)
+        scratch.initdb(self.staged)
         self.assertEqual(pathlib.Path(f"{self.staged}/postgresql.conf").read_text(), "#huge_pages = try\n")
 
     def test_slots_hold_a_quarter_of_the_volume(self):
@@ -47,6 +49,11 @@ class DesiredDocument(pod.TestCase):
 
     def test_topology_overrides_defaults_in_any_case(self):
         self.assertEqual(parameters_of(parameters={"Max_Connections": "300"}), {**parameters_of(), "max_connections": "300"})
+
+    def test_only_a_new_value_is_respelled(self):
+        written = {"jit": "N", "application_name": "n", "wal_level": "hot_standby"}
+        self.assertEqual(configuration.own_parameters(desired(parameters=written), {}), {**written, "jit": "off", "wal_level": "replica"})
+        self.assertEqual(configuration.own_parameters(desired(parameters=written), {"postgresql": {"parameters": written}}), written)
 
     def test_internal_rules_come_first(self):
         internal = configuration.internal_rules(GENERATION)
@@ -62,7 +69,7 @@ class DesiredDocument(pod.TestCase):
 
 class Problems(pod.TestCase):
     def count(self, **changes):
-        return len(configuration.find_problems(desired_document(desired(**changes), {}), desired(**changes), {}))
+        return len(configuration.judge(desired_document(desired(**changes), {}), desired(**changes), {}).problems)
 
     def test_parameters(self):
         for name, value, want in (
@@ -73,7 +80,7 @@ class Problems(pod.TestCase):
 
     def test_values_are_quoted(self):
         self.count(parameters={"search_path": "a'b\\c"})
-        self.assertIn("search_path = 'a''b\\\\c'\n", pathlib.Path(configuration.SCRATCH, "desired.conf").read_text())
+        self.assertIn("search_path = 'a''b\\\\c'\n", pathlib.Path(scratch.SCRATCH, "desired.conf").read_text())
 
     def test_shared_memory_must_fit_the_current_and_the_desired_limit(self):
         for needed, limit, want in (150, 0, 0), (150, 150, 1), (1024, 0, 1), (1024, 4096, 1):
@@ -88,7 +95,7 @@ class Problems(pod.TestCase):
         self.pgbackrest.error = "denied"
         previous = {**SETTINGS, "repository": {"type": "s3", "path": "/old"}}
         for current, want in (None, False), (SETTINGS, False), ({**previous, "secret": "old"}, False), (previous, True):
-            self.assertEqual(bool(configuration.repository_problem(SETTINGS, current)), want, current)
+            self.assertEqual(bool(repository_check.find_problem(SETTINGS, current)), want, current)
 
 
 class Reconcile(pod.TestCase):
@@ -98,11 +105,22 @@ class Reconcile(pod.TestCase):
         self.stored = desired_document(desired(), {})
         self.etcd.set(initialize="7", config=self.stored)
         pod.write(f"{self.data}/patroni.dynamic.json", self.stored)
-        self.sql.rows["pg_settings"] = [("shared_buffers", "16384", False),
-                                        *((name, parameters_of()[name], False) for name in configuration.STANDBY_LIMITS)]
+        self.sql.rows["pg_settings"] = [("shared_buffers", "16384", False, "16384"),
+                                        *((name, parameters_of()[name], False, "") for name in configuration.STANDBY_LIMITS)]
 
     def compare(self, **parameters):
         return json.loads(pod.output_of(configuration.compare, json.dumps(desired(parameters=parameters))))
+
+    def test_limit_below_the_stored_objects(self):
+        self.sql.rows.update(pg_replication_slots=[(12,)], pg_prepared_xacts=[(1,)])
+        for slots, prepared, want in ("12", "1", 0), ("11", "1", 1), ("12", "0", 1):
+            self.assertEqual(len(self.compare(max_replication_slots=slots, max_prepared_transactions=prepared)["problems"]), want)
+
+    def test_discarded_value_is_a_problem_only_if_it_is_new(self):
+        self.assertEqual(len(self.compare(jit="discarded")["problems"]), 1)
+        self.etcd.set(config=desired_document(desired(parameters={"jit": "discarded"}), {}))
+        report = self.compare(jit="discarded", work_mem="8MB")
+        self.assertEqual((report["problems"], len(report["warnings"])), ([], 1))
 
     def test_no_change(self):
         self.assertEqual(self.compare(), {"problems": [], "loaded": True, "restarts": [], "changes": []})

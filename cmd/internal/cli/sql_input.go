@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"quorate.dev/quorate/cmd/internal/clientinput"
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube"
+)
+
+// firstByteTimeout bounds the wait for the input's format, because the client may need no input.
+const firstByteTimeout = 2 * time.Second
+
+// runWithInput runs the client, or the loader for the input's format. If a dump arrives only after the client has started, the client gets
+// no input, and the loader follows it.
+func (a sqlCmd) runWithInput(ctx context.Context, w *session.Clusters, target session.ExecTarget, streams kube.Streams,
+	args []string,
+) (code int, err error) {
+	input := clientinput.Open(streams.In, w.Profile.Client.Loaders)
+	run := func(loader *hooks.Loader) (int, error) {
+		if loader != nil {
+			fmt.Fprintf(a.err, "the input is %s, so the arguments go to %s\n", loader.Name, loader.Argv[0])
+		}
+		streams.In = input.For(loader)
+		return w.RunDatabaseClient(ctx, target, loader, streams, args...)
+	}
+	first := input.Loader(firstByteTimeout)
+	if input.Err() == nil {
+		code, err = run(first)
+	}
+	if late := input.Loader(0); late != first && code == 0 && err == nil {
+		code, err = run(late)
+	}
+	if encoded, ok := errors.AsType[clientinput.EncodedError](input.Err()); ok {
+		return 0, failure.WithHint(failure.InvalidInput(encoded), fmt.Sprintf("nothing was loaded. Run `%s %s | quorate sql%s`",
+			encoded.Decode, a.inputName(), a.repeatArguments(args)))
+	} else if input.Err() != nil {
+		return 0, failure.WithHint(failure.InvalidInput(input.Err()), "the input before that point may have been loaded. Check the file")
+	}
+	return code, err
+}
+
+// inputName returns the path of the file that standard input is redirected from, where the system reveals it.
+func (a sqlCmd) inputName() string {
+	if path, err := os.Readlink("/dev/fd/0"); err == nil && a.in == os.Stdin && strings.HasPrefix(path, "/") {
+		return regions.SafeLine(planner.ShellQuote(path))
+	}
+	return "FILE"
+}
+
+func (a sqlCmd) repeatArguments(args []string) (text string) {
+	for _, name := range []string{"cluster", "replica"} {
+		if value := a.settings.GetString(name); value != "" {
+			text += " --" + name + " " + planner.ShellQuote(value)
+		}
+	}
+	if len(args) > 0 {
+		text += " -- " + strings.Join(lists.Map(args, planner.ShellQuote), " ")
+	}
+	return regions.SafeLine(text)
+}

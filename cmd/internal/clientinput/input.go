@@ -1,0 +1,138 @@
+// Package clientinput passes standard input to a database client in a pod. input.go recognises dumps, and drain.go ends a command that
+// has left input unread.
+package clientinput
+
+import (
+	"bufio"
+	"bytes"
+	"compress/bzip2"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"sync/atomic"
+	"time"
+
+	"quorate.dev/quorate/internal/hooks"
+)
+
+// EncodedError means that the input needs a program that quorate does not include.
+type EncodedError struct {
+	Format string
+	// Decode is the command that prints the content of the file that follows it.
+	Decode string
+}
+
+func (e EncodedError) Error() string { return "the input is in the format " + e.Format }
+
+// Input is standard input, decompressed.
+type Input struct {
+	detected chan struct{}
+	reader   io.Reader
+	loader   *hooks.Loader
+	failure  atomic.Pointer[error]
+}
+
+// Open starts to detect the input's format. Without loaders, the input is passed on as it is.
+func Open(in io.Reader, loaders []hooks.Loader) *Input {
+	input := &Input{detected: make(chan struct{}), reader: in}
+	if len(loaders) == 0 {
+		close(input.detected)
+		return input
+	}
+	go func() {
+		defer close(input.detected)
+		if err := input.detect(loaders); err != nil && !errors.Is(err, io.EOF) {
+			input.failure.Store(&err)
+		}
+	}()
+	return input
+}
+
+func (i *Input) detect(loaders []hooks.Loader) error {
+	head, err := i.peek()
+	switch {
+	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
+		unpacked, err := gzip.NewReader(i.reader)
+		if err != nil {
+			return err
+		}
+		i.reader = unpacked
+	case bzip2Pattern.Match(head):
+		i.reader = bzip2.NewReader(i.reader)
+	}
+	if err == nil {
+		head, err = i.peek()
+	}
+	for magic, encoded := range map[string]EncodedError{
+		"\x28\xb5\x2f\xfd": {"zstd", "zstd -dc"}, "\xfd7zXZ\x00": {"xz", "xz -dc"}, "\x04\x22\x4d\x18": {"lz4", "lz4 -dc"},
+		"PK\x03\x04": {"zip", "unzip -p"}, "\xff\xfe": {"UTF-16", "iconv -f UTF-16 -t UTF-8"},
+	} {
+		if bytes.HasPrefix(head, []byte(magic)) {
+			return encoded
+		}
+	}
+	for at, loader := range loaders {
+		if regexp.MustCompile(loader.Pattern).Match(head) {
+			i.loader = &loaders[at]
+			break
+		}
+	}
+	return err
+}
+
+var bzip2Pattern = regexp.MustCompile(`^BZh[1-9]1AY&SY`)
+
+// peek waits for one byte only, because a program that talks to the client may send no more before it has a response.
+func (i *Input) peek() ([]byte, error) {
+	buffered := bufio.NewReader(i.reader)
+	i.reader = buffered
+	if _, err := buffered.Peek(1); err != nil {
+		return nil, err
+	}
+	return buffered.Peek(buffered.Buffered())
+}
+
+// Loader returns the loader for the input. It returns nil if the client reads it, or if no input has arrived within the timeout.
+func (i *Input) Loader(timeout time.Duration) *hooks.Loader {
+	select {
+	case <-i.detected:
+		return i.loader
+	default:
+	}
+	select {
+	case <-i.detected:
+		return i.loader
+	case <-time.After(timeout):
+		return nil
+	}
+}
+
+// Err returns why the input could not be read to its end, so far. The stream to a pod reports such an error as the end of the input.
+func (i *Input) Err() error {
+	if err := i.failure.Load(); err != nil {
+		return fmt.Errorf("cannot read standard input: %w", *err)
+	}
+	return nil
+}
+
+// For returns the input of a loader, or of the client if loader is nil. It is empty if the input is for another program.
+func (i *Input) For(loader *hooks.Loader) io.Reader {
+	return readerFunc(func(p []byte) (int, error) {
+		<-i.detected
+		if i.loader != loader || i.Err() != nil {
+			return 0, io.EOF
+		}
+		n, err := i.reader.Read(p)
+		if err != nil && !errors.Is(err, io.EOF) {
+			i.failure.Store(new(err))
+			err = io.EOF
+		}
+		return n, err
+	})
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
