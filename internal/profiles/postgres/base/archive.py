@@ -129,7 +129,9 @@ def status(request: Request) -> Report:
     try:
         repository = own_repository() if desired and has_data() else None
     except Failure as failure:
-        return {**report, "needs_backup": True, "problem": str(failure)}
+        repository, report = None, {**report, "needs_backup": True, "problem": str(failure)}
+        if current:  # otherwise, there is no archive yet in which another primary could leave a gap
+            return report
     try:
         [(is_standby, has_failed)] = query(connect(), "select pg_is_in_recovery(), "
                                            "last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver")

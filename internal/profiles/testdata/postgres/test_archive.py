@@ -47,6 +47,10 @@ class Archive(pod.TestCase):
         os.remove(f"{self.root}/etc/quorate/archive/s3-key")
         self.assertEqual([bool(value) for value in self.status("problem", "needs_backup")], [True, True])
 
+    def test_primary_is_known_before_the_first_repository_is_applied(self):
+        self.create_data(archive=None)
+        self.assertEqual([bool(value) for value in self.status("problem", "needs_backup", "primary")], [True, True, True])
+
     def test_archiving_fails_only_while_wal_waits(self):
         self.assertFalse(archive.waiting_wal(True)["failing"])
         pod.write(ready := f"{self.data}/pg_wal/archive_status/3.ready")
