@@ -224,6 +224,7 @@ func (d *postgresDeployment) beginFault(fault, cluster string) (end func()) {
 	case "full":
 		d.fillVolume(cluster)
 		eventually(d.t, "the replica is not the primary", func() string {
+			d.inPod(cluster, "cat /dev/zero >> /data/filler") // an insert that fails frees its space
 			return strings.Trim(d.query(cluster, "select pg_is_in_recovery()"), "t")
 		})
 		return func() { d.mustRunInPod(cluster, "rm /data/filler") }

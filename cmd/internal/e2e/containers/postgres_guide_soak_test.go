@@ -20,8 +20,10 @@ import (
 func TestPostgresGuide(t *testing.T) {
 	user := followFirstDeployment(t, "PostgreSQL", 1)
 	assert.NilError(t, os.WriteFile(filepath.Join(user.dir, "shop.sql"), []byte("create table orders as select 42 as n;\n"), 0o600))
-	user.checkDumps()
-	inSandbox := strings.NewReplacer("use1", "eu1", `'\password web'`, `"alter role web password 'secret'"`)
+	// Before Kubernetes 1.35, a pod's name has its availability zone.
+	pod := strings.TrimSpace(user.runInShell("kubectl --context eu1 -n bank get pods -l app.kubernetes.io/component=database -o name"))
+	user.checkDumps("kubectl --context eu1 -n bank exec " + pod + " -- ")
+	inSandbox := strings.NewReplacer("use1", "eu1", "bank-0", pod, `'\password web'`, `"alter role web password 'secret'"`)
 	for _, command := range subprocess.ShellCommands(mustReadFile(t, postgresGuide), "") {
 		if strings.Contains(command, "< all.sql") {
 			user.runInShell("quorate sql --execute 'drop database shop'")
@@ -36,12 +38,11 @@ func TestPostgresGuide(t *testing.T) {
 }
 
 // checkDumps writes the other files that the guide loads, with the real programs. They are far larger than the buffers of an exec.
-func (d *etcdDeployment) checkDumps() {
+func (d *etcdDeployment) checkDumps(inPod string) {
 	d.t.Helper()
-	const inPod = "kubectl --context eu1 -n bank exec bank-0 -- "
 	d.runInShell(`set -e; quorate sql --execute 'create database source'; quorate sql --execute 'create role "Ana B" login'
 		quorate sql -- -d source -c 'create table items as select n, md5(n::text) from generate_series(1, 300000) n'
-		until ` + inPod + `psql -U postgres -d source -c 'table items limit 0'; do sleep 1; done
+		for _ in {1..60}; do ` + inPod + `psql -U postgres -d source -c 'table items limit 0' && break; sleep 1; done
 		for format in plain custom tar; do ` + inPod + `pg_dump -U postgres --format $format source > shop.$format; done
 		cp shop.custom shop.dump; gzip -k shop.plain; head -c 3000000 shop.plain.gz > truncated.gz
 		` + inPod + `pg_dumpall -U postgres --roles-only | grep -E '^(CREATE|ALTER) ROLE (postgres|"Ana B")' > roles.sql

@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -10,8 +11,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
@@ -78,7 +81,20 @@ func asPostgres(from *etcdDeployment) *postgresDeployment {
 	d := &postgresDeployment{etcdDeployment: from, rootfs: postgresRoot(from.t, "")}
 	d.writeTopology(func(s *topologySettings) { s.Template, s.Tag, s.LeaderRegion = postgresTemplate, "17", "eu-central" })
 	d.loadImage("17", d.rootfs)
+	d.t.Cleanup(d.printLogsIfFailed)
 	return d
+}
+
+func (d *postgresDeployment) printLogsIfFailed() {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(d.t.Context()), 30*time.Second)
+	defer cancel()
+	for cluster, client := range d.sandbox.clients {
+		if d.t.Failed() {
+			options := &corev1.PodLogOptions{Container: "postgres", TailLines: new(int64(150))}
+			log, err := client.CoreV1().Pods(d.settings.Name).GetLogs(d.firstPodName(), options).DoRaw(ctx)
+			d.t.Logf("log of %s (%v):\n%s", cluster, err, log)
+		}
+	}
 }
 
 // postgresRoot returns the root file system with a version from conda-forge, with Debian's if version is empty, or with the newest.
