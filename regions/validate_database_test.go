@@ -73,7 +73,8 @@ func TestPostgresRefusesUnsafeAuthentication(t *testing.T) {
 			"hostssl all all all trust", "host all all all md5", "hostnossl all all all md5", "local all all peer", "include /tmp/x",
 			"hostssl shop,replication all all cert", "hostssl all all all cert map=members", "hostssl all @users all md5",
 			`hostssl all all all trust "md5"`, `hostssl all "all all md5 #" all trust`, `hostssl all all all md5 # \`, "# a comment",
-			"hostssl shop, replication all all cert", "hostssl all a, @b all md5", "hostssl all all#x all md5",
+			"hostssl shop, replication all all cert", "hostssl all a, @b all md5", "hostssl a b all md5 clientcert=1",
+			"hostssl all all#x all md5",
 			`hostssl all all all "trust"`, "hostssl all all all trust # md5", "hostssl all all all md5\nhost all all all trust", "",
 		},
 	} {
@@ -89,7 +90,8 @@ func TestDoubtfulValuesStayValid(t *testing.T) {
 	for field, want := range map[string]bool{
 		`parameters: {search_path: "'sales, public'"}`: true, `parameters: {timezone: "'UTC'"}`: true,
 		`parameters: {search_path: "sales, 'public'"}`: true, `parameters: {search_path: '"sales, public"'}`: true,
-		`parameters: {search_path: "a, b;"}`: true, `parameters: {search_path: DEFAULT}`: true, `parameters: {app.key_name: something}`: true,
+		`parameters: {search_path: "a, b;"}`: true, `parameters: {search_path: DEFAULT}`: true, `parameters: {a.password_ro: 1234abc}`: true,
+		`parameters: {search_path: '\"$user\", public'}`: true, `parameters: {search_path: "{a,b}"}`: true, `parameters: {app.key_name: something}`: true,
 		`parameters: {search_path: '"$user", public'}`: false, `parameters: {search_path: ""}`: false, `parameters: {a.key_size: 8kB}`: false,
 		`parameters: {log_line_prefix: "%m '%u' # "}`:               false,
 		archive + "type: s3, path: /, s3-bucket: b, s3-region: r}}": true, archive + "type: gcs, path: /db/, gcs-bucket: b}}": false,

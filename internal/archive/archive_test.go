@@ -44,6 +44,8 @@ func TestTimeNeedsZoneAndMustBePast(t *testing.T) {
 		"2026-03-02 01:00:00.5 -03", "2026-03-02 09:30:00.500000000 +0530", "2026-03-02t04:00:00,5z", " 2026-03-02  04:00:00.5 gmt ",
 		"Mon Mar  2 04:00:00.5 UTC 2026", "Mon Mar 02 04:00:00.5 2026 UTC", "Mon, 02 Mar 2026 05:00:00.5 +0100",
 		"Sun Mar  1 11:00:00.5 PM -05 2026", "Mon 02 Mar 2026 04:00:00.5 AM UTC", "2026-03-02 04:00:00.5 +0000 UTC",
+		"2026-03-02 06:00:00.5 +0200 CEST", "2026-03-02 04:00:00.5 Etc/UTC", "2026-03-02 06:00:00.5+2", "20260302T040000.5Z",
+		"2026-03-02 4:00:00.5 AM UTC+00:00",
 	} {
 		got, err := ParseTime(text, want.Add(time.Second))
 		assert.Check(t, err == nil && got == want, "%s: %v, %v", text, got, err)
@@ -51,7 +53,7 @@ func TestTimeNeedsZoneAndMustBePast(t *testing.T) {
 	for _, text := range []string{
 		"", "2026-03-02", "2026-03-02T04:00:00", "2026-03-02 04:00:00 CET", "2026-03-02T04:00:09Z", "0001-01-01T00:00:00Z",
 		"2026-03-02 03:00:00 UTC+2", "2026-03-01 04:00:00 CST", "02/03/2026 03:00:00 UTC", "Mon Mar  2 03:00:00 2026", "2026-03-01 UTC",
-		"2026-03-01 04:00:00 UTC [12] LOG", "2026-03-01 04:00:00+1", "2026-03-01 04:00:00-2026",
+		"2026-03-01 04:00:00 UTC [12] LOG", "2026-03-01 04:00:00-2026",
 	} {
 		_, err := ParseTime(text, want.Add(time.Second))
 		assert.Check(t, err != nil, text)

@@ -10,8 +10,8 @@ import (
 var (
 	// zonePattern matches a zone that means the same everywhere: UTC or a numeric offset. An offset such as UTC+2 is not one, because
 	// PostgreSQL reads it as west of Greenwich. A year may follow, as in the output of date.
-	zonePattern = regexp.MustCompile(`^(.*:\d\d(?:[.,]\d+)?(?: [AP]M)?(?: \d{4})?) ?` +
-		`(?:Z|UTC|GMT|([+-])(0\d|1[0-4])(?::?([0-5]\d))?(?: UTC)?)( \d{4})?$`)
+	zonePattern = regexp.MustCompile(`^(.*(?::|T\d{4})\d\d(?:[.,]\d+)?(?: [AP]M)?(?: \d{4})?) ?` +
+		`(?:Z|(?:ETC/)?(?:UTC|GMT)(?:[+-]00?(?::?00)?)?|([+-])(0?\d|1[0-4])(?::?([0-5]\d))?(?: [A-Z]{3,5})?)( \d{4})?$`)
 	// abbreviationPattern matches a name such as CST or IST, which several zones have.
 	abbreviationPattern = regexp.MustCompile(`\d(?: [AP]M)? ([A-Z]{3,5}|[A-Z]+/[A-Z_]+)( \d{4})?$`)
 )
@@ -22,7 +22,7 @@ func timeLayouts() []string {
 	return []string{
 		"2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", "Mon Jan 2 15:04:05 2006",
 		"Mon 2 Jan 15:04:05 2006", "Mon Jan 2 3:04:05 PM 2006", "Mon 2 Jan 2006 3:04:05 PM", "Mon 2 Jan 2006 15:04:05",
-		"Mon, 2 Jan 2006 15:04:05", "Mon 2006-01-02 15:04:05",
+		"Mon, 2 Jan 2006 15:04:05", "Mon 2006-01-02 15:04:05", "2006-01-02 3:04:05 PM", "20060102T150405",
 	}
 }
 
@@ -51,7 +51,7 @@ func parseWithZone(text string) (time.Time, bool) {
 	}
 	offset := "Z"
 	if m[2] != "" {
-		offset = m[2] + m[3] + (m[4] + "00")[:2]
+		offset = fmt.Sprintf("%s%02s%02s", m[2], m[3], m[4])
 	}
 	for _, layout := range timeLayouts() {
 		if at, err := time.Parse(layout+" Z0700", m[1]+m[5]+" "+offset); err == nil {

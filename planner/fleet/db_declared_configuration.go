@@ -59,6 +59,17 @@ func changedParameters(before, after map[string]string) []string {
 	return lists.Filter(names, func(name string) bool { return before[name] != after[name] })
 }
 
+func archiveSettings(a *regions.Archive) map[string]string {
+	if a == nil {
+		return nil
+	}
+	settings := map[string]string{dbconfig.RetentionSetting: fmt.Sprint(a.RetentionDays), "archive.secret": a.Secret}
+	for name, value := range a.Repository {
+		settings["archive."+name] = value
+	}
+	return settings
+}
+
 func (d *fakeDeclared) compareConfiguration(p *fakePod, desired dbconfig.Desired) rollout.ExecResult {
 	canRestart := d.profile.Configuration.Restart != nil
 	report := dbconfig.Report{Loaded: true, Changes: []dbconfig.Change{}, Problems: []string{}, Restarts: []dbconfig.Restart{}}
@@ -72,10 +83,9 @@ func (d *fakeDeclared) compareConfiguration(p *fakePod, desired dbconfig.Desired
 			Name: "clientAuthentication", Before: strings.Join(before, "; "), After: strings.Join(after, "; "),
 		})
 	}
-	if before, after := d.stored.Archive, desired.Archive; before != nil && after != nil && before.RetentionDays != after.RetentionDays {
-		report.Changes = append(report.Changes, dbconfig.Change{
-			Name: dbconfig.RetentionSetting, Before: fmt.Sprint(before.RetentionDays), After: fmt.Sprint(after.RetentionDays),
-		})
+	before, after := archiveSettings(d.stored.Archive), archiveSettings(desired.Archive)
+	for _, name := range changedParameters(before, after) {
+		report.Changes = append(report.Changes, dbconfig.Change{Name: name, Before: before[name], After: after[name]})
 	}
 	if pending := changedParameters(p.parameters, desired.Parameters); len(pending) > 0 && canRestart && p.ready {
 		report.Restarts = []dbconfig.Restart{{Order: 1, Parameters: pending}}

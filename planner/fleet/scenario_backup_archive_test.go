@@ -70,6 +70,7 @@ func (r repositoryChecks) RunInImage(ctx context.Context, run rollout.ImageRun, 
 
 func (c *preparedRun) executeWithBrokenRepository(failure error) (requests []archive.Check, _ error) {
 	defer c.cancel()
+	c.onEvent = func(e rollout.Event) { c.events = append(c.events, e) }
 	ports := c.enginePorts()
 	ports.Images = repositoryChecks{ports.Images, failure, &requests}
 	err := rollout.Run(c.ctx, ports, c.work, c.plan)

@@ -71,7 +71,7 @@ func (a applyCmd) checkOverrides(file string, saved planner.Baseline) error {
 
 // applySavedPlanHint returns the command line that applies a saved plan with the current topology file.
 func (a *app) applySavedPlanHint(file string, overrides []string) string {
-	words := append([]string{"quorate apply" + a.formatTopologyFlag(), file}, overrides...)
+	words := append([]string{"quorate apply", file}, overrides...)
 	if a.planOptions.ExpectsSync {
 		words = append(words, "--wait-for-sync")
 	}
@@ -206,13 +206,5 @@ func (a applyCmd) unreadablePlanHint(file string, err error) string {
 
 // savePlanHint returns the command line that saves a new plan for the current topology file.
 func (a *app) savePlanHint(file string, flags ...string) string {
-	return strings.Join(append([]string{"quorate plan" + a.formatTopologyFlag()}, append(flags, "-o", file)...), " ")
-}
-
-// formatTopologyFlag returns " -f FILE", or "" for the default topology file.
-func (a *app) formatTopologyFlag() string {
-	if topology := a.settings.GetString("file"); topology != defaultTopologyFile {
-		return " -f " + topology
-	}
-	return ""
+	return strings.Join(append([]string{"quorate plan"}, append(flags, "-o", file)...), " ")
 }

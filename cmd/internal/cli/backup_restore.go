@@ -40,7 +40,7 @@ func backupRestoreCommand(a *app) *cobra.Command {
 			"  # Without a prompt, over the existing deployment \"ledger\"\n" +
 			"  quorate backup restore ledger.db --overwrite ledger --auto-approve\n\n  quorate backup restore --undo\n\n" +
 			"  # From a repository, into the new deployment of restored.yaml\n" +
-			"  quorate backup restore -f restored.yaml --time '2026-03-02 04:00:00 UTC'",
+			"  quorate backup restore -f restored.yaml --time 2026-03-02T04:00:00Z",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := c.source.rejectSplitTime(cmd, args); err != nil {
 				return err

@@ -28,7 +28,7 @@ func backupVerifyCommand(a *app) *cobra.Command {
 			"in-cluster DNS server's image, and needs the permissions printed by `quorate rbac --mode backup-verify`.\n\n" +
 			"With spec.archive, pass no FILE: the scratch replica restores from the repository, and the command reports the point that " +
 			"it reached. By default, that is the latest state of the deployment's own generation.",
-		Example: "  # From a repository\n  quorate backup verify --time '2026-03-02 04:00:00 UTC'\n\n" +
+		Example: "  # From a repository\n  quorate backup verify --time 2026-03-02T04:00:00Z\n\n" +
 			"  # From a snapshot\n  quorate backup verify ledger.db\n  quorate backup verify ledger.db --cluster use1 --output json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			return cmp.Or(source.rejectSplitTime(cmd, args), atMostOneArg("one snapshot file")(cmd, args))

@@ -47,6 +47,9 @@ func (a sqlCmd) runWithInput(ctx context.Context, w *session.Clusters, target se
 	} else if input.Err() != nil {
 		return 0, failure.WithHint(failure.InvalidInput(input.Err()), "the input before that point may have been loaded. Check the file")
 	}
+	if code != 0 && err == nil && !input.HasArrived() {
+		fmt.Fprintln(a.err, "note: no input has arrived yet. If it is a binary dump whose loader needs these arguments, save it to a file")
+	}
 	return code, err
 }
 

@@ -6,8 +6,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"quorate.dev/quorate/cmd/internal/suggest"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -15,7 +17,7 @@ import (
 // completeSuggestions makes the commands in all further messages act on the deployment of this one. A value from the settings file needs
 // no flag of its own.
 func (a *app) completeSuggestions(cmd *cobra.Command) {
-	c := &suggest.Completer{}
+	c := &suggest.Completer{ValueFlags: flagsWithValues(cmd.Root())}
 	for _, child := range cmd.Root().Commands() {
 		if !slices.Contains([]string{"completion", "explain", "help", "init", "man", "schema", "version"}, child.Name()) {
 			c.Commands = slices.Concat(c.Commands, []string{child.Name()}, child.Aliases)
@@ -31,7 +33,19 @@ func (a *app) completeSuggestions(cmd *cobra.Command) {
 		}
 	}
 	a.suggestions = c
-	a.completesOutput = !a.wantsJSON() && !slices.Contains([]string{"completion", "profile", "schema"}, cmd.Name())
+	printsDocument := slices.Contains([]string{"completion", "profile show", "schema", "terraform external"},
+		strings.TrimPrefix(cmd.CommandPath(), "quorate "))
+	a.completesOutput = !a.wantsJSON() && !printsDocument
+}
+
+func flagsWithValues(cmd *cobra.Command) []string {
+	names := lists.FlatMap(cmd.Commands(), flagsWithValues)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.NoOptDefVal == "" {
+			names = append(names, "--"+f.Name, "-"+f.Shorthand)
+		}
+	})
+	return lists.Difference(names, []string{"-"})
 }
 
 // suggestingWriter completes the commands in each write, which must consist of whole lines.

@@ -83,7 +83,7 @@ func TestVolumesListsAndDeletesRetainedPVCs(t *testing.T) {
 	}
 
 	text, _ := run(ExitOK, "volumes")
-	golden.Assert(t, text, "volumes.golden")
+	golden.Assert(t, strings.NewReplacer(topology, "shop.yaml", kubeconfig, "kubeconfig").Replace(text), "volumes.golden")
 	document, _ := run(ExitOK, "volumes --output json")
 	golden.Assert(t, document, "volumes.json.golden")
 	offered, _ := run(ExitOK, "__complete volumes delete", "par1/data-shop-4", "")

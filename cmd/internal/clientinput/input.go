@@ -94,12 +94,20 @@ func (i *Input) peek() ([]byte, error) {
 	return buffered.Peek(buffered.Buffered())
 }
 
-// Loader returns the loader for the input. It returns nil if the client reads it, or if no input has arrived within the timeout.
-func (i *Input) Loader(timeout time.Duration) *hooks.Loader {
+// HasArrived reports whether the input's format is known.
+func (i *Input) HasArrived() bool {
 	select {
 	case <-i.detected:
-		return i.loader
+		return true
 	default:
+		return false
+	}
+}
+
+// Loader returns the loader for the input. It returns nil if the client reads it, or if no input has arrived within the timeout.
+func (i *Input) Loader(timeout time.Duration) *hooks.Loader {
+	if i.HasArrived() {
+		return i.loader
 	}
 	select {
 	case <-i.detected:

@@ -124,7 +124,7 @@ func (g *guardedClusters) countCommandsSent(t *testing.T, cluster string) (sent 
 		},
 		func() error {
 			streams := kube.Streams{Out: io.Discard, Err: io.Discard}
-			_, err := g.RunDatabaseClient(t.Context(), ExecTarget{ID: id, Profile: g.Profile}, streams)
+			_, err := g.RunDatabaseClient(t.Context(), ExecTarget{ID: id, Profile: g.Profile}, nil, streams)
 			return err
 		},
 	} {

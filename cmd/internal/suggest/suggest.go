@@ -20,7 +20,9 @@ type Flag struct {
 type Completer struct {
 	// Commands are the subcommands of quorate that act on a deployment.
 	Commands []string
-	Flags    []Flag
+	// ValueFlags take a value. A text that ends with one refers to the flag, and is not a command to run.
+	ValueFlags []string
+	Flags      []Flag
 }
 
 const word = "(?:'[^'\n]*'|\\\\'|[^\\s`'\x1b])"
@@ -64,7 +66,22 @@ type part struct {
 	isCommand bool
 }
 
+// kubectlPattern matches a kubectl command that depends on the kubeconfig's contexts.
+var kubectlPattern = regexp.MustCompile(`\bkubectl (--context |config get-contexts)`)
+
+func (c *Completer) completeKubectl(text string) string {
+	for _, flag := range c.Flags {
+		if flag.Names[0] == "--kubeconfig" {
+			return kubectlPattern.ReplaceAllString(text, "kubectl --kubeconfig "+strings.ReplaceAll(flag.Value, "$", "$$")+" $1")
+		}
+	}
+	return text
+}
+
 func (c *Completer) split(text string) (parts []part) {
+	if c != nil {
+		text = c.completeKubectl(text)
+	}
 	for c != nil && len(c.Flags) > 0 {
 		m := commandPattern.FindStringSubmatchIndex(text)
 		if m == nil {
@@ -106,7 +123,8 @@ func (c *Completer) addFlags(command string) (completed string, isCommand bool) 
 		name, _, _ := strings.Cut(command[at[0]:at[1]], "=")
 		own, end = append(own, name), at[1]
 	}
-	if len(own) < 2 || !slices.Contains(c.Commands, own[1]) || slices.Contains(own, "--help") {
+	if len(own) < 2 || !slices.Contains(c.Commands, own[1]) || slices.Contains(own, "--help") ||
+		slices.Contains(c.ValueFlags, own[len(own)-1]) && strings.HasSuffix(command[:end], own[len(own)-1]) {
 		return command, false
 	}
 	completed = command[:end]

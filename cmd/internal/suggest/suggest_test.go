@@ -11,8 +11,8 @@ func TestComplete(t *testing.T) {
 	t.Parallel()
 	const file, kubeconfig = " -f 'a, `b`.yaml'", " --kubeconfig k"
 	c := &Completer{
-		Commands: []string{"apply", "sql", "recover", "status"},
-		Flags:    []Flag{{[]string{"-f", "--file"}, "'a, `b`.yaml'"}, {[]string{"--kubeconfig"}, "k"}},
+		Commands: []string{"apply", "sql", "recover", "status"}, ValueFlags: []string{"--lost"},
+		Flags: []Flag{{[]string{"-f", "--file"}, "'a, `b`.yaml'"}, {[]string{"--kubeconfig"}, "k"}},
 	}
 	// § marks where both flags belong, and ¶ where only the second does.
 	for _, marked := range []string{
@@ -22,6 +22,8 @@ func TestComplete(t *testing.T) {
 		"try: gzip -dc x | quorate sql§ < y", "(see: quorate status§)", "\x1b[33mfirst: quorate apply§\x1b[0m",
 		"`quorate apply -f other.yaml¶`", "`quorate apply --file=other.yaml¶`", "`quorate sql --execute 'select 1; -f'§`",
 		"run quorate apply is prose", "quorate apply  done", "error: quorate cannot restore it", "`quorate explain x`",
+		"`quorate recover --lost`", "`quorate recover --lost=a§`",
+		"kubectl¶ --context a get pv && kubectl¶ --context a delete pvc", "`kubectl¶ config get-contexts`", "as in kubectl exec",
 		"`quorate apply --help`", "`quorate`", "`a` quorate status `b`", "the pod's log: quorate status§, or the node's",
 	} {
 		text := strings.NewReplacer("§", "", "¶", "").Replace(marked)

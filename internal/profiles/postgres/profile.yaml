@@ -140,14 +140,14 @@ configuration:
       unless: (?i)^[^=]*=(on|off|true|false|yes|no|\d{0,2})$
       reason: every client of Patroni's API can read the parameters. Set a secret with ALTER ROLE or ALTER DATABASE
     - warn: (?i)^[^=]*\.[^=]*(password|secret|token|key)[^=]*=
-      unless: (?i)^[^=]*=(on|off|true|false|yes|no|\d{0,5} ?[a-z]{0,3})$
+      unless: (?i)^[^=]*=(on|off|true|false|yes|no|\d{0,5} ?([kmgt]?b|[um]?s|min|h|d)?)$
       reason: if this is a secret, set it with ALTER ROLE or ALTER DATABASE, because every client of Patroni's API can read the parameters
     - warn: (?i)^[^=]*= *'|^search_path=.*'
       reason: the single quotes become part of the value. Remove them, because only postgresql.conf and SET need them
     - warn: (?i)^(search_path|temp_tablespaces|\w+_preload_libraries)= *"[^"]*,[^"]*" *$
       reason: the double quotes make the list one name. Remove them
-    - warn: (?i)^(search_path|temp_tablespaces|\w+_preload_libraries)=([^"]*[#;]| *(default|null|none) *$)
-      reason: the server reads all of the value as a list of names. Remove any comment or semicolon, or omit the parameter for its default
+    - warn: (?i)^(search_path|temp_tablespaces|\w+_preload_libraries)=([^"]*[#;]|.*[\\{}“”‘’]| *(default|null|none) *$)
+      reason: the server reads all of the value as a list of names. Remove any comment, escape or other syntax, or omit the parameter for its default
   clientAuthentication:
     - refuse: ^
       unless: ^\s*hostssl\s
@@ -160,6 +160,8 @@ configuration:
       reason: the pods have no files for @. List the names, or grant a role to the users and write +ROLE
     - refuse: ^[^#]*\smap=
       reason: user name maps are not supported. Name the role like the certificate's common name, or like its subject with clientname=DN
+    - refuse: ^[^#]*\sclientcert="?(0|1|no-verify)\b
+      reason: since PostgreSQL 14, clientcert must be verify-ca or verify-full
     # A name is a sequence of quoted and unquoted parts. The plan also checks the method that the server reads.
     - refuse: ^
       unless: '^\s*hostssl(\s+([^\s",#@]|"[^"]*")([^\s",#]|"[^"]*")*(,\s*([^\s",#@]|"[^"]*")([^\s",#]|"[^"]*")*)*){2}\s+([\w.:/-]+|"[\w.:/-]+"|[\da-fA-F.:]+\s+[\da-fA-F.:]+)\s+"?(scram-sha-256|md5|cert|reject)"?(\s+client(cert|name)="?[\w-]+"?)*\s*(#.*)?$'

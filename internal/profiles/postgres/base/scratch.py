@@ -35,7 +35,7 @@ MAX_START_MIB = 64
 QUIET = {
     "log_destination": "stderr", "logging_collector": "off", "log_min_messages": "warning", "log_error_verbosity": "default",
     "archive_mode": "off", "summarize_wal": "off", "fsync": "off", "ssl": "on", "exit_on_error": "on", "statement_timeout": "0",
-    "transaction_timeout": "0", "idle_session_timeout": "0", "search_path": "pg_catalog", "client_encoding": "UTF8", "jit": "off",
+    "transaction_timeout": "0", "idle_session_timeout": "0", "search_path": "pg_catalog", "jit": "off",
 }
 
 
@@ -74,6 +74,7 @@ class Scratch:
         with open(f"{SCRATCH}/pg_hba.conf", "w") as file:
             file.write("\n".join(rules) + "\n")
         self.options = ["-D", SCRATCH, f"--config-file={SCRATCH}/desired.conf"]
+        self.warnings: list[str] = []  # of the start
         self.small = {name: value for name, value in SMALL.items() if name in parameters or name == "shared_buffers"}
 
     def show(self, name: str, *options: str) -> str:
@@ -93,6 +94,7 @@ class Scratch:
         if result.returncode != 0:
             raise RejectedError(result)
         open(self.marker, "w").close()
+        self.warnings = re.findall(r"WARNING: +(.*)", result.stderr)
         return re.findall(r'result = "(.*)"\t', result.stdout)
 
 

@@ -6,6 +6,7 @@ import logging
 import os
 import pathlib
 import re
+import time
 
 import scratch
 from clients import DATA, binary_directory, query, run
@@ -69,7 +70,7 @@ def patroni_filter() -> Callable[[str, str], bool] | None:
 
 
 def judge(parameters: dict[str, str], rules: list[str], stored: dict[str, str], limit_mib: int, percent: int, volume_mib: int) -> Verdict:
-    """stored has the current parameters. Only a new value is a problem if a server can start with it."""
+    """stored has the current parameters. A value that the server ignores is a problem only if it is new."""
     verdict = Verdict()
     try:
         with scratch.database(parameters, rules) as server:
@@ -78,11 +79,11 @@ def judge(parameters: dict[str, str], rules: list[str], stored: dict[str, str], 
             verdict.warnings = wal_warnings({name: int(server.show(name)) for name in WAL_SIZES if name in parameters}, volume_mib)
             if not (is_passed_on := patroni_filter()):
                 verdict.warnings.append("not checked whether this version of Patroni accepts the parameters")
-                return verdict
             for name, value in parameters.items():
-                if not is_passed_on(name, value):
+                findings = verdict.problems if stored and stored.get(name) != value else verdict.warnings
+                findings += [warning for warning in server.warnings if f'"{name}"' in warning.lower()]  # a library rejects its own
+                if is_passed_on and not is_passed_on(name, value):
                     advice = f"write {read}" if is_passed_on(name, read := server.show(name)) else "remove it, or use another value"
-                    findings = verdict.problems if stored and stored.get(name) != value else verdict.warnings
                     findings.append(f"Patroni discards or changes this value of {name}; {advice}")
     except scratch.RejectedError as error:
         verdict.problems.append(str(error))
@@ -104,9 +105,10 @@ def limit_problems(server: scratch.Scratch, parameters: dict[str, str], limit_mi
 
 
 def start_problems(server: scratch.Scratch, rules: list[str]) -> list[str]:
-    """Starts the server. Only the profile's own rules for the Unix socket may have another method than the supported ones."""
-    rows = server.start("select line_number || ' ' || coalesce(error, 'the server reads its method as ' || auth_method) as result "
-                        "from pg_hba_file_rules where error is not null or "
+    """Starts the server. Only the profile's own rules for the Unix socket may have another method than the supported ones. A rule with
+    an invalid clientcert or clientname has neither an error nor a type."""
+    rows = server.start("select line_number || ' ' || coalesce(error, 'the server reads its method as ' || auth_method, 'clientcert must "
+                        "be verify-ca or verify-full, and clientname CN or DN') as result from pg_hba_file_rules where type is null or "
                         "type <> 'local' and auth_method not in ('scram-sha-256', 'md5', 'cert', 'reject')")
     return [f"the authentication rule `{rules[int(line) - 1]}` is invalid: {error}" for line, error in (row.split(" ", 1) for row in rows)]
 
@@ -138,8 +140,8 @@ def log_problems(server: scratch.Scratch, parameters: dict[str, str]) -> list[st
     """A start would write to the running server's log. The server creates log_directory, but no other directory."""
     if "logging_collector" not in parameters or server.show("logging_collector") != "on":
         return []
-    directory = os.path.normpath(os.path.join(DATA, parameters.get("log_directory", "log")))
-    file = f"{directory}/{parameters.get('log_filename', 'postgresql.log')}"
+    directory = os.path.normpath(os.path.join(DATA, parameters.get("log_directory", "log") or "/"))
+    file = f"{directory}/{time.strftime(parameters.get('log_filename', 'postgresql.log'))}"
     parent = os.path.normpath(os.path.dirname(file))
     if parent == directory and not os.path.exists(parent):
         parent = os.path.dirname(parent)
@@ -150,12 +152,13 @@ def log_problems(server: scratch.Scratch, parameters: dict[str, str]) -> list[st
 
 
 def wal_warnings(sizes: dict[str, int], volume_mib: int) -> list[str]:
-    """sizes has the parameters that are set, in MiB. The WAL of wal_keep_size adds to that between two checkpoints."""
+    """sizes has the parameters that are set, in MiB. The WAL that is kept for standbys adds to that between two checkpoints."""
     if sizes.get("max_slot_wal_keep_size", 0) < 0:
         sizes = {**sizes, "max_slot_wal_keep_size": 1 << 40}
     large = [name for name, size in sizes.items() if size * 2 > volume_mib and size > 128]  # 128 is the profile's own minimum
-    if not large and (sizes.get("wal_keep_size", 0) + sizes.get("max_wal_size", 0)) * 2 > volume_mib:
-        large = ["wal_keep_size plus max_wal_size"]
+    kept = max(("wal_keep_size", "max_slot_wal_keep_size"), key=lambda name: sizes.get(name, 0))
+    if not large and "max_wal_size" in sizes and (sizes.get(kept, 0) + sizes["max_wal_size"]) * 4 > volume_mib * 3:
+        large = [f"{kept} plus max_wal_size"]
     return [f"{name} lets the WAL take more than half of the volume of {volume_mib} MiB, in every replica at once; lower it, or expand the "
             "volumes" for name in large if volume_mib]
 

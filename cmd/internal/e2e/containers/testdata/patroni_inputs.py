@@ -77,6 +77,8 @@ class Inputs(TestCase):
             {"logging_collector": "on", "log_directory": "/var/lib/postgresql-logs"}, {"logging_collector": "on", "log_filename": "a/b"},
             {"shared_preload_libraries": "missing"}, {"session_preload_libraries": "missing"}, {"reserved_connections": "100"},
             {"max_connections": "100000"}, {"work_mem": "8 megabytes"}, {"log_destination": "syslog", "min_wal_size": "2MB"},
+            {"logging_collector": "on", "log_filename": "%D.log"}, {"logging_collector": "on", "log_directory": ""},
+            {"client_encoding": "MULE_INTERNAL"}, {"shared_preload_libraries": "auto_explain", "auto_explain.log_min_duration": "5sec"},
         ):
             self.assertNotEqual(self.compare(parameters)["problems"], [], parameters)
         for parameters in (
@@ -120,7 +122,8 @@ class Inputs(TestCase):
                  '  hostssl "replication" "a#b" ::1/128 reject', 'hostssl sameuser "@ana" .example.com md5 clientcert="verify-full"']
         self.assertEqual((self.refused_by_validate(clientAuthentication=rules), self.compare(clientAuthentication=rules)["problems"]),
                          (set(), []))
-        for rule in "hostssl all all all trust", 'hostssl "a b" all all "password"', "hostssl all /( all md5", "hostssl all all ::/200 md5":
+        for rule in ("hostssl all all all trust", 'hostssl "a b" all all "password"', "hostssl all /( all md5", "hostssl a b ::/200 md5",
+                     "hostssl all all all md5 clientcert=1", "hostssl all all all cert clientname=cn"):
             self.assertEqual(len(self.compare(clientAuthentication=[rule])["problems"]), 1, rule)
 
     def test_repository(self):
