@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/regions"
@@ -129,7 +130,8 @@ func TestDNSTokensAreStoredOnlyInSecrets(t *testing.T) {
 	if len(before) != 6 {
 		t.Fatalf("%d tokens, want 6", len(before))
 	}
-	outputs["kept"] = d.expectExit(0, "dns", "credentials")
+	outputs["dry run"] = d.expectExit(0, subprocess.RunbookArgs(t, "stale-dns", "dns credentials --dry-run")...)
+	outputs["kept"] = d.expectExit(0, subprocess.RunbookArgs(t, "stale-dns", "dns credentials")...)
 	outputs["kept as JSON"] = d.expectExit(0, "dns", "credentials", "--output", "json")
 	outputs["issued"] = d.expectExit(0, "dns", "credentials", "--all", "--output", "json", "--log-level", "debug")
 	outputs["status"] = d.runQuorate("status", "--output", "json")

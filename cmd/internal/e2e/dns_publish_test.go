@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/cmd/internal/dnsservers"
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/matrix"
@@ -97,7 +98,7 @@ func (n *bindDeployment) checkDriftIsRepaired() {
 	}
 	n.expectExit(0, "dns", "apply", "--auto-approve")
 	n.expectExit(0, "dns", "plan", "--detailed-exitcode")
-	n.expectExit(0, "dns", "verify")
+	n.expectExit(0, subprocess.RunbookArgs(n.t, "stale-dns", "dns verify")...)
 	n.expectZoneMatches(n.expectedZoneRecords(), []string{n.primary.Address})
 }
 

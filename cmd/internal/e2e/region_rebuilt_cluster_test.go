@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/regions"
 )
 
@@ -62,7 +63,7 @@ func TestRebuiltClustersRejoin(t *testing.T) {
 	}
 	d.expectExit(12, "apply", "--auto-approve")
 	d.expectExit(12, "apply", "--auto-approve", "--rebuilt", "usw1")
-	d.expectExit(0, "apply", "--auto-approve", "--rebuilt", "euw1")
+	d.expectExit(0, subprocess.RunbookArgs(d.t, "lost-region", "apply --rebuilt", "use1", "euw1", "$", "--auto-approve")...)
 	d.expectSteadyState()
 	d.expectEmptyPlan()
 	d.expectClusterUIDsRecorded()

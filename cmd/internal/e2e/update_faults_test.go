@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner/journal"
 )
@@ -89,7 +90,7 @@ func (d *testDeployment) checkSavedPlanResumesAfterKill() {
 	dead := d.lockHolderRunID()
 	d.expectExit(0, "unlock", dead, "--state-dir", t.TempDir()) // as if from another machine
 	d.expectExit(10, "unlock", dead)
-	r := d.expectExit(0, "apply", file)
+	r := d.expectExit(0, subprocess.RunbookArgs(t, "interrupted-run", "apply", "$", file)...)
 	if !strings.Contains(r.stderr, file) {
 		t.Errorf("the second run does not say that it continues the saved plan:\n%s", r.stderr)
 	}

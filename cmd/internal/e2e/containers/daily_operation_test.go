@@ -22,7 +22,7 @@ func (d *etcdDeployment) checkSwitchover(c *workloadClient) {
 	d.t.Helper()
 	assert.Equal(d.t, d.leaderCluster(), "ap1")
 	c.beginPhase("switchover")
-	d.expectExit(0, "switchover", "eu-central", "--auto-approve")
+	d.expectExit(0, subprocess.RunbookArgs(d.t, "slow-writes", "switchover", "us-east1", "eu-central", "$", "--auto-approve")...)
 	assert.Equal(d.t, d.leaderCluster(), "eu1")
 	status := d.readStatus().Leadership
 	assert.Assert(d.t, status.Leader.Cluster == "eu1" && !*status.InPreferredRegion && len(status.Replicas) == len(clusterNames))

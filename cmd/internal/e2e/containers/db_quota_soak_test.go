@@ -30,6 +30,8 @@ func TestStatusCommandsFreeQuotaSpace(t *testing.T) {
 			d.runSuggestedCommands(statusText, keyword)
 		}
 	}
+	defragment := subprocess.RunbookArgs(t, "etcd-nospace", "client --replica", "use1/bank-0", "eu1/"+d.firstPodName())
+	d.runSuggestedCommands("    quorate "+strings.Join(defragment, " "), "defrag")
 	if !d.tryPutFiller(0) || !d.tryPutFiller(1) {
 		t.Error("the database still rejects writes")
 	}

@@ -57,7 +57,8 @@ func TestDiagnosticsOfCrashingReplica(t *testing.T) {
 	follower.WaitForOutput(t, "", "[eu1/noisy-0] ")
 	assert.Equal(t, subprocess.Run(t, as(operator, "logs", "--follow")).Code, 1)
 	assert.Equal(t, failureOf(subprocess.Run(t, as(operator, "switchover", "us-east", "--auto-approve"))), "")
-	assert.Check(t, is.Contains(d.expectExit(0, "logs", "us-east", "--dns").Stdout, "[us1/"+regions.DNSServerName("noisy")))
+	dnsLogs := d.expectExit(0, subprocess.RunbookArgs(t, "stale-dns", "logs --dns", "$", "us-east")...)
+	assert.Check(t, is.Contains(dnsLogs.Stdout, "[us1/"+regions.DNSServerName("noisy")))
 
 	d.addCrashingFlag()
 	piped := subprocess.Run(t, as(operator, "apply", "--auto-approve"))

@@ -58,14 +58,16 @@ func TestReplaceLostRegionInOneEdit(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) {
 		s.Clusters = append(slices.Clone(s.Clusters[:2]), d.startSpareCluster(s, 1))
 	})
-	d.mustRunAndLog("apply", "--exclude-region", "ap-south", "--allow-removal", "ap1", "--auto-approve")
+	d.mustRunAndLog(subprocess.RunbookArgs(t, "lost-region", "apply --exclude-region", "europe-west1", "ap-south", "euw1", "ap1",
+		"$", "--auto-approve")...)
 	assert.DeepEqual(t, d.readMemberNames("eu1"), []string{"moved-0.ap2", "moved-0.eu1", "moved-0.us1"})
 	assert.DeepEqual(t, d.readData("ap2"), written)
 
 	d.startClusters("ap1")
 	// The pod can become Ready again after it was not, because its probe needs no quorum. Re-run the command, as the refusal advises.
 	eventually(t, "the removed member in ap1 is known to have no quorum", func() string {
-		r := subprocess.Run(t, d.quorateCommand("apply", "--clean-up", "ap1", "--auto-approve"))
+		cleanUp := subprocess.RunbookArgs(t, "lost-region", "apply --clean-up", "euw1", "ap1", "$", "--auto-approve")
+		r := subprocess.Run(t, d.quorateCommand(cleanUp...))
 		if r.Code != 0 {
 			assert.Assert(t, r.Code == exitRefused && strings.Contains(r.Stderr, "tombstone-has-quorum"), r.Stdout+r.Stderr)
 			t.Logf("the clean-up was refused:\n%s", d.mustKubectl("ap1", "get", "pod", "moved-0"))

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
 // A secure etcd under write load is backed up, emptied and restored. It then loses two of its three regions, is rebuilt from the
@@ -46,7 +48,8 @@ func (d *etcdDeployment) checkRestoreAfterDeletion(c *workloadClient) {
 	d.expectExit(exitRefused, "backup", "restore", file, "--auto-approve")
 	assert.Equal(t, d.podAndContainerIDs(), running)
 
-	d.mustRunAndLog("backup", "restore", file, "--overwrite", d.settings.Name, "--auto-approve")
+	d.mustRunAndLog(subprocess.RunbookArgs(d.t, "deleted-data", "backup restore", "bank.db", file,
+		"$", "--auto-approve --overwrite "+d.settings.Name)...)
 	d.expectRestored(revision, backedUp, previous, clusterNames...)
 	assert.DeepEqual(t, d.replicasWithRetainedVolumes(), []string{"ap1/vault-0", "eu1/vault-0", "us1/vault-0"})
 	d.expectEmptyPlan()
@@ -61,7 +64,7 @@ func (d *etcdDeployment) checkRecoveryFromOneRegion(c *workloadClient) {
 	surviving := d.readData("eu1", "--consistency=s")
 	d.waitForState("quorum-unknown")
 
-	lost := []string{"recover", "--lost", "us-east,ap-south", "--auto-approve"}
+	lost := subprocess.RunbookArgs(d.t, "quorum-lost", "recover --lost", "us-west1,europe-west1", "us-east,ap-south", "$", "--auto-approve")
 	assert.DeepEqual(t, d.refusalCodes(lost...), []string{"not-fenced"})
 	d.mustRunAndLog(append(lost, "--confirm-unfenced", "us1,ap1")...)
 	d.expectRestored(previous.Header.Revision, surviving, previous, "eu1")
@@ -78,11 +81,12 @@ func (d *etcdDeployment) checkReturnOfLostRegions(stale *etcdDeployment) {
 	d.waitForState("split-brain")
 	stale.waitForState("split-brain")
 	assert.Assert(t, len(stale.refusalCodes("apply", "--auto-approve")) > 0)
-	cleanUp := []string{"apply", "--clean-up", "us1", "--clean-up", "ap1", "--auto-approve"}
+	cleanUp := subprocess.RunbookArgs(d.t, "split-brain", "apply --clean-up", "usw1", "us1", "euw1", "ap1", "$", "--auto-approve")
 	assert.Assert(t, len(d.refusalCodes(cleanUp...)) > 0)
 
 	saved := t.TempDir()
-	d.mustRunAndLog("recover", "--keep", "eu1,us2,ap2", "--snapshot-dir", saved, "--auto-approve")
+	d.mustRunAndLog(subprocess.RunbookArgs(d.t, "split-brain", "recover --keep", "use1,usw2,euw2", "eu1,us2,ap2",
+		"$", "--auto-approve --snapshot-dir "+saved)...)
 	files, err := filepath.Glob(filepath.Join(saved, "*.db"))
 	assert.NilError(t, err)
 	assert.Equal(t, len(files), 1)
