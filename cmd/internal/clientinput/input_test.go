@@ -76,7 +76,7 @@ func TestIdleInputDoesNotDelayTheClientForLong(t *testing.T) {
 func TestDrainEndsWithTheCommand(t *testing.T) {
 	t.Parallel()
 	idle, open := io.Pipe()
-	defer open.Close()
+	defer func() { _ = open.Close() }()
 	endless := readerFunc(func(p []byte) (int, error) { return len(p), nil })
 	for _, in := range []io.Reader{idle, endless} {
 		var stderr bytes.Buffer

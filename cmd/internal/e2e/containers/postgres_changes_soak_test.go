@@ -68,7 +68,9 @@ func TestPostgresConfiguration(t *testing.T) {
 	c, pods := d.startClient("application"), d.podUIDs()
 	set := func(parameters string) { d.writeTopology(func(s *topologySettings) { s.Parameters = parameters }) }
 
-	for _, invalid := range []string{"work_mem: lots", "no_such_parameter: 1", "shared_preload_libraries: missing", "shared_buffers: 2GB"} {
+	for _, invalid := range []string{
+		"work_mem: lots", "no_such_parameter: 1", "shared_preload_libraries: missing", "shared_buffers: 2GB", "min_wal_size: 16MB",
+	} {
 		set(invalid)
 		assert.DeepEqual(t, d.refusalCodes("apply", "--auto-approve"), []string{"invalid-configuration"})
 	}
@@ -92,19 +94,22 @@ func TestPostgresConfiguration(t *testing.T) {
 	d.expectSetting("work_mem", "4MB")
 	assert.DeepEqual(t, d.podUIDs(), pods)
 
-	// The binary accepts this value, but no server starts with it.
+	// The check expects the server to create this directory, but a dangling link is in its way.
 	c.beginPhase("a parameter stops every server")
+	for _, cluster := range d.clusters() {
+		d.mustRunInPod(cluster, "ln -s /nowhere /tmp/logs")
+	}
 	d.writeTopology(func(s *topologySettings) {
-		s.Parameters, s.Timeout = s.Parameters+", huge_pages: on, huge_page_size: 1GB", "30s"
+		s.Parameters, s.Timeout = s.Parameters+", logging_collector: on, log_directory: /tmp/logs", "30s"
 	})
-	assert.Assert(t, d.run("apply", "--auto-approve").Code != 0)
+	d.expectExit(1, "apply", "--auto-approve")
 	c.waitForWrites(5)
 	for _, cluster := range []string{"ap1", "eu1"} {
 		d.mustRunInPod(cluster, killServer)
 	}
 	assert.Assert(t, !slices.ContainsFunc(d.clusters(), func(cluster string) bool { return d.query(cluster, "select 1") != "" }))
 	d.mustRunAndLog("rollback", "--auto-approve")
-	d.expectSetting("huge_pages", "try")
+	d.expectSetting("logging_collector", "off")
 	d.waitUntilHealthy()
 	expectNoLostCommit(c)
 }

@@ -11,7 +11,9 @@ import archive
 import configuration
 import lifecycle
 import repository
+import repository_check
 import restore
+import scratch
 import volume
 from clients import DATA, IDENTITY, Failure, connect, query, run, write_json
 from lifecycle import RECOVERED, STAGED
@@ -72,7 +74,7 @@ class Histories(unittest.TestCase):
     def setUp(self):
         for directory in (DATA, STAGED, RECOVERED, "/data/cold", SETTINGS["repository"]["path"]):
             shutil.rmtree(directory, ignore_errors=True)
-        configuration.initdb(DATA, "--data-checksums", "--no-sync", "--auth=trust")
+        scratch.initdb(DATA, "--data-checksums", "--no-sync", "--auth=trust")
         write_json(IDENTITY, {"generation": GENERATION})
         use_repository(SETTINGS)
         start(parameters={})
@@ -265,7 +267,7 @@ class Histories(unittest.TestCase):
         for value, problems in ("30", 1), ("30s", 0), ("0", 0):
             desired = {"parameters": {"transaction_timeout": value}, "storageBytes": 0, "clientAuthentication": [], "memoryLimitBytes": 0}
             with mock.patch("configuration.MEMORY_LIMIT", 1 << 30):
-                self.assertEqual(len(configuration.find_problems(configuration.desired_document(desired, {}), desired, {})), problems)
+                self.assertEqual(len(configuration.judge(configuration.desired_document(desired, {}), desired, {}).problems), problems)
 
     def test_return_to_an_earlier_repository(self):
         other = {**SETTINGS, "repository": {"type": "posix", "path": "/tmp/other"}}
@@ -290,7 +292,7 @@ class Histories(unittest.TestCase):
         self.assertRaisesRegex(restore.Refusal, f"{GENERATION} .*unreadable", restore.choose_generation, SETTINGS)
         for options, works in (("s3", "/db"), False), (("posix", "/data/db"), False), (("posix", "/mnt"), True):
             desired = {**SETTINGS, "repository": dict(zip(("type", "path"), options, strict=True))}
-            self.assertEqual(configuration.repository_problem(desired, SETTINGS) is None, works, options)
+            self.assertEqual(repository_check.find_problem(desired, SETTINGS) is None, works, options)
 
 
 unittest.main()
