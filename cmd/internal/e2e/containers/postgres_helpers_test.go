@@ -88,8 +88,8 @@ func asPostgres(from *etcdDeployment) *postgresDeployment {
 func (d *postgresDeployment) printLogsIfFailed() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(d.t.Context()), 30*time.Second)
 	defer cancel()
-	for cluster, client := range d.sandbox.clients {
-		if d.t.Failed() {
+	for _, cluster := range d.clusters() {
+		if client := d.sandbox.clients[cluster]; d.t.Failed() && client != nil {
 			options := &corev1.PodLogOptions{Container: "postgres", TailLines: new(int64(150))}
 			log, err := client.CoreV1().Pods(d.settings.Name).GetLogs(d.firstPodName(), options).DoRaw(ctx)
 			d.t.Logf("log of %s (%v):\n%s", cluster, err, log)
