@@ -13,7 +13,10 @@ import (
 
 // This file plans the first backup of a generation, and the restore from an archive (decision 42).
 
-const codeHasData = "has-data"
+const (
+	codeHasData  = "has-data"
+	backupStepID = "backup"
+)
 
 func (ps *planState) archives() bool {
 	return ps.Profile.Archive != nil && ps.Topology.Spec.Archive != nil
@@ -66,6 +69,8 @@ func refuseArchiveGap(ps *planState, b *planBuilder, _ []Step) {
 	switch {
 	case len(ps.archiveEvidence()) == 0, status != evidence.Known && status != evidence.Failed, primary != nil && !primary.Failing:
 		return
+	case b.running == nil && b.plan.findStep(backupStepID) != nil: // it succeeds only if archiving works, and the engine checks again
+		return
 	case primary != nil:
 		message = "archiving fails in " + primary.Replica.String()
 	}
@@ -107,7 +112,7 @@ func (ps *planState) mayMovePrimary(s Step, primary *archive.Report) bool {
 
 func addFirstBackupStep(b *planBuilder) {
 	b.chainStep(Step{
-		ID: "backup", Kind: KindHook, Summary: "Take a backup, unless the repository has a usable one",
+		ID: backupStepID, Kind: KindHook, Summary: "Take a backup, unless the repository has a usable one",
 		Why:     "the archived log can be restored only from a backup",
 		Payload: Payload{Hook: HookBackup, Archive: &archive.Request{Operation: archive.Backup, IfMissing: true}},
 	})

@@ -146,6 +146,16 @@ func TestArchiveBackupAndRestore(t *testing.T) {
 				return s.Payload.Hook == planner.HookBackup
 			}))
 		},
+		"a backup that repairs archiving is followed by the move of the leader": func(f *testSimulator) {
+			f.mustApply(w, "install")
+			f.mutateLocked(func() { f.declaredDatabase().archive.backedUp = false })
+			f.editArchiveReports(`"failing":true`)
+			preferring := w.preferringLeaderIn(w.buildTopology(f.t).Spec.Regions[1].Name)
+			c := f.prepareApply(preferring, "repair")
+			f.editArchiveReports(`"failing":false`)
+			f.mustRun(c)
+			f.assertConverged(preferring)
+		},
 		"a restart and a drill warn unless archiving is known to work": func(f *testSimulator) {
 			f.mustApply(w, "install")
 			f.mutateLocked(func() { f.declaredDatabase().leader = replicaIn("east", 0) })
