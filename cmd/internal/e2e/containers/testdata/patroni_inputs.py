@@ -35,6 +35,9 @@ REFUSED = {
         "wal_receiver_status_interval",
 }
 
+# The plan refuses this one where the server has it: --describe-config omits it, so Patroni would discard it.
+DISCARDED = "composite_type_mismatch"
+
 
 class Inputs(TestCase):
     def refused_by_validate(self, **fields):
@@ -63,6 +66,8 @@ class Inputs(TestCase):
         refused = {path.removeprefix("spec.parameters.") for path in paths}
         self.assertEqual(refused, set(" ".join(REFUSED.values()).split()) & set(shown))
         accepted = {name.lower(): value for name, value in shown.items() if name not in refused}
+        if value := accepted.pop(DISCARDED, None):
+            self.assertEqual([DISCARDED in problem for problem in self.compare({DISCARDED: value})["problems"]], [True])
         report = self.compare(accepted)
         self.assertEqual((report["problems"], report.get("warnings")), ([], None))
         self.configure(parameters=accepted)
