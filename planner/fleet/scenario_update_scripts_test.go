@@ -135,11 +135,12 @@ func TestScriptsAreUpdatedOneClusterAtATime(t *testing.T) {
 		},
 		"a leader query that fails briefly does not change the order": func(f *testSimulator) {
 			f.installWithLeader(old)
-			f.sickenWhile(hasNewScript, map[regions.ReplicaID]sickness{east0: lagging})
+			f.mutateLocked(func() { f.declaredDatabase().leader = west0 }) // its cluster would otherwise be first
+			f.sickenWhile(hasNewScript, map[regions.ReplicaID]sickness{west0: lagging})
 			c := f.prepareApply(next, "upgrade").withoutReplanning()
 			f.failQueriesFor(verbLeader, 10*time.Second)
-			f.assertScriptsFailIn(c, "east")
-			f.assertScripts("old", "new", "new")
+			f.assertScriptsFailIn(c, "west")
+			f.assertScripts("new", "new", "old")
 		},
 		"a health check that keeps failing is reported": func(f *testSimulator) {
 			f.installWithLeader(old)

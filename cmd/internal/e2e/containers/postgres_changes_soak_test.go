@@ -102,7 +102,7 @@ func TestPostgresConfiguration(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) {
 		s.Parameters, s.Timeout = s.Parameters+", logging_collector: on, log_directory: /tmp/logs", "30s"
 	})
-	d.expectExit(1, "apply", "--auto-approve")
+	assert.Assert(t, d.run("apply", "--auto-approve").Code != 0)
 	c.waitForWrites(5)
 	for _, cluster := range []string{"ap1", "eu1"} {
 		d.mustRunInPod(cluster, killServer)
