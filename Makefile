@@ -268,7 +268,8 @@ bench microbench: export GOGC := 100
 .PHONY: bench-write-gap
 bench-write-gap: ## measure the write gaps of real etcd and PostgreSQL during restarts and failovers (needs root)
 	@rm -f bin/write-gap.md
-	@QUORATE_FIGURES=$(CURDIR)/bin/write-gap.md .ci/test-containers soak/write-gap -tags soak -count 1 -timeout 45m -run TestWriteGap
+	@QUORATE_ROUNDS=5 QUORATE_FIGURES=$(CURDIR)/bin/write-gap.md \
+		.ci/test-containers soak/write-gap -tags soak -count 1 -timeout 150m -run TestWriteGap
 	@cat bin/write-gap.md
 
 .PHONY: bench-build

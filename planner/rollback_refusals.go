@@ -53,13 +53,17 @@ func refuseRolledBackTemplates(ps *planState, b *planBuilder) {
 
 // RollbackDigest identifies what a rollback reverts: the StatefulSets, and any configuration of the database.
 func RollbackDigest(t *regions.Topology, desired map[string][]map[string]any) string {
+	digest := StatefulSetsDigest(desired)
+	if t.Spec.FailoverTimeout != "" || t.Spec.SynchronousStandbys != 0 {
+		digest = digestOf([]any{digest, t.Spec.FailoverTimeout, t.Spec.SynchronousStandbys})
+	}
 	if t.Spec.Archive != nil {
-		return digestOf([]any{StatefulSetsDigest(desired), fmt.Sprint(t.Spec.Parameters, t.Spec.ClientAuthentication, *t.Spec.Archive)})
+		return digestOf([]any{digest, fmt.Sprint(t.Spec.Parameters, t.Spec.ClientAuthentication, *t.Spec.Archive)})
 	}
 	if len(t.Spec.Parameters)+len(t.Spec.ClientAuthentication) == 0 {
-		return StatefulSetsDigest(desired)
+		return digest
 	}
-	return digestOf([]any{StatefulSetsDigest(desired), fmt.Sprintf("%q %q", t.Spec.Parameters, t.Spec.ClientAuthentication)})
+	return digestOf([]any{digest, fmt.Sprintf("%q %q", t.Spec.Parameters, t.Spec.ClientAuthentication)})
 }
 
 // StatefulSetsDigest identifies the StatefulSets of all clusters. It excludes their replica counts, and the trust annotation, which

@@ -217,6 +217,7 @@ func rolloutRules() map[string]func(*schemaNode) {
 		"spec.rollout.timeout":       durationRule(defaultRolloutTimeout),
 		"spec.rollout.gateInterval":  durationRule(""),
 		"spec.rollout.finalizeAfter": durationRule(""),
+		"spec.failoverTimeout":       durationRule(""),
 
 		"spec.rollout.onFailure":          enumRule(OnFailureStop, onFailureModes()),
 		"spec.rollout.requireBackup":      durationRule(""),

@@ -63,6 +63,12 @@ type Spec struct {
 	// ClientAuthentication lists the rules by which the database authenticates applications, in the database's own syntax. Only for
 	// profiles that manage them. Default: set by the profile. Changing it restarts nothing.
 	ClientAuthentication []string `yaml:"clientAuthentication,omitempty" json:"clientAuthentication,omitempty"`
+	// FailoverTimeout is how long the leader can be unreachable before it is replaced. A shorter one shortens an outage, but replaces the
+	// leader after shorter network faults. Only for profiles that can set it. Default: set by the profile. Changing it restarts nothing.
+	FailoverTimeout string `yaml:"failoverTimeout,omitempty" json:"failoverTimeout,omitempty"`
+	// SynchronousStandbys is the number of standbys for which a commit waits, while so many are healthy. Only for profiles that can set
+	// it. Default: 1. Changing it restarts nothing.
+	SynchronousStandbys int `yaml:"synchronousStandbys,omitempty" json:"synchronousStandbys,omitempty"`
 	// Archive is the repository for the database's backups and its write-ahead log. Only for profiles that archive. Adding or removing
 	// it triggers a rolling restart. docs/guides/postgres-backups.md describes the setup.
 	Archive *Archive `yaml:"archive,omitempty" json:"archive,omitempty"`

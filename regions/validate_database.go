@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"golang.org/x/mod/semver"
@@ -25,6 +26,7 @@ const (
 	codeUnsupportedVersion    = "unsupported-version"
 	codeRegionMove            = "region-move-unfinished"
 	codeInvalidRevision       = "invalid-profile-revision"
+	codeInvalidStandbys       = "invalid-synchronous-standbys"
 )
 
 func databaseCodeDocs() []CodeDoc {
@@ -32,6 +34,7 @@ func databaseCodeDocs() []CodeDoc {
 		{CodeUnsupportedLayout, SeverityError, "the profile requires another number of regions, or of replicas in a region"},
 		{codeRegionMove, SeverityWarning, "there is one region more than the profile's layout, which is allowed only during a move"},
 		{codeInvalidRevision, SeverityError, "the profile has no such revision"},
+		{codeInvalidStandbys, SeverityError, "the profile does not allow so many synchronous standbys"},
 		{codeInvalidParameter, SeverityError, "a database parameter is malformed or too long, or the profile refuses it"},
 		{codeDoubtfulValue, SeverityWarning, "a database parameter, authentication rule or repository is valid, but probably a mistake"},
 		{codeInvalidAuthentication, SeverityError, "a client authentication rule is malformed, or the profile refuses it"},
@@ -50,6 +53,8 @@ type databaseValidator struct{ validator }
 func (c databaseValidator) validate() {
 	c.validateRevision()
 	c.validateConfiguration()
+	c.validateFailoverTimeout()
+	c.validateSynchronousStandbys()
 	c.validateSidecars()
 	c.validateRequiredLayout()
 	c.validateCommonNames()
@@ -64,6 +69,35 @@ func (c databaseValidator) validateRevision() {
 		c.errorf(path, codeNotForProfile, "remove the field", "profile %q has no revisions", truncateForMessage(c.t.Spec.Profile))
 	case own < 1 || own > latest:
 		c.errorf(path, codeInvalidRevision, fmt.Sprintf("use %d, or upgrade quorate", latest), "%s must be from 1 to %d", path, latest)
+	}
+}
+
+func (c databaseValidator) validateFailoverTimeout() {
+	const path = "spec.failoverTimeout"
+	value, rules := c.t.Spec.FailoverTimeout, c.t.ProfileFacts().Configuration
+	timeout, err := time.ParseDuration(value)
+	switch seconds := int(timeout / time.Second); {
+	case value == "":
+	case rules == nil || rules.FailoverSeconds == nil:
+		c.errorf(path, codeNotForProfile, "remove the field", "profile %q does not support %s", truncateForMessage(c.t.Spec.Profile), path)
+	case err != nil:
+		c.validateDuration(path, value, 0)
+	case timeout%time.Second != 0 || seconds < rules.FailoverSeconds.Min || seconds > rules.FailoverSeconds.Max:
+		c.errorf(path, codeInvalidDuration, fmt.Sprintf("use whole seconds from %ds to %ds", rules.FailoverSeconds.Min,
+			rules.FailoverSeconds.Max), "the profile does not support a failover timeout of %s", truncateForMessage(value))
+	}
+}
+
+func (c databaseValidator) validateSynchronousStandbys() {
+	const path = "spec.synchronousStandbys"
+	switch count, rules := c.t.Spec.SynchronousStandbys, c.t.ProfileFacts().Configuration; {
+	case count == 0 && c.isSet(path):
+		c.errorf(path, codeInvalidStandbys, "remove the field", "%s cannot be 0: a commit always waits for a standby", path)
+	case count == 0:
+	case rules == nil || rules.MaxSynchronousStandbys == 0:
+		c.errorf(path, codeNotForProfile, "remove the field", "profile %q does not support %s", truncateForMessage(c.t.Spec.Profile), path)
+	case count < 1 || count > rules.MaxSynchronousStandbys:
+		c.errorf(path, codeInvalidStandbys, "correct or remove the field", "%s must be from 1 to %d", path, rules.MaxSynchronousStandbys)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
@@ -34,6 +35,9 @@ type Desired struct {
 	Archive          *regions.Archive `json:"archive,omitempty"`
 	// ProfileRevision is spec.profileRevision, if it is set.
 	ProfileRevision int `json:"profileRevision,omitempty"`
+	// FailoverTimeoutSeconds and SynchronousStandbys are the topology's fields, if they are set.
+	FailoverTimeoutSeconds int `json:"failoverTimeoutSeconds,omitempty"`
+	SynchronousStandbys    int `json:"synchronousStandbys,omitempty"`
 }
 
 // placeholderStart matches a brace that can only be inside a JSON string, where it might be taken for a placeholder.
@@ -53,12 +57,17 @@ func WithJSON(hook hooks.Hook, placeholder string, value any) hooks.Hook {
 // DesiredOf returns a topology's configuration.
 func DesiredOf(t *regions.Topology) Desired {
 	t = regions.WithoutRemovedClusters(t)
+	timeout, _ := time.ParseDuration(t.Spec.FailoverTimeout) // it is valid or unset
 	d := Desired{
 		FormatVersion: FormatVersion, Parameters: t.Spec.Parameters, Replicas: len(t.Replicas()), Archive: t.Spec.Archive,
 		ClientAuthentication: append([]string{}, t.Spec.ClientAuthentication...), ProfileRevision: t.Spec.ProfileRevision,
+		FailoverTimeoutSeconds: int(timeout / time.Second), SynchronousStandbys: t.Spec.SynchronousStandbys,
 	}
 	if d.ProfileRevision != 0 || d.Archive != nil && d.Archive.Processes != 0 {
 		d.FormatVersion = "1.1"
+	}
+	if d.FailoverTimeoutSeconds != 0 || d.SynchronousStandbys != 0 {
+		d.FormatVersion = "1.2"
 	}
 	if d.Parameters == nil {
 		d.Parameters = map[string]string{}

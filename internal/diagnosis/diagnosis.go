@@ -35,6 +35,15 @@ type Usage struct {
 	CapacityBytes int64 `json:"capacity_bytes"`
 }
 
+// Follower is a replica to which the leader streams its log.
+type Follower struct {
+	Replica regions.ReplicaID `json:"replica"`
+	// Acknowledges is true if commits wait for it.
+	Acknowledges bool `json:"acknowledges"`
+	// DelaySeconds is how long its last confirmation took. It is nil if nothing has been written lately.
+	DelaySeconds *float64 `json:"delay_seconds,omitempty"`
+}
+
 // Report is the output of the command in one replica. Every part is optional.
 type Report struct {
 	Replica       regions.ReplicaID `json:"-"`
@@ -44,6 +53,8 @@ type Report struct {
 	Cause    *Finding  `json:"cause"`
 	Volume   *Usage    `json:"volume"`
 	Findings []Finding `json:"findings"`
+	// Followers are reported by the leader.
+	Followers []Follower `json:"followers"`
 }
 
 // maxFindings limits the series that one replica can add to the metrics.
@@ -111,6 +122,18 @@ func (rs Reports) Findings() (out []Finding) {
 		}
 	}
 	return out
+}
+
+// Followers returns those that the leader of a writable database reports, if they are replicas of the topology.
+func (rs Reports) Followers(t *regions.Topology) []Follower {
+	at := slices.IndexFunc(rs, func(r Report) bool { return r.Writable != nil && *r.Writable })
+	if at < 0 {
+		return nil
+	}
+	return lists.FlatMap(t.Replicas(), func(r regions.Replica) []Follower {
+		found := lists.Filter(rs[at].Followers, func(f Follower) bool { return f.Replica == r.ID })
+		return found[:min(len(found), 1)]
+	})
 }
 
 // CodeRestartPending is the code of a replica whose container must start again to get a fix.

@@ -27,6 +27,18 @@ type Configuration struct {
 	ClientAuthentication []ValueRule `yaml:"clientAuthentication"`
 	// Sized are the parameters that `quorate init` writes for a profile with built-in manifests. They are not part of the digest.
 	Sized []SizedParameter `yaml:"sized" json:"-"`
+	// FailoverSeconds is the range of spec.failoverTimeout. Without it, that field is not supported.
+	FailoverSeconds *FailoverSeconds `yaml:"failoverSeconds" json:"-"`
+	// MaxSynchronousStandbys is the highest value of spec.synchronousStandbys. Without it, that field is not supported.
+	MaxSynchronousStandbys int `yaml:"maxSynchronousStandbys" json:"-"`
+}
+
+// FailoverSeconds limits spec.failoverTimeout.
+type FailoverSeconds struct {
+	Min int `yaml:"min"`
+	Max int `yaml:"max"`
+	// Recommended is what `quorate init` writes.
+	Recommended int `yaml:"recommended"`
 }
 
 // SizedParameter is a database parameter whose value is a share of the memory limit or of the volume. Set one of the percentages.
@@ -89,6 +101,9 @@ func (c *Configuration) validate(fieldPath string, port int) []error {
 		if hook.HTTP != nil || !usesPlaceholder(PlaceholderConfiguration, hook.Argv...) {
 			errs = append(errs, errors.New(fieldPath+name+": argv must contain "+PlaceholderConfiguration))
 		}
+	}
+	if s := c.FailoverSeconds; s != nil && (s.Min < 1 || s.Recommended < s.Min || s.Max < s.Recommended) {
+		errs = append(errs, errors.New(fieldPath+".failoverSeconds: min, recommended and max must be positive, and in that order"))
 	}
 	if c.Restart != nil {
 		errs = append(errs, c.Restart.validate(fieldPath+".restart", port)...)

@@ -36,6 +36,7 @@ func Missing(t *regions.Topology) []Setting {
 			Parent: "spec", Field: "profileRevision", Value: strconv.Itoa(profile.Topology.Revision), effect: rollingRestart,
 			Reason: profile.Topology.RevisionSummary, missing: s.ProfileRevision == 0 && profile.Topology.Revision > 1,
 		},
+		failoverTimeout(t),
 		{
 			Parent: "spec", Field: "dataChecks", Value: regions.DataChecksEnabled, effect: rollingRestart,
 			Reason:  "The replicas compare their data to detect corruption.",
@@ -75,6 +76,18 @@ func Missing(t *regions.Topology) []Setting {
 			missing: dnsServer != nil && dnsServer.ForwarderLimits == "",
 		},
 	}, func(s Setting) bool { return s.missing })
+}
+
+func failoverTimeout(t *regions.Topology) Setting {
+	c := t.ProfileFacts().Configuration
+	if c == nil || c.FailoverSeconds == nil {
+		return Setting{}
+	}
+	return Setting{
+		Parent: "spec", Field: "failoverTimeout", Value: strconv.Itoa(c.FailoverSeconds.Recommended) + "s", effect: "no restart",
+		Reason:  "A leader that is unreachable for this long is replaced. Raise it if the network between your regions often fails briefly.",
+		missing: t.Spec.FailoverTimeout == "",
+	}
 }
 
 // Check returns one note, without a line number, that lists the Missing settings. It returns nil if there are none.

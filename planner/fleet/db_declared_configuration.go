@@ -59,11 +59,18 @@ func changedParameters(before, after map[string]string) []string {
 	return lists.Filter(names, func(name string) bool { return before[name] != after[name] })
 }
 
-func archiveSettings(a *regions.Archive) map[string]string {
-	if a == nil {
-		return nil
+// reloadedSettings returns the settings that need no restart.
+func reloadedSettings(d dbconfig.Desired) map[string]string {
+	settings, a := map[string]string{}, d.Archive
+	for name, value := range map[string]int{"failoverTimeout": d.FailoverTimeoutSeconds, "synchronousStandbys": d.SynchronousStandbys} {
+		if value != 0 {
+			settings[name] = fmt.Sprint(value)
+		}
 	}
-	settings := map[string]string{dbconfig.RetentionSetting: fmt.Sprint(a.RetentionDays), "archive.secret": a.Secret}
+	if a == nil {
+		return settings
+	}
+	settings[dbconfig.RetentionSetting], settings["archive.secret"] = fmt.Sprint(a.RetentionDays), a.Secret
 	for name, value := range a.Repository {
 		settings["archive."+name] = value
 	}
@@ -83,7 +90,7 @@ func (d *fakeDeclared) compareConfiguration(p *fakePod, desired dbconfig.Desired
 			Name: "clientAuthentication", Before: strings.Join(before, "; "), After: strings.Join(after, "; "),
 		})
 	}
-	before, after := archiveSettings(d.stored.Archive), archiveSettings(desired.Archive)
+	before, after := reloadedSettings(d.stored), reloadedSettings(desired)
 	for _, name := range changedParameters(before, after) {
 		report.Changes = append(report.Changes, dbconfig.Change{Name: name, Before: before[name], After: after[name]})
 	}

@@ -137,6 +137,7 @@ func RunChecks(s Settings, clusters []TargetCluster) []Finding {
 	ch.checkPodCIDROverlap(clusters)
 	ch.checkNetworkMode(clusters)
 	ch.checkClockSkew(clusters)
+	ch.reportCommitLatency(clusters)
 	return ch.findings
 }
 

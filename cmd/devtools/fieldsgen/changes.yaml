@@ -29,6 +29,8 @@ spec.sidecars:
 spec.profileRevision: {to: 2, with: *postgres, later: restarts}
 spec.parameters: {to: {max_connections: "200"}, with: *postgres, later: restarts, but: if a parameter needs it}
 spec.clientAuthentication: {to: [hostssl all all all cert], with: *postgres, later: free}
+spec.failoverTimeout: {to: 45s, with: *postgres, later: free}
+spec.synchronousStandbys: {to: 2, with: *postgres, later: free}
 spec.archive: {to: &archive {secret: shop-archive, retentionDays: 14, repository: {type: s3, path: /shop}}, with: *postgres, later: restarts}
 spec.archive.repository: {to: {type: s3, path: /other}, with: &archived {<<: *postgres, spec.archive: *archive}, later: free}
 spec.archive.retentionDays: {to: 30, with: *archived, later: free}

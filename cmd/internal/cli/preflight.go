@@ -91,7 +91,7 @@ func (a preflightCmd) runPreflightChecks(ctx context.Context, o preflightOptions
 	}
 	findings := preflight.RunChecks(w.PreflightSettings(), clusters)
 	if a.wantsJSON() {
-		err = view.WritePreflightJSON(a.out, w.Topology.Metadata.Name, findings, preflight.NetworkPaths(clusters))
+		err = view.WritePreflightJSON(a.out, w.Topology, findings, clusters)
 	} else {
 		view.WritePreflight(a.out, a.stdoutStyle(), findings)
 	}

@@ -210,6 +210,13 @@ func (m *metricSet) addDiagnosis(s *view.Status) {
 		m.add("quorate_replica_warning", "1 for each warning that a replica reports.", 1, "cluster", w.Replica.Cluster,
 			"replica", w.Replica.Pod(), "code", w.Code)
 	}
+	for _, f := range s.Followers {
+		labels := []string{"cluster", f.Replica.Cluster, "replica", f.Replica.Pod()}
+		m.add("quorate_replica_synchronous", "1 if commits wait for the replica.", oneIf(f.Acknowledges), labels...)
+		if f.DelaySeconds != nil {
+			m.add("quorate_replication_delay_seconds", "How long the replica took to confirm the latest write.", *f.DelaySeconds, labels...)
+		}
+	}
 }
 
 func (m *metricSet) addRunActivity(s *view.Status) {

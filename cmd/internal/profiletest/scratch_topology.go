@@ -75,6 +75,7 @@ func (s scratchSpec) topology(extra int) (*regions.Topology, error) {
 		DataChecks: from.DataChecks, Membership: from.Membership, Spread: from.Spread, PodSecurity: from.PodSecurity,
 		Identity: from.Identity, ReplicaIDVariable: from.ReplicaIDVariable, PeerList: from.PeerList,
 		Parameters: from.Parameters, ClientAuthentication: from.ClientAuthentication, Sidecars: map[string]regions.Sidecar{},
+		FailoverTimeout: from.FailoverTimeout, SynchronousStandbys: from.SynchronousStandbys, ProfileRevision: from.ProfileRevision,
 		NonVotingPools: lists.Filter(from.NonVotingPools, s.hasPool), Locality: from.Locality, TLS: s.tls(),
 		Survive: regions.Survive{Failure: regions.FailureNone, WhileUpdating: regions.FailureNone, Model: from.Survive.Model},
 		// The top-level domain .test is reserved (RFC 6761).

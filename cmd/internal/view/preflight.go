@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/planner/preflight"
+	"quorate.dev/quorate/regions"
 )
 
 type preflightDocument struct {
@@ -18,17 +20,20 @@ type preflightDocument struct {
 	Findings      []preflight.Finding `json:"findings"`
 	// Paths are the connections between clusters, if the network was checked.
 	Paths []preflight.NetworkPath `json:"paths,omitempty"`
+	// CommitLatency is computed from the paths.
+	CommitLatency []leadership.CommitLatency `json:"commit_latency,omitempty"`
 }
 
 // WritePreflightJSON prints the findings as one document.
-func WritePreflightJSON(w io.Writer, deployment string, findings []preflight.Finding, paths []preflight.NetworkPath) error {
+func WritePreflightJSON(w io.Writer, t *regions.Topology, findings []preflight.Finding, clusters []preflight.TargetCluster) error {
 	if findings == nil {
 		findings = []preflight.Finding{}
 	}
 	encoder := json.NewEncoder(w)
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(preflightDocument{
-		FormatVersion: "1.0", Deployment: deployment, Outcome: preflight.WorstLevel(findings), Findings: findings, Paths: paths,
+		FormatVersion: "1.0", Deployment: t.Metadata.Name, Outcome: preflight.WorstLevel(findings), Findings: findings,
+		Paths: preflight.NetworkPaths(clusters), CommitLatency: leadership.ExpectedCommitLatencies(t, preflight.RoundTrips(clusters)),
 	})
 }
 

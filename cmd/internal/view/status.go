@@ -63,6 +63,8 @@ type Status struct {
 	NotWritableCause *diagnosis.Finding `json:"not_writable_cause,omitempty"`
 	// Warnings are the replicas' findings. They never affect Check.
 	Warnings []diagnosis.Finding `json:"warnings,omitempty"`
+	// Followers is omitted unless the leader reports which replicas acknowledge commits.
+	Followers []diagnosis.Follower `json:"followers,omitempty"`
 	// Corruption is omitted unless the database has an active corruption alarm.
 	Corruption *planner.Corruption `json:"corruption,omitempty"`
 	// MembershipChanges are in progress. Replacements are the replicas that can only return as new members.

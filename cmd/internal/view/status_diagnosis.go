@@ -3,17 +3,36 @@ package view
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 )
 
 // AddDiagnosis adds what the replicas report through hooks.diagnosis.
 func (s *Status) AddDiagnosis(reports diagnosis.Reports) {
 	s.Writable, s.NotWritableCause = reports.Writable()
-	s.Warnings = reports.Findings()
+	s.Warnings, s.Followers = reports.Findings(), reports.Followers(s.topology)
+}
+
+// describeFollowers lists the replicas that acknowledge commits, or the others.
+func (s *Status) describeFollowers(acknowledges bool) string {
+	followers := lists.Filter(s.Followers, func(f diagnosis.Follower) bool { return f.Acknowledges == acknowledges })
+	return strings.Join(lists.Map(followers, func(f diagnosis.Follower) string {
+		if f.DelaySeconds == nil {
+			return f.Replica.String()
+		}
+		return f.Replica.String() + " (" + preflight.FormatRTT(time.Duration(*f.DelaySeconds*float64(time.Second))) + ")"
+	}), ", ")
+}
+
+func withoutDelays(followers []diagnosis.Follower) []diagnosis.Follower {
+	return lists.Map(followers, func(f diagnosis.Follower) diagnosis.Follower {
+		return diagnosis.Follower{Replica: f.Replica, Acknowledges: f.Acknowledges}
+	})
 }
 
 func (s *Status) describeNotWritable() *condition.ProblemWithHint {

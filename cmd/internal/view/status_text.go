@@ -52,6 +52,8 @@ func (p statusPage) overviewRows() [][]string {
 		{"Deployment:", p.Deployment},
 		{"Database ID:", p.describeDatabaseID()},
 		{"Leader:", p.Leadership.describe()},
+		{"Synchronous:", p.describeFollowers(true)},
+		{"Asynchronous:", p.describeFollowers(false)},
 		{"DNS zone:", p.Zone},
 		{"Survival goal:", describeSurvivalGoal(p.SurvivalGoal, p.WhileUpdating) + goalCondition(p.SurvivalGoal, p.Conditional)},
 		{"Non-voting pools:", strings.Join(p.topology.Spec.NonVotingPools, ", ")},

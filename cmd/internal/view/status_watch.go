@@ -44,6 +44,7 @@ func (w *StatusWatcher) ShowStatus(s *Status) error {
 	normalised.omitTimeDependent, normalised.DiskUsage = true, s.DiskUsage.PeakPercentagesOnly()
 	normalised.LastBackup, normalised.Leadership = s.LastBackup.withoutAge(), s.Leadership.withoutLag()
 	normalised.Archive, normalised.Warnings = s.Archive.withoutSizes(), withoutMessages(s.Warnings)
+	normalised.Followers = withoutDelays(s.Followers)
 	text, err := w.renderForComparison(&normalised)
 	if err != nil || text == w.last {
 		return err

@@ -15,6 +15,7 @@ import psycopg2
 class Result(TypedDict, total=False):
     endpoint: str
     found: list[int]
+    took_us: int
     error: str
 
 
@@ -33,10 +34,12 @@ def execute(statement: str, *values: int) -> Result:
             connection = psycopg2.connect(connection_string, tcp_user_timeout=5000, keepalives_idle=2, keepalives_interval=1)
             connection.autocommit = True
         with connection.cursor() as cursor:
+            began = time.monotonic_ns()
             cursor.execute(statement, values)
             if connection.notices:  # a commit whose wait for the standby was cancelled only warns
                 raise psycopg2.Error(connection.notices[-1])
-            return {"endpoint": connection.info.host, "found": [row[0] for row in cursor] if cursor.description else []}
+            return {"endpoint": connection.info.host, "found": [row[0] for row in cursor] if cursor.description else [],
+                    "took_us": (time.monotonic_ns() - began) // 1000}
     except psycopg2.Error as error:
         if connection:
             connection.close()

@@ -5,6 +5,7 @@ metadata: {name: shop}
 spec:
   profile: postgres
   profileRevision: 2
+  failoverTimeout: 20s
   image: quorate.test/postgres-patroni:17
   sidecars:
     etcd: {image: quorate.test/etcd:v3.6.16}

@@ -101,6 +101,8 @@ configuration:
   restart:
     argv: [python3, /scripts/admin.py, restart]
     timeout: 10m
+  failoverSeconds: {min: 20, max: 300, recommended: 20} # Patroni raises a lower ttl to 20
+  maxSynchronousStandbys: 2
   sized:
     - {name: shared_buffers, memoryPercent: 25, unit: MB}
     - {name: effective_cache_size, memoryPercent: 75, unit: MB}
@@ -224,12 +226,14 @@ upgrade:
           [ "${major:-0}" -ge 17 ] || fail "it needs exactly one PostgreSQL server in /usr/lib/postgresql, of version 17 or newer"
           [ "${1:-$major}" = "$major" ] || fail "it has PostgreSQL $major, but the data is from PostgreSQL $1, and major upgrades are not supported"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
-          cd /dev/shm && printf %s "$3" > fitness.py && printf %s "$4" > patches.py && python3 -Bc 'import patches; patches.check()'
+          cd /dev/shm || exit
+          for name in fitness patches primary standbys waits; do printf %s "$3" > $name.py; shift; done
+          python3 -Bc 'import patches; patches.check()'
         - check
         - "{target}"
         - "{configuration}"
       timeout: 1m
-    scripts: [fitness.py, patches.py]
+    scripts: [fitness.py, patches.py, primary.py, standbys.py, waits.py]
 
 # These are the commands of the etcd profile, which explains them.
 members:

@@ -77,8 +77,8 @@ type topologySettings struct {
 	Unpublished     bool   // the topology has no DNS server, and therefore needs no podCIDRs
 	Clusters        []clusterSettings
 	// Template replaces topologyTemplate. The other fields are for postgresTemplate.
-	Template, Tag, Parameters, Authentication, MemoryLimit, Archive string
-	Revision                                                        int
+	Template, Tag, Parameters, Authentication, MemoryLimit, Archive, FailoverTimeout string
+	Revision, SynchronousStandbys                                                    int
 }
 
 // clusterSettings describes one cluster. The IPv6 fields are empty for an IPv4-only deployment.

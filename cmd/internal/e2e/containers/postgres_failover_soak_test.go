@@ -27,6 +27,10 @@ func TestPatroniFailover(t *testing.T) { runPatroniTests(t, "testdata/patroni_fa
 func TestPatroniNewestFailover(t *testing.T) {
 	runPatroniTests(t, "testdata/patroni_failover.py", newestPostgres)
 }
+func TestPatroniDistance(t *testing.T) { runPatroniTests(t, "testdata/patroni_distance.py", "") }
+func TestPatroniNewestDistance(t *testing.T) {
+	runPatroniTests(t, "testdata/patroni_distance.py", newestPostgres)
+}
 func TestPatroniInputs(t *testing.T) { runPatroniTests(t, "testdata/patroni_inputs.py", "") }
 func TestPatroniNewestInputs(t *testing.T) {
 	runPatroniTests(t, "testdata/patroni_inputs.py", newestPostgres)
@@ -39,6 +43,9 @@ func runPatroniTests(t *testing.T, file, version string) {
 	assert.NilError(t, err)
 	env := append(os.Environ(), "ROOTFS="+postgresRoot(t, version), "SCRIPTS="+scripts, "QUORATE="+binaryPaths.quorate,
 		"ETCD="+filepath.Join(os.Getenv("QUORATE_CONTAINER_TOOLS"), "etcd-v3.6.16", "etcd"))
+	if version == newestPostgres {
+		env = append(env, "FAST_FAILOVER=1") // the other version keeps the timing of 7c8976ed
+	}
 	tests := regexp.MustCompile(`def (test_\w+)`).FindAllStringSubmatch(mustReadFile(t, file), -1)
 	assert.Assert(t, len(tests) > 0)
 	for _, test := range tests {
@@ -59,6 +66,7 @@ func TestPatroniNewestRestoreHistories(t *testing.T) { runArchiveHistories(t, ne
 func (d *postgresDeployment) useRevision2() {
 	d.writeTopology(func(s *topologySettings) {
 		s.Revision, s.Class, s.Parameters = 2, sizedStorageClass, "max_wal_size: 102MB, min_wal_size: 48MB"
+		s.FailoverTimeout = "20s"
 	})
 }
 

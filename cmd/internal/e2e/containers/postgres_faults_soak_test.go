@@ -111,14 +111,16 @@ func TestPostgresRestartedPrimaryWaitsForStandby(t *testing.T) {
 	d.mustRunInPod("eu1", insert)
 }
 
-func TestPostgresRandomFaultsFirstHalf(t *testing.T)  { runRandomRounds(t, 1) }
-func TestPostgresRandomFaultsSecondHalf(t *testing.T) { runRandomRounds(t, 11) }
+// The first half has the settings of a topology from 7c8976ed, and the second those that `quorate init` writes.
+func TestPostgresRandomFaultsFirstHalf(t *testing.T)  { runRandomRounds(t, 1, 0, "") }
+func TestPostgresRandomFaultsSecondHalf(t *testing.T) { runRandomRounds(t, 11, 2, "20s") }
 
 // runRandomRounds runs ten rounds. A round's seed selects a run, a fault during that run, and their timing.
-func runRandomRounds(t *testing.T, firstSeed uint64) {
+func runRandomRounds(t *testing.T, firstSeed uint64, revision int, failoverTimeout string) {
 	d := newPostgresDeployment(t, fmt.Sprint("random", firstSeed))
+	d.writeTopology(func(s *topologySettings) { s.Revision, s.FailoverTimeout = revision, failoverTimeout })
 	d.install()
-	d.addLatency()
+	d.addDistances("100mbit")
 	c := d.startClient("application")
 	for seed := firstSeed; seed < firstSeed+10; seed++ {
 		random := rand.New(rand.NewPCG(seed, seed))
@@ -150,20 +152,13 @@ func runRandomRounds(t *testing.T, firstSeed uint64) {
 	expectNoLostCommit(c)
 }
 
-// addLatency gives the regions round trips of 20, 80 and 100 ms, and links of 100 Mbit/s.
-func (d *postgresDeployment) addLatency() {
-	d.sandbox.setLink(d.t, "eu1", "us1", 20*time.Millisecond, "100mbit")
-	d.sandbox.setLink(d.t, "eu1", "ap1", 80*time.Millisecond, "100mbit")
-	d.sandbox.setLink(d.t, "us1", "ap1", 100*time.Millisecond, "100mbit")
-}
-
 // Each round has one fault, which lasts until commits have resumed. No run of quorate helps.
 func TestPostgresRandomFaultsUnderLoad(t *testing.T) {
 	d := newPostgresDeployment(t, "loaded")
 	d.useRevision2()
 	d.writeTopology(func(s *topologySettings) { s.Storage = "4Gi" })
 	d.install()
-	d.addLatency()
+	d.addDistances("100mbit")
 	c := d.startClient("application")
 	for seed := range uint64(10) {
 		random, primary := rand.New(rand.NewPCG(seed, seed)), d.primaryCluster()

@@ -36,6 +36,12 @@ spec:
 {{- with .Revision}}
   profileRevision: {{.}}
 {{- end}}
+{{- with .FailoverTimeout}}
+  failoverTimeout: {{.}}
+{{- end}}
+{{- with .SynchronousStandbys}}
+  synchronousStandbys: {{.}}
+{{- end}}
 {{- with .Archive}}
   archive: {{.}}
 {{- end}}
@@ -240,7 +246,7 @@ func (d *postgresDeployment) expectSetting(name, want string) {
 	}
 }
 
-func (d *postgresDeployment) run(args ...string) subprocess.Result {
+func (d *etcdDeployment) run(args ...string) subprocess.Result {
 	d.t.Helper()
 	return subprocess.Run(d.t, d.quorateCommand(args...))
 }

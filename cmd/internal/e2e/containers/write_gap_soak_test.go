@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
+	"strconv"
 	"testing"
 	"time"
 
@@ -16,11 +16,26 @@ import (
 	"quorate.dev/quorate/internal/lists"
 )
 
-const gapTableHeader = "| Client | Operation | Longest gap: median (range) | Failed writes | Gap relative to kubectl |\n" +
-	"|---|---|---|---|---|\n"
+const gapTableHeader = "| Client | Operation | Longest gap: median | Worst | Failed writes | Median relative to the first row |\n" +
+	"|---|---|---|---|---|---|\n"
 
-// TestWriteGapBenchmark restarts etcd with quorate and with kubectl, once with the leader in each region. It logs the table of
-// docs/benchmarks.md, and asserts only that every pod was replaced and no write was lost.
+// benchmarkRounds is five in `make bench-write-gap`. The soak checks only that the benchmarks work, and that no write is lost.
+func benchmarkRounds(t *testing.T) int {
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_ROUNDS"), "1"))
+	assert.NilError(t, err)
+	return rounds
+}
+
+// addDistances gives the regions round trips of 20, 80 and 100 ms. The client hosts are as far away as eu1.
+func (d *etcdDeployment) addDistances(bandwidth string, hosts ...string) {
+	for _, from := range append(hosts, "eu1") {
+		d.sandbox.setLink(d.t, from, "us1", 20*time.Millisecond, bandwidth)
+		d.sandbox.setLink(d.t, from, "ap1", 80*time.Millisecond, bandwidth)
+	}
+	d.sandbox.setLink(d.t, "us1", "ap1", 100*time.Millisecond, bandwidth)
+}
+
+// TestWriteGapBenchmark alternates between quorate and kubectl. In each round, etcd's leader starts in the next region.
 func TestWriteGapBenchmark(t *testing.T) {
 	d := newEtcdDeployment(t, "gap")
 	d.writeTopology(func(s *topologySettings) { s.Secure = true })
@@ -29,79 +44,54 @@ func TestWriteGapBenchmark(t *testing.T) {
 	balanced := &workloadClient{etcdDeployment: d, starts: 1, flags: []string{"--pause", "10ms", "--round-robin"}}
 	balanced.startProcess()
 	clients := []*workloadClient{single, balanced}
-	measure := func(phase string, action func()) {
+	d.addDistances("1gbit", "client")
+	beginPhase := func(phase string) {
 		for _, c := range clients {
+			c.waitForWrites(10)
 			c.beginPhase(phase)
 		}
-		action()
-		for _, c := range clients {
-			c.waitForWrites(200)
-			c.beginPhase("between")
-		}
 	}
-	restartWith := func(tool string, restart func()) {
-		for _, c := range d.settings.Clusters {
-			measure("quorate switchover", func() { d.expectExit(0, "switchover", c.Region, "--auto-approve") })
-			measure("no change", func() { balanced.waitForWrites(1000) })
-			measure("quorate status", func() { d.expectExit(0, "status") }) // a health check without a restart
+	measure := func(phase string, action func()) {
+		beginPhase(phase)
+		action()
+		beginPhase("between")
+	}
+	for round := range benchmarkRounds(t) {
+		leader := d.settings.Clusters[round%len(d.settings.Clusters)]
+		moveLeader := func() { d.expectExit(0, "switchover", leader.Region, "--auto-approve") }
+		restartWith := func(tool string, restart func()) {
 			before := d.podUIDs()
 			measure(tool, restart)
 			assert.Equal(t, len(lists.Difference(d.podUIDs(), before)), len(clusterNames), "%s did not replace every pod", tool)
 		}
+		measure("quorate switchover", moveLeader)
+		measure("no change", func() { balanced.waitForWrites(30) })
+		restartWith("quorate restart", func() { d.expectExit(0, "restart", "--auto-approve") })
+		moveLeader()
+		d.expectExit(0, "release", "--auto-approve")
+		restartWith("kubectl rollout restart", d.restartWithKubectl)
+		d.mustApply()
+		moveLeader()
+		measure("loss of the leader's region", func() { d.stopClusters(leader.Name) })
+		d.startClusters(leader.Name)
+		eventually(t, "the database is healthy", func() string { return failureOf(d.run("status", "--check")) })
 	}
-	balanced.waitForWrites(100)
-	restartWith("quorate restart", func() { d.expectExit(0, "restart", "--auto-approve") })
-	d.expectExit(0, "release", "--auto-approve")
-	restartWith("kubectl rollout restart", func() {
-		for _, cluster := range clusterNames {
-			d.mustKubectl(cluster, "-n", "gap", "rollout", "restart", "statefulset/gap")
-			d.mustKubectl(cluster, "-n", "gap", "rollout", "status", "statefulset/gap", "--timeout", "5m")
-		}
-	})
 
 	table := gapTableHeader
 	for i, name := range []string{"one member at a time", "all members"} {
 		phases := clients[i].stopAndCollectResults()
 		assertNoWriteLossOrStall(t, phases[len(phases)-1:])
-		table += formatGaps(name, phases, "kubectl rollout restart", "quorate restart", "quorate switchover", "quorate status", "no change")
-		log, err := os.ReadFile(clients[i].logPath())
-		assert.NilError(t, err)
-		t.Log(strings.Join(lists.Filter(strings.Split(string(log), "\n"), func(line string) bool {
-			return strings.Contains(line, `"error"`) || strings.Contains(line, `"phase"`)
-		}), "\n"))
+		table += formatGaps(name, phases, "kubectl rollout restart", "quorate restart", "quorate switchover",
+			"loss of the leader's region", "no change")
 	}
 	reportFigures(t, table)
 }
 
-// TestWriteGapOfPostgres runs each operation three times. A restart of the primary's pod without a switchover is the baseline.
-func TestWriteGapOfPostgres(t *testing.T) {
-	d := newPostgresDeployment(t, "pggap")
-	d.install()
-	c := d.startClient("application")
-	measure := func(phase string, action func()) {
-		c.beginPhase(phase)
-		action()
-		c.waitForWrites(40)
-		d.waitUntilHealthy()
-		c.beginPhase("between")
+func (d *etcdDeployment) restartWithKubectl() {
+	for _, cluster := range clusterNames {
+		d.mustKubectl(cluster, "-n", d.settings.Name, "rollout", "restart", "statefulset/"+d.settings.Name)
+		d.mustKubectl(cluster, "-n", d.settings.Name, "rollout", "status", "statefulset/"+d.settings.Name, "--timeout", "5m")
 	}
-	for range 3 {
-		measure("no change", func() {})
-		standby := lists.Difference(d.clusters(), []string{d.primaryCluster()})[0]
-		measure("quorate switchover", func() { d.expectExit(0, "switchover", d.regionOf(standby), "--auto-approve") })
-		measure("kubectl delete pod", func() { d.mustKubectl(standby, "-n", "pggap", "delete", "pod", d.firstPodName()) })
-		measure("quorate restart", func() { d.expectExit(0, "restart", "--auto-approve") })
-		primary := d.primaryCluster()
-		measure("region loss", func() {
-			d.stopClusters(primary)
-			c.waitForWrites(40)
-			c.beginPhase("between")
-			d.startClusters(primary)
-		})
-	}
-	expectNoLostCommit(c)
-	reportFigures(t, gapTableHeader+
-		formatGaps("libpq", c.readResults(), "kubectl delete pod", "quorate restart", "quorate switchover", "region loss", "no change"))
 }
 
 func reportFigures(t *testing.T, table string) {
@@ -118,6 +108,10 @@ func (d *etcdDeployment) podUIDs() []string {
 	})
 }
 
+func median(values []time.Duration) time.Duration {
+	return slices.Sorted(slices.Values(values))[len(values)/2]
+}
+
 // formatGaps returns a row for each operation. The first is the baseline.
 func formatGaps(client string, phases []phaseResult, operations ...string) (rows string) {
 	var baseline time.Duration
@@ -127,11 +121,9 @@ func formatGaps(client string, phases []phaseResult, operations ...string) (rows
 		for _, p := range lists.Filter(phases, func(p phaseResult) bool { return p.Name == operation }) {
 			gaps, failed, total = append(gaps, p.LongestGap), failed+p.Failed, total+p.Failed+p.Acknowledged
 		}
-		slices.Sort(gaps)
-		median := gaps[len(gaps)/2]
-		baseline = cmp.Or(baseline, median)
-		rows += fmt.Sprintf("| %s | %s | %d ms (%d–%d) | %d of %d | %.2f |\n", client, operation, median.Milliseconds(),
-			gaps[0].Milliseconds(), slices.Max(gaps).Milliseconds(), failed, total, float64(median)/float64(baseline))
+		baseline = cmp.Or(baseline, median(gaps))
+		rows += fmt.Sprintf("| %s | %s | %d ms | %d ms | %d of %d | %.2f |\n", client, operation, median(gaps).Milliseconds(),
+			slices.Max(gaps).Milliseconds(), failed, total, float64(median(gaps))/float64(baseline))
 	}
 	return rows
 }

@@ -63,6 +63,7 @@ if TYPE_CHECKING:
         archive: ArchiveSettings
         single_copy: SingleCopy
         revision: int
+        synchronous_standbys: int
 
     class ServerSettings(TypedDict, total=False):
         use_pg_rewind: bool
@@ -123,6 +124,7 @@ if TYPE_CHECKING:
         succeeded: bool
         members: list[EtcdMember]
         leader: str
+        header: dict[str, str]
 
 POD, CLUSTER, ZONE = (os.environ.get(f"QUORATE_{name}", "") for name in ("POD", "CLUSTER", "DNS_ZONE"))
 NAME = f"{POD}.{CLUSTER}"  # of the member, in etcd and in Patroni
@@ -138,7 +140,7 @@ TLS = {"sslmode": "verify-full", "sslrootcert": CA, "sslcert": CERT, "sslkey": K
 SCOPE = "postgres"
 
 # The version of patches.py that Patroni should run. Without that file, it is 1.
-LAUNCHER = 2
+LAUNCHER = 3
 
 
 class Failure(Exception):

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
         memoryLimitBytes: int
         archive: NotRequired[ArchiveSettings]
         profileRevision: NotRequired[int]
+        failoverTimeoutSeconds: NotRequired[int]
+        synchronousStandbys: NotRequired[int]
 
     class Change(TypedDict):
         name: str
@@ -50,7 +52,7 @@ if TYPE_CHECKING:
 MEMBER_ROLES = ["replicator", "rewinder", "quorate"]
 DEFAULT_RULES = ["hostssl all +certificate_users all cert", "hostssl all all all scram-sha-256"]
 
-# In synchronous_mode quorum, Patroni 4.0.7 clears synchronous_standby_names if a primary restarts without standbys, even in strict mode.
+# synchronous_mode quorum can lose acknowledged commits (docs/decisions/0041-postgresql-under-patroni.md).
 PATRONI: Document = {
     "synchronous_mode": True, "synchronous_mode_strict": True, "synchronous_node_count": 1, "failsafe_mode": True,
     "ttl": 30, "loop_wait": 2, "retry_timeout": 12, "member_slots_ttl": "24h",
@@ -127,8 +129,13 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
         own["single_copy"] = single_copy
     if revision > 1:
         own["revision"] = revision
+    if (count := desired.get("synchronousStandbys", 1)) > 1:
+        own["synchronous_standbys"] = count
+    timing: Document = {}
+    if ttl := desired.get("failoverTimeoutSeconds"):
+        timing = {"ttl": ttl, "retry_timeout": (ttl - PATRONI["loop_wait"]) // 2}  # the longest that Patroni allows
     return {
-        **PATRONI, **pause, "synchronous_mode_strict": single_copy != "accepted",
+        **PATRONI, **timing, **pause, "synchronous_mode_strict": single_copy != "accepted", "synchronous_node_count": count,
         "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters, "pg_hba": rules},
         "quorate": own,
     }

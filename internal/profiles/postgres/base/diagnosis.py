@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import time
 
 import archive
@@ -43,12 +44,18 @@ if TYPE_CHECKING:
         used_bytes: int
         capacity_bytes: int
 
+    class Follower(TypedDict):
+        replica: str
+        acknowledges: bool
+        delay_seconds: float | None
+
     class Report(TypedDict, total=False):
         format_version: str
         writable: bool
         cause: Finding
         volume: Usage
         findings: list[Finding]
+        followers: list[Follower]
 
     class Server(TypedDict):
         """The result of SERVER."""
@@ -60,6 +67,7 @@ if TYPE_CHECKING:
         has_synchronous_standby: bool
         seconds_since_crash: float | None
         archiver_failed: bool | None
+        standbys: list[tuple[str, bool, float | None]] | None
 
 # After a crash, the postmaster starts a new checkpointer.
 SERVER = """
@@ -72,7 +80,10 @@ select row_to_json(s) from (select pg_is_in_recovery() as standby,
     as has_synchronous_standby,
   (select extract(epoch from now() - backend_start) from pg_stat_activity
     where backend_type = 'checkpointer' and backend_start > pg_postmaster_start_time() + '5s') as seconds_since_crash,
-  (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed
+  (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed,
+  (select json_agg(json_build_array(application_name, sync_state = 'sync', extract(epoch from
+    case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end)) order by application_name)
+    from pg_stat_replication where state = 'streaming') as standbys
   from pg_database order by id_age desc limit 1) s
 """
 
@@ -199,4 +210,8 @@ def diagnose() -> None:
         report.update({"writable": False, "cause": cause} if cause else {"writable": True})
     elif store and store.text("initialize") and not store.text("leader") and has_data():
         report.update({"writable": False, "cause": why_there_is_no_primary(store)})
+    if server and not server["standby"] and server["standbys"]:
+        report.update({"format_version": "1.1", "followers": [
+            {"replica": replica_of(name), "acknowledges": is_synchronous, "delay_seconds": delay}
+            for name, is_synchronous, delay in server["standbys"] if re.fullmatch(r"[a-z0-9-]+-\d+\.[a-z0-9-]+", name)]})
     print(json.dumps({**report, "findings": findings}))

@@ -66,10 +66,15 @@ def process(pid: str) -> tuple[str, str]:
 
 
 def find_checkpointer() -> str:
+    return find_process(b": checkpointer")
+
+
+def find_process(title: bytes) -> str:
+    """Returns one of the server's processes."""
     server, _ = postmaster()
     for path in glob.glob(f"{PROCESSES}/[0-9]*/cmdline") if server else []:
         with contextlib.suppress(OSError), open(path, "rb") as file:
-            if b": checkpointer" in file.read():
+            if title in file.read():
                 parent, identity = process(path.split("/")[-2])
                 if parent == server:
                     return identity

@@ -18,8 +18,9 @@ configMapGenerator:
   # The name has no hash suffix, so that a new version of the scripts restarts no pod. quorate updates one cluster at a time.
   - name: {{scalar (print .Name "-scripts")}}
     files:
-      [admin.py, archive.py, clients.py, configuration.py, diagnosis.py, fitness.py, health.py, jobs.py, leadership.py, lifecycle.py,
-       patches.py, repository.py, repository_check.py, restore.py, run_patroni.py, scratch.py, validation.py, volume.py, wal.py]
+      [admin.py, archive.py, clients.py, configuration.py, diagnosis.py, etcd_leader.py, fitness.py, health.py, jobs.py, leadership.py,
+       lifecycle.py, patches.py, primary.py, repository.py, repository_check.py, restore.py, run_patroni.py, scratch.py, standbys.py,
+       validation.py, volume.py, waits.py, wal.py]
     options:
       disableNameSuffixHash: true
       labels:

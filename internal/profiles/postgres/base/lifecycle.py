@@ -12,6 +12,7 @@ import signal
 import time
 
 import configuration
+import etcd_leader
 import scratch
 from clients import (
     CA,
@@ -84,7 +85,7 @@ def role_statements(generation: str) -> str:
                                            for setting in ROLE_SETTINGS)
 
 
-def wait_for(what: str, condition: Callable[[], Result | None], seconds: float) -> Result:
+def wait_for(what: str, condition: Callable[[], Result | None], seconds: float, interval: float = 0.25) -> Result:
     """Returns the first true result of condition, which may fail in the meantime."""
     deadline, cause = time.monotonic() + seconds, ""
     while time.monotonic() < deadline:
@@ -93,7 +94,7 @@ def wait_for(what: str, condition: Callable[[], Result | None], seconds: float) 
                 return result
         except Failure as failure:
             cause = f": {failure}"
-        time.sleep(0.25)
+        time.sleep(interval)
     raise Failure(f"timed out after {seconds}s waiting for {what}{cause}")
 
 
@@ -159,6 +160,7 @@ def start() -> NoReturn:
     }
     with open(PATRONI_FILE, "w") as file:
         json.dump(settings, file, indent=2)
+    etcd_leader.start()
     os.execvp("python3", ["python3", PATRONI_SCRIPT, PATRONI_FILE])
 
 

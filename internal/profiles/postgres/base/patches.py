@@ -1,17 +1,18 @@
 """Changes to Patroni for which it has no setting. They take effect when the container starts. check() proves that they fit its version.
 
-It imports only fitness.py, because the image check runs these two files without the others."""
+The image check runs it with only the scripts that upgrade.imageCheck.scripts lists."""
 from __future__ import annotations
 
 import contextlib
 import logging
 import os
 import signal
-import subprocess
+import sys
 import threading
 import time
 
 from patroni import global_config
+from patroni.api import RestApiHandler
 from patroni.collections import CaseInsensitiveDict, CaseInsensitiveSet
 from patroni.dcs.etcd import DnsCachingResolver
 from patroni.ha import Ha
@@ -22,19 +23,17 @@ from patroni.postgresql.rewind import Rewind
 from patroni.postgresql.sync import parse_sync_standby_names
 
 import fitness
+import primary
+import waits
+from primary import NO_STANDBY, is_strict, recorded_standbys
+from waits import Method
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from typing import Any, TypeAlias
-
-    Method: TypeAlias = Callable[..., Any]
+    from typing import Any
 
 # Each member publishes this as the tag `launcher`. Raise it, and clients.LAUNCHER, for a fix that running pods need.
-LAUNCHER = 2
-
-# No connection can have this name, because PostgreSQL truncates application_name to 63 bytes.
-NO_STANDBY = '"no synchronous standby: commits wait until Patroni has selected one"'
+LAUNCHER = 3
 
 # A query that fills the volume with temporary files fails, and frees them within this time.
 FULL_SECONDS = 10
@@ -70,36 +69,12 @@ class Watch:
 watch = Watch()
 
 
-def is_strict() -> bool:
-    """Without a configuration, it is."""
-    return global_config.get("synchronous_mode") is None or global_config.is_synchronous_mode and global_config.is_synchronous_mode_strict
-
-
-def recorded_standbys(ha: Ha) -> CaseInsensitiveSet:
-    """Returns the standbys that have every commit which this member has acknowledged as the primary."""
-    sync = ha.cluster.sync
-    is_own = ha.is_synchronous_mode() and not ha.is_quorum_commit_mode() and sync.leader_matches(ha.state_handler.name)
-    return CaseInsensitiveSet(sync.voters if is_own else [])
-
-
 def write_postgresql_conf(original: Method, config: ConfigHandler, configuration: CaseInsensitiveDict | None = None) -> None:
     """Without a standby, Patroni sets the wildcard, with which pg_basebackup or any other replication client acknowledges commits."""
     configuration = (configuration or config._server_parameters).copy()
     if is_strict() and configuration.get("synchronous_standby_names") in (None, "", "*"):
         configuration["synchronous_standby_names"] = NO_STANDBY
     original(config, configuration)
-
-
-def process_multisync_replication(original: Method, ha: Ha) -> None:
-    """While no standby is connected, Patroni would forget the synchronous one, and could no longer fail over. Commits wait for it."""
-    server, standbys = ha.state_handler, recorded_standbys(ha)
-    if is_strict() and standbys and not server.sync_handler.current_state(ha.cluster).active:
-        server.sync_handler.set_synchronous_standby_names(standbys)
-        return
-    if not is_strict() and server.synchronous_standby_names() == NO_STANDBY:
-        server.config.write_postgresql_conf()  # Patroni sees no change from the value that it believes to have written
-        server.reload()
-    original(ha)
 
 
 def recover(original: Method, ha: Ha) -> str:
@@ -140,6 +115,8 @@ def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) 
     has_crashed, stopped = max(watch.history.get("crashes", []), default=0) > watch.recovered, threading.Event()
     watch.observe(stopping=watch.history.get("server", ""))
     threading.Thread(target=end_stalled_shutdown, args=(watch.history["stopping"], has_crashed, stopped), daemon=True).start()
+    if options.get("on_shutdown"):
+        options["on_shutdown"] = waits.after_wal_senders(options["on_shutdown"])
     try:
         return original(server, *arguments, **options)
     finally:
@@ -160,8 +137,7 @@ def end_stalled_shutdown(checkpointer: str, has_crashed: bool, stopped: threadin
 
 def is_down(server: Postgresql) -> bool:
     """A server that has run out of connections, or is too busy to respond, is not down."""
-    command = [server.pgcommand("pg_isready"), "--quiet", "--host=/tmp", "--username=postgres", "--timeout=2"]
-    return not fitness.postmaster()[0] or subprocess.run(command).returncode == 1
+    return not fitness.postmaster()[0] or primary.ping(server) == 1
 
 
 def reason_to_step_down(ha: Ha) -> str:
@@ -214,7 +190,7 @@ def handle_long_action_in_progress(original: Method, ha: Ha) -> str:
 
 def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
     """A pg_rewind that fails halfway destroys the data directory, and Patroni would not try again."""
-    message: str | None = None if fitness.volume_problem(fitness.ROOMY) else original(ha)
+    message: str | None = None if fitness.volume_problem(fitness.ROOMY) or not waits.needs_rewind(ha) else original(ha)
     return message
 
 
@@ -222,7 +198,11 @@ def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
 WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (write_postgresql_conf, ConfigHandler, "write_postgresql_conf", "set_synchronous_standby_names"),
     (write_pgpass, ConfigHandler, "write_pgpass", "_write_recovery_params"),
-    (process_multisync_replication, Ha, "_process_multisync_replication", "process_sync_replication"),
+    (primary.process_multisync_replication, Ha, "_process_multisync_replication", "process_sync_replication"),
+    (primary.process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", "enforce_primary_role"),
+    (waits.until_next_leader, Ha, "process_unhealthy_cluster", "_run_cycle"),
+    (waits.is_failover_possible, Ha, "is_failover_possible", "process_manual_failover_from_leader"),
+    (waits.until_next_leader, Ha, "demote", "process_manual_failover_from_leader"),
     (recover, Ha, "recover", "_run_cycle"),
     (get_effective_tags, Ha, "get_effective_tags", "touch_member"),
     (is_healthiest_node, Ha, "is_healthiest_node", "process_unhealthy_cluster"),
@@ -240,6 +220,9 @@ def wrap(wrapper: Method, original: Method) -> Method:
 def install() -> None:
     # By default, Patroni keeps a member's address for ten minutes, in which it cannot reach a pod that has restarted.
     DnsCachingResolver.__init__.__defaults__ = (0.0, 0.0)
+    vars(sys.modules["patroni.ha"])["time"] = waits.clock
+    vars(sys.modules["patroni.postgresql"])["STOP_POLLING_INTERVAL"] = 0.05  # while it waits for the shutdown checkpoint; by default, 1s
+    Ha.watch, RestApiHandler.do_POST_standby = wrap(primary.watch, Ha.watch), primary.request_standby
     for wrapper, owner, name, _ in WRAPPERS:
         setattr(owner, name, wrap(wrapper, getattr(owner, name)))
 
@@ -262,7 +245,10 @@ def missing_internals() -> list[str]:
     used = [(owner, caller, name) for _, owner, name, caller in WRAPPERS] + [
         (Ha, "is_healthiest_node", "_released_leader_key_timestamp"), (Ha, "_handle_crash_recovery", CRASH_RECOVERY),
         (Ha, "handle_long_action_in_progress", "cancellable"), (Ha, "is_failover_possible", "failover_limitation"),
-        (Ha, "_process_multisync_replication", "active"), (Ha, "_process_multisync_replication", "voters"),
+        (Ha, "_process_multisync_replication", "write_sync_state"), (Ha, "_process_multisync_replication", "voters"),
+        (Ha, "process_sync_replication_prepromote", "write_sync_state"), (Ha, "follow", "check_recovery_conf"),
+        (Ha, "follow", "trigger_check_diverged_lsn"), (Ha, "follow", "_get_node_to_follow"), (Ha, "wakeup", "event"),
+        (RestApiHandler, "parse_request", "do_"),
         (Ha, "recover", "recovery_conf_exists"), (Postgresql, "start", "get_postgres_role_from_data_directory"),
         (Bootstrap, "create_replica", "write_pgpass"), (Rewind, "pg_rewind", "write_pgpass"),
         (Ha, "demote", "graceful"), (Ha, "demote", "immediate"),

@@ -25,8 +25,9 @@ EPOCH = 1772323200  # 2026-03-01T00:00:00Z; the tests give times in seconds afte
 sys.path.insert(0, str(SCRIPTS))
 os.environ.update(QUORATE_POD="db-0", QUORATE_CLUSTER="eu1", QUORATE_DNS_ZONE="db.test", QUORATE_API_SECRET="secret",
                   QUORATE_MEMBER_STATE="bootstrapping", QUORATE_JOINER="", QUORATE_LISTEN="0.0.0.0", QUORATE_MEMORY_LIMIT=str(1 << 30))
-# admin.py is a program. patches.py needs the real Patroni, with which patroni_failover.py of the container tests runs it.
-MODULES = [importlib.import_module(path.stem) for path in sorted(SCRIPTS.glob("*.py")) if path.stem not in ("admin", "patches")]
+# admin.py is a program. The others need the real Patroni, with which patroni_*.py of the container tests run them.
+MODULES = [importlib.import_module(path.stem) for path in sorted(SCRIPTS.glob("*.py"))
+           if path.stem not in ("admin", "patches", "primary", "waits")]
 
 
 def lsn(segment, offset=0):
@@ -81,7 +82,7 @@ def exit_process(*arguments):
 class Etcd:
     def __init__(self):
         self.is_up, self.entries, self.members, self.version = True, {}, [], "3.6.0"
-        self.has_leader = True
+        self.has_leader, self.member, self.transfers = True, "1", []
 
     def set(self, **values):
         for key, value in values.items():
@@ -108,7 +109,9 @@ class Etcd:
             case "/version":
                 return {"etcdcluster": self.version}
             case "/v3/maintenance/status":
-                return {"leader": "1"} if self.has_leader else {}
+                return {"header": {"member_id": self.member}, **({"leader": "1"} if self.has_leader else {})}
+            case "/v3/maintenance/transfer-leadership":
+                self.transfers.append(body["targetID"])
             case "/v3/kv/range":
                 return {"kvs": list(self.entries.values())} if self.entries else {}
             case "/v3/kv/txn" if all(self.revision(check["key"]) == int(check["mod_revision"]) for check in body["compare"]):
@@ -125,7 +128,7 @@ class Etcd:
 class Patroni:
     def __init__(self):
         self.status = {"state": "running", "role": "primary", "database_system_identifier": "7", "patroni": {"name": NAME},
-                       "tags": {"launcher": 2}}
+                       "tags": {"launcher": 3}}
         self.posts, self.post_status, self.on_post = [], 200, lambda: None
 
     def respond(self, path, body, headers):
@@ -268,7 +271,7 @@ class TestCase(unittest.TestCase):
             "os.statvfs": self.statvfs, "fitness.PROCESSES": f"{self.root}/proc", "shutil.which": lambda name: f"/usr/bin/{name}",
             "os.fsync": quiet, "os.sync": lambda: None, "signal.signal": lambda *_: None, "signal.alarm": quiet,
             "os._exit": exit_process, "os.execvp": exit_process, "os.execvpe": exit_process,
-            "os.fork": self.fail, "os.killpg": lambda *_: self.fail("a job was killed"),
+            "etcd_leader.start": lambda: None, "os.fork": self.fail, "os.killpg": lambda *_: self.fail("a job was killed"),
         }.items():
             self.patch(target, fake)
 

@@ -9,7 +9,7 @@ import diagnosis
 import fitness
 
 SERVER = {"standby": False, "connections": 10, "connection_limit": 94, "id_age": 1000, "oldest_database": "shop",
-          "has_synchronous_standby": True, "seconds_since_crash": None, "archiver_failed": None}
+          "has_synchronous_standby": True, "seconds_since_crash": None, "standbys": None, "archiver_failed": None}
 
 
 class Diagnosis(pod.TestCase):

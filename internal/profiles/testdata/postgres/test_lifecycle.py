@@ -169,8 +169,36 @@ class Members(pod.TestCase):
         super().setUp()
         self.etcd.set(config={"synchronous_node_count": 1}, sync={"leader": NAME, "sync_standby": STANDBY},
                       **{f"members/{name}": {} for name in (NAME, STANDBY, OTHER)})
+        self.sql.rows["pg_current_wal_insert_lsn"] = [((32 << 20) - 8,)]
 
-    def test_switchover_makes_its_target_synchronous_first(self):
+    def test_switchover_requests_its_target(self):
+        def follow_request():
+            path, body = self.patroni.posts[-1]
+            if path == "/switchover":
+                self.etcd.set(sync={"leader": OTHER, "sync_standby": NAME})
+            elif body["name"]:
+                self.assertIn(("postgres", "checkpoint"), self.sql.statements)
+                self.detach(lambda: self.etcd.set(sync={"leader": NAME, "sync_standby": f"{STANDBY},{OTHER}"}))
+
+        self.patroni.on_post = follow_request
+        pod.output_of(leadership.switchover, OTHER)
+        self.assertEqual(self.patroni.posts, [("/standby", {"name": OTHER}), ("/switchover", {"leader": NAME, "candidate": OTHER}),
+                                              ("/standby", {"name": ""})])
+
+    def test_segment_is_filled_except_for_what_applications_write(self):
+        def write(_):
+            self.now += 0.1
+            self.position += rate // 10 + int(self.sql.statements[-1][1].split("' ', ")[1].split(")")[0])
+            return [("0/0",)]
+
+        for rate, left in (0, range(256 << 10, 320 << 10)), (1 << 20, range(2 << 20, 4 << 20)), (40 << 20, range(10 << 20, 12 << 20)):
+            with self.subTest(rate=rate):
+                self.position = 16 << 20
+                self.sql.rows = {"pg_current_wal_insert_lsn": lambda _: [(self.position,)], "pg_logical_emit_message": write}
+                leadership.fill_segment()
+                self.assertIn((32 << 20) - self.position, left)
+
+    def test_earlier_launcher_makes_all_standbys_synchronous_first(self):
         def select_standbys():
             self.assertEqual((self.etcd.get("config"), self.patroni.posts), ({"synchronous_node_count": 2}, []))
             self.etcd.set(sync={"leader": NAME, "sync_standby": f"{STANDBY},{OTHER}"})
@@ -180,6 +208,7 @@ class Members(pod.TestCase):
             self.detach(lambda: self.etcd.set(sync={"leader": OTHER, "sync_standby": NAME}))
 
         self.detach(select_standbys)
+        self.patroni.status["tags"] = {"launcher": 2}
         self.patroni.on_post = promote
         pod.output_of(leadership.switchover, OTHER)
         self.assertEqual(self.patroni.posts, [("/switchover", {"leader": NAME, "candidate": OTHER})])
@@ -200,6 +229,7 @@ class Members(pod.TestCase):
                 self.assertEqual(self.patroni.posts, [("/switchover", {"leader": STANDBY, "candidate": NAME})] * is_allowed)
 
     def test_failed_switchover_resets_the_synchronous_count(self):
+        self.patroni.status["tags"] = {}
         with self.assert_failure():
             leadership.switchover(OTHER)
         self.assertEqual((self.etcd.get("config"), self.patroni.posts), ({"synchronous_node_count": 1}, []))

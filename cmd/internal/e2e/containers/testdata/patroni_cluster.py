@@ -1,7 +1,8 @@
 """Runs the postgres profile's scripts with real Patroni, etcd and PostgreSQL, but without Kubernetes. Each member has a network namespace,
 the image's root file system, and a tmpfs as its volume. The caller must be root, in new mount, network and PID namespaces.
 
-ROOTFS, ETCD and SCRIPTS name the image's directory, etcd, and the directory of the scripts."""
+ROOTFS, ETCD and SCRIPTS name the image's directory, etcd, and the directory of the scripts. With FAST_FAILOVER, every test has the
+failover timeout that `quorate init` writes."""
 import base64
 import itertools
 import json
@@ -19,6 +20,7 @@ import unittest
 
 ZONE, CLUSTERS = "db.test", ("eu1", "us1", "ap1")
 MIB = 1 << 20
+INIT_SETTINGS = {"profileRevision": 2, "failoverTimeoutSeconds": 20}  # what `quorate init` writes
 
 
 def sh(command):
@@ -36,7 +38,8 @@ def wait_for(what, condition, seconds=120):
 
 def configuration(**changes):
     return json.dumps({"format_version": "1.1", "parameters": {"shared_buffers": "16MB"}, "clientAuthentication": [], "replicas": 3,
-                       "storageBytes": 4 << 30, "memoryLimitBytes": 0, **changes})
+                       "storageBytes": 4 << 30, "memoryLimitBytes": 0,
+                       **({"failoverTimeoutSeconds": 20} if os.environ.get("FAST_FAILOVER") else {}), **changes})
 
 
 class Member:
@@ -88,6 +91,10 @@ class Member:
         if self.container and self.container.poll() is None:
             os.kill(self.pid, signal.SIGKILL)
             self.container.wait()
+
+    def stop_container(self):
+        os.kill(self.pid, signal.SIGTERM)
+        self.container.wait()
 
     def kill(self):
         self.kill_container()
@@ -146,6 +153,11 @@ class Member:
 class TestCase(unittest.TestCase):
     """primary, synchronous and other are the members' roles after setUp. Every test ends by looking for lost commits."""
 
+    settings = {}
+
+    def connect_members(self):
+        """They are on one bridge."""
+
     def setUp(self):
         self.directory = tempfile.mkdtemp()
         self.addCleanup(shutil.rmtree, self.directory)
@@ -161,13 +173,14 @@ class TestCase(unittest.TestCase):
               -keyout member.key -out member.crt
             chmod 640 member.key; ip link add regions up type bridge""")
         self.members = [Member(self.directory, cluster, address) for cluster, address in zip(CLUSTERS, hosts, strict=True)]
+        self.connect_members()
         for member in self.members:
             os.chown(f"{member.root}/etc/quorate/certificates/member.key", 0, 999)
             member.start()
             self.addCleanup(member.kill)
         self.addCleanup(self.print_logs_if_failed)
         self.primary = self.members[0]
-        self.expect_success(self.primary.admin("initialise", configuration()))
+        self.expect_success(self.primary.admin("initialise", configuration(**self.settings)))
         self.wait_until_healthy()
         self.synchronous = self.synchronous_standby()
         [self.other] = set(self.members) - {self.primary, self.synchronous}
@@ -180,7 +193,8 @@ class TestCase(unittest.TestCase):
         self.assertEqual(set(self.acknowledged) - set(map(int, primary.query("select n from commits").split())), set())
 
     def print_logs_if_failed(self):
-        if not self._outcome.success or any(test is self for test, _ in self._outcome.result.failures + self._outcome.result.errors):
+        problems = self._outcome.result.failures + self._outcome.result.errors
+        if "LOG_LINES" in os.environ or not self._outcome.success or any(test is self for test, _ in problems):
             for member in self.members:
                 print(f"== {member.name}", *member.log().splitlines()[-int(os.environ.get("LOG_LINES", 60)):], sep="\n", file=sys.stderr)
 
@@ -202,8 +216,8 @@ class TestCase(unittest.TestCase):
         return base64.b64decode(found["kvs"][0]["value"]).decode() if "kvs" in found else ""
 
     def synchronous_standby(self):
-        name = wait_for("a synchronous standby", lambda: json.loads(self.stored("sync") or "{}").get("sync_standby"))
-        return next(member for member in self.members if member.name == name)
+        names = wait_for("a synchronous standby", lambda: json.loads(self.stored("sync") or "{}").get("sync_standby"))
+        return next(member for member in self.members if member.name in names)
 
     def wait_until_healthy(self):
         wait_for("all members to be healthy", lambda: all(member.is_healthy() for member in self.members), 180)
