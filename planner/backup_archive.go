@@ -29,12 +29,16 @@ func (ps *planState) archiveEvidence() []evidence.Kind {
 // checkRepository tests a new repository in every available cluster, before the configuration names it and any replica restarts. A failure
 // only warns in a restore and for a new replica, so that it never blocks a repair.
 func checkRepository(ps *planState, b *planBuilder) {
-	if !ps.archives() || ps.Profile.Archive.Check == nil || !ps.appliesDatabaseSettings || ps.GoesBack || ps.keepsScripts {
+	if !ps.archives() || ps.Profile.Archive.Check == nil || !ps.appliesDatabaseSettings || ps.GoesBack {
 		return
 	}
 	isNew := !ps.initialised || slices.ContainsFunc(ps.Configuration.Changes(), dbconfig.Change.ChangesRepository)
 	available := lists.Filter(ps.allPools(), func(p *pool) bool { return !p.cluster.isUnavailable() && !p.cluster.beingRemoved })
 	if len(available) == 0 || !isNew && !slices.ContainsFunc(available, func(p *pool) bool { return p.members == 0 && p.want > 0 }) {
+		return
+	}
+	if ps.keepsScripts {
+		b.addNote("the backup repository is not checked beforehand, because another version saved this plan. To check it, save a new plan")
 		return
 	}
 	clusters := lists.SortedUnique(lists.Map(available, func(p *pool) string { return p.cluster.name }))

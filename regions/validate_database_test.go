@@ -199,3 +199,17 @@ func TestProfileRevisionAndArchiveProcesses(t *testing.T) {
 		"profileRevision: 2").Replace(postgresTopology)
 	assert.Equal(t, errorCodesOf(etcd), "not-for-profile")
 }
+
+func TestFailoverTimeoutAndSynchronousStandbys(t *testing.T) {
+	t.Parallel()
+	for field, want := range map[string]string{
+		"failoverTimeout: 20s": "", "failoverTimeout: 5m": "", "failoverTimeout: 19s": "invalid-duration",
+		"failoverTimeout: 301s": "invalid-duration", "failoverTimeout: 20.5s": "invalid-duration", "failoverTimeout: 30": "invalid-duration",
+		"synchronousStandbys: 1": "", "synchronousStandbys: 2": "", "synchronousStandbys: 0": "invalid-synchronous-standbys",
+		"synchronousStandbys: 3": "invalid-synchronous-standbys", "synchronousStandbys: -1": "invalid-synchronous-standbys",
+	} {
+		assert.Check(t, errorCodesOf(postgresTopology+"  "+field+"\n") == want, field)
+		etcd := strings.NewReplacer("profile: postgres", "profile: etcd", `sidecars: {etcd: {image: "example.com/etcd:v3.6.16"}}`, field)
+		assert.Check(t, want != "" || errorCodesOf(etcd.Replace(postgresTopology)) == "not-for-profile", field)
+	}
+}

@@ -55,3 +55,12 @@ func TestDesiredWithRevision(t *testing.T) {
 			`"archive":{"repository":null,"secret":"s3","retentionDays":0,"processes":8},"profileRevision":2}`,
 	})
 }
+
+func TestDesiredWithReplicationSettings(t *testing.T) {
+	t.Parallel()
+	topology := &regions.Topology{Spec: regions.Spec{FailoverTimeout: "1m", SynchronousStandbys: 2}}
+	assert.DeepEqual(t, WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}}, topology).Argv, []string{
+		`{"format_version":"1.2","parameters":{},"clientAuthentication":[],"replicas":0,"storageBytes":0,"memoryLimitBytes":0,` +
+			`"failoverTimeoutSeconds":60,"synchronousStandbys":2}`,
+	})
+}

@@ -102,7 +102,10 @@ spec:
 		Quotas:  []diskusage.ReplicaUsage{{ID: first, Used: 10, Capacity: 20}},
 		Unknown: []diskusage.MissingUsage{{Kind: diskusage.KindDisk, Replicas: []regions.ReplicaID{{Cluster: "b", Pool: "db"}}}},
 	}
-	status.AddDiagnosis(diagnosis.Reports{{Writable: new(true), Findings: []diagnosis.Finding{{Replica: first, Code: "recent-crash"}}}})
+	status.AddDiagnosis(diagnosis.Reports{{
+		Writable: new(true), Findings: []diagnosis.Finding{{Replica: first, Code: "recent-crash"}},
+		Followers: []diagnosis.Follower{{Replica: regions.ReplicaID{Cluster: "b", Pool: "db"}, Acknowledges: true, DelaySeconds: new(0.02)}},
+	}})
 	status.SingleCopy, status.Archive = archive.CommitsBlocked, &view.ArchiveStatus{
 		Known: true, Failing: true, WaitingBytes: 32, FreeBytes: 30, Gap: true,
 		Ranges: []archive.Range{{From: time.Unix(100, 0), To: time.Unix(200, 0)}},

@@ -51,3 +51,22 @@ func TestUsageMeasuredInThePod(t *testing.T) {
 	assert.Equal(t, state, condition.HighDiskUsage)
 	assert.Equal(t, s.buildStatus().CheckSurvival().Result, safety.GoalMet)
 }
+
+func TestOnlyTheWritableLeaderReportsFollowers(t *testing.T) {
+	t.Parallel()
+	s := newStatusFixture(t)
+	for _, output := range []string{
+		`{"format_version": "1.1", "followers": [{"replica": "use1/bank-0", "acknowledges": true}]}`,
+		`{"format_version": "1.1", "writable": true, "followers": [{"replica": "other/bank-0", "acknowledges": true},
+			{"replica": "usw1/bank-0", "acknowledges": true, "delay_seconds": 0.021},
+			{"replica": "usw1/bank-1", "acknowledges": false, "delay_seconds": null}]}`,
+	} {
+		report, err := diagnosis.ParseReport(regions.ReplicaID{}, output)
+		assert.NilError(t, err)
+		s.diagnosis = append(s.diagnosis, report)
+	}
+	assert.DeepEqual(t, s.buildStatus().Followers, []diagnosis.Follower{
+		{Replica: regions.ReplicaID{Cluster: "usw1", Pool: "bank"}, Acknowledges: true, DelaySeconds: new(0.021)},
+		{Replica: regions.ReplicaID{Cluster: "usw1", Pool: "bank", Ordinal: 1}},
+	})
+}

@@ -160,3 +160,11 @@ class Reconcile(pod.TestCase):
         self.etcd.entries.clear()
         with self.assert_failure():
             configuration.configure(json.dumps(desired()))
+
+
+class Replication(pod.TestCase):
+    def test_timing_changes_only_with_the_topology(self):
+        keys = "ttl", "loop_wait", "retry_timeout", "synchronous_node_count"
+        for changes, expected in ({}, [30, 2, 12, 1]), ({"failoverTimeoutSeconds": 20, "synchronousStandbys": 2}, [20, 2, 9, 2]):
+            document = configuration.desired_document(pod.desired(profileRevision=2, **changes), {})
+            self.assertEqual([document[key] for key in keys], expected)

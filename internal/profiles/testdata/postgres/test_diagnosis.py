@@ -35,6 +35,11 @@ class Diagnosis(pod.TestCase):
         del self.patroni.status["tags"]
         self.assertEqual(self.diagnose(archiver_failed=True), (True, ["archiving-fails", "tablespace-outside-volume", "restart-pending"]))
 
+    def test_followers_are_the_members_among_the_replication_clients(self):
+        self.sql.rows["row_to_json"] = [({**SERVER, "standbys": [[STANDBY, True, 0.02], ["pg_basebackup", False, None]]},)]
+        report = json.loads(pod.output_of(diagnosis.diagnose))
+        self.assertEqual(report["followers"], [{"replica": "us1/db-0", "acknowledges": True, "delay_seconds": 0.02}])
+
     def test_causes(self):
         self.assertEqual(self.diagnose(has_synchronous_standby=False)[0], "no-standby")
         self.assertEqual(self.diagnose(id_age=diagnosis.ID_AGE_LIMIT)[0], "transaction-id-age")

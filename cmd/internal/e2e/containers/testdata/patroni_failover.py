@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import unittest
@@ -249,7 +250,8 @@ class Durability(TestCase):
 
 class Diagnosis(TestCase):
     def test_standby_without_a_primary_is_ready_and_needs_no_replacement(self):
-        probe = ("python3 -c 'import clients, sys; sys.exit(clients.request(\"\", \"127.0.0.1\", 8008, \"/health\")[0] != 200)'")
+        path = re.search(r"path: (/\w+)", pathlib.Path(os.environ["SCRIPTS"], "statefulset.yaml").read_text())[1]  # of the last revision
+        probe = f"python3 -c 'import clients, sys; sys.exit(clients.request(\"\", \"127.0.0.1\", 8008, \"{path}\")[0] != 200)'"
         self.primary.kill_container()
         wait_for("the standby to notice", lambda: self.other.report("member").get("not_streaming"))
         self.expect_success(self.other.run(f"cd /scripts; {probe}"))
