@@ -186,8 +186,8 @@ class Nearest(Distant):
         bulk = "create table bulk as select repeat('x', 1000) from generate_series(1, 60000)"
         self.primary.run_in_background(f'psql -U postgres -c "{bulk}"')
         self.expect_leader_for(45, self.primary)
-        self.assertEqual(self.primary.query("select timeline_id from pg_control_checkpoint()"), "1")
         self.assertNotIn("demot", self.primary.log().lower())
+        self.assertNotIn("received promote request", self.near.log() + self.far.log())
 
 
 class Similar(Distant):
