@@ -69,7 +69,7 @@ if TYPE_CHECKING:
         archiver_failed: bool | None
         standbys: list[tuple[str, bool, float | None]] | None
 
-# After a crash, the postmaster starts a new checkpointer.
+# After a crash, the postmaster starts a new checkpointer. A standby replies at least every ten seconds.
 SERVER = """
 select row_to_json(s) from (select pg_is_in_recovery() as standby,
   (select count(*) from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid()) as connections,
@@ -83,7 +83,7 @@ select row_to_json(s) from (select pg_is_in_recovery() as standby,
   (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed,
   (select json_agg(json_build_array(application_name, sync_state = 'sync', extract(epoch from
     case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end)) order by application_name)
-    from pg_stat_replication where state = 'streaming') as standbys
+    from pg_stat_replication where state = 'streaming' and reply_time > now() - interval '20s') as standbys
   from pg_database order by id_age desc limit 1) s
 """
 

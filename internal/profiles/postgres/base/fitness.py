@@ -66,19 +66,31 @@ def process(pid: str) -> tuple[str, str]:
 
 
 def find_checkpointer() -> str:
-    return find_process(b": checkpointer")
+    return next(iter(find_processes(b": checkpointer")), "")
 
 
-def find_process(title: bytes) -> str:
-    """Returns one of the server's processes."""
-    server, _ = postmaster()
+def find_processes(text: bytes) -> dict[str, bytes]:
+    """Returns the titles of the server's processes that contain a text, by the process's ID and start time."""
+    server, found = postmaster()[0], {}
     for path in glob.glob(f"{PROCESSES}/[0-9]*/cmdline") if server else []:
         with contextlib.suppress(OSError), open(path, "rb") as file:
-            if title in file.read():
+            if text in (title := file.read()):
                 parent, identity = process(path.split("/")[-2])
                 if parent == server:
-                    return identity
-    return ""
+                    found[identity] = title
+    return found
+
+
+def unsent_bytes(pid: str) -> int:
+    """Returns the bytes that the peers of a process's TCP connections have not acknowledged (proc_net(5))."""
+    sockets, total = [], 0
+    for link in glob.glob(f"{PROCESSES}/{pid}/fd/*"):
+        with contextlib.suppress(OSError):
+            sockets.append(os.readlink(link))
+    for table in "tcp", "tcp6":
+        with contextlib.suppress(OSError), open(f"{PROCESSES}/net/{table}") as file:
+            total += sum(int(row[4].split(":")[0], 16) for row in map(str.split, file) if f"socket:[{row[9]}]" in sockets)
+    return total
 
 
 def read_history() -> History:

@@ -119,7 +119,7 @@ def take_over() -> None:
         try:
             patroni("/switchover", {"leader": leader, "candidate": NAME}, timeout=40)
         except Failure as failure:  # if the primary's Patroni is down too, the request takes effect once its leader key has expired
-            cause = f" ({failure})"
+            cause = f" ({failure}). It is still promoted once the failover timeout has passed, so run `quorate status` then"
     wait_for(f"{replica_of(NAME)} to become the primary{cause}", lambda: patroni("/patroni")["role"] == "primary", 40)
 
 

@@ -3,7 +3,9 @@
 The image check runs it with only the scripts that upgrade.imageCheck.scripts lists."""
 from __future__ import annotations
 
+import collections
 import contextlib
+import errno
 import logging
 import os
 import signal
@@ -30,6 +32,7 @@ from waits import Method
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from typing import Any
 
 # Each member publishes this as the tag `launcher`. Raise it, and clients.LAUNCHER, for a fix that running pods need.
@@ -37,6 +40,9 @@ LAUNCHER = 3
 
 # A query that fills the volume with temporary files fails, and frees them within this time.
 FULL_SECONDS = 10
+
+# For how long a shutdown waits for a standby that receives nothing.
+STALLED_SECONDS = 4
 
 # libpq has no environment variables for most of these, and Patroni builds the connection strings.
 SERVICE_FILE = "/tmp/copy-service.conf"
@@ -75,6 +81,25 @@ def write_postgresql_conf(original: Method, config: ConfigHandler, configuration
     if is_strict() and configuration.get("synchronous_standby_names") in (None, "", "*"):
         configuration["synchronous_standby_names"] = NO_STANDBY
     original(config, configuration)
+
+
+@contextlib.contextmanager
+def config_writer(original: Method, config: ConfigHandler, path: str) -> Iterator[object]:
+    """Patroni truncates the file first. A process that reloads it at that moment would find no synchronous standby, and release commits."""
+    with open(os.memfd_create("configuration"), "rb") as draft:
+        with original(config, f"/proc/self/fd/{draft.fileno()}") as writer:
+            yield writer
+        text = draft.read()
+    try:
+        with open(f"{path}.new", "wb") as file:
+            file.write(text)
+        config.set_file_permissions(file.name)
+        os.replace(file.name, path)
+    except OSError as error:
+        if error.errno not in (errno.ENOSPC, errno.EDQUOT):
+            raise
+        with open(path, "r+b", buffering=0) as old:  # a primary with a full volume must still be able to change its standby
+            old.write(text.ljust(os.path.getsize(path), b"\n"))
 
 
 def recover(original: Method, ha: Ha) -> str:
@@ -125,14 +150,29 @@ def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) 
 
 def end_stalled_shutdown(checkpointer: str, has_crashed: bool, stopped: threading.Event) -> None:
     """A fast shutdown never ends if the server is recovering from a crash, such as that of its last checkpoint on a full volume. Patroni
-    would wait for it, and keep the leader key."""
+    would wait for it, and keep the leader key. It also waits for a standby that is lost, until wal_sender_timeout."""
+    unchanged: collections.Counter[object] = collections.Counter()
     while not stopped.wait(1):
         pid, status = fitness.postmaster()
+        if status == "stopping":
+            end_stalled_senders(unchanged)
         if status == "stopping" and (has_crashed or checkpointer and fitness.find_checkpointer() not in ("", checkpointer)):
             log.warning("The server has crashed, so it gets an immediate shutdown.")
             with contextlib.suppress(ProcessLookupError):
                 os.kill(int(pid), signal.SIGQUIT)
             return
+
+
+def end_stalled_senders(unchanged: collections.Counter[object]) -> None:
+    """Counts the seconds in which a WAL sender's position, which is in its title, and the data that it is waiting to send stay the same."""
+    for identity, title in fitness.find_processes(b": walsender").items():
+        pid = identity.split("@")[0]
+        if waiting := fitness.unsent_bytes(pid):
+            unchanged[identity, title, waiting] += 1
+            if unchanged[identity, title, waiting] > STALLED_SECONDS:
+                log.warning("The shutdown no longer waits for a standby that receives nothing.")
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(int(pid), signal.SIGTERM)
 
 
 def is_down(server: Postgresql) -> bool:
@@ -197,6 +237,7 @@ def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
 # Each wrapper, the method that it wraps, and a method from which Patroni calls that one.
 WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (write_postgresql_conf, ConfigHandler, "write_postgresql_conf", "set_synchronous_standby_names"),
+    (config_writer, ConfigHandler, "config_writer", "write_postgresql_conf"),
     (write_pgpass, ConfigHandler, "write_pgpass", "_write_recovery_params"),
     (primary.process_multisync_replication, Ha, "_process_multisync_replication", "process_sync_replication"),
     (primary.process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", "enforce_primary_role"),

@@ -57,7 +57,7 @@ def after_wal_senders(on_shutdown: Method) -> Method:
     """Patroni releases the leader key once the server has exited, which can wait for the archiver. It does so earlier if it finds, a second
     after the shutdown checkpoint, that a standby has received that. When the WAL senders have exited, there is nothing left to wait for."""
     def wrapper(*locations: int) -> None:
-        clock.has_sent_all = poll(lambda: not fitness.find_process(b": walsender"), 1)
+        clock.has_sent_all = poll(lambda: not fitness.find_processes(b": walsender"), 1)
         try:
             with clock.sleeping_until(lambda: True):
                 on_shutdown(*locations)

@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shlex
 import subprocess
 import sys
 import time
@@ -145,6 +146,26 @@ class Nearest(Distant):
         self.assertEqual(self.primary.query("select count(*) from pg_stat_replication"), "2")  # before wal_sender_timeout
         self.assertEqual((self.stored("leader"), self.recorded()), (self.primary.name, {self.far}))
 
+    def test_restart_does_not_wait_for_a_lost_standby(self):
+        self.lose(self.far)
+        with self.pause("restart of the primary"):
+            self.expect_success(self.primary.admin("restart"))
+        self.assertNotIn("replication timeout", self.primary.log())
+
+    def test_configuration_file_always_names_a_standby(self):
+        """A server process can reload it at any time."""
+        file = pathlib.Path(self.primary.root, "data/pgdata/postgresql.conf")
+        file.with_name("postgresql.conf.new").symlink_to("/dev/full")  # as on a full volume
+        for standby, other in (self.near, self.far), (self.far, self.near):
+            self.stall_replication(standby)
+            deadline = time.monotonic() + 60
+            while f"synchronous_standby_names = '\"{other.name}\"'" not in (text := file.read_text()):
+                self.assertIn("synchronous_standby_names", text)
+                self.assertLess(time.monotonic(), deadline)
+            self.firewall(standby, "-F")
+            file.with_name("postgresql.conf.new").unlink(missing_ok=True)
+            self.wait_until_healthy()
+
     def test_primary_is_lost(self):
         wait_for("etcd's leader to leave the primary", lambda: self.etcd_leader() == self.near)
         with self.pause("loss of the primary"):
@@ -210,6 +231,17 @@ class Both(Distant):
             self.firewall(self.near, "-F")
         self.assertTrue(self.far.is_primary())
         self.assertNotIn("pg_rewind", self.near.log())
+
+    def test_wal_switches_change_nothing(self):
+        """While a standby receives the padding, it reports that it has replayed more than the primary has sent."""
+        sh(f"tc -n {self.primary.cluster} qdisc add dev far root tbf rate 300mbit burst 256k latency 50ms")
+        changes = self.primary.log().count("Commits wait for")
+        standbys = self.expect_success(self.primary.run("cd /scripts; python3 -c 'import primary; print(primary.STANDBYS)'"))
+        poll = shlex.quote(f"select count(*) from ({standbys}) s \\watch interval=0.05 count=50")
+        for _ in range(5):
+            self.expect_success(self.primary.psql("set synchronous_commit = local; select pg_switch_wal()"))
+            self.assertEqual(set(self.primary.run(f"echo {poll} | psql -XAtq -U postgres").stdout.split()), {"2"})
+        self.assertEqual(self.primary.log().count("Commits wait for"), changes)
 
     def test_commits_continue_with_one_standby(self):
         with self.pause("loss of a standby"):
