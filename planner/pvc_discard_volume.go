@@ -47,7 +47,9 @@ func restartWithEmptyVolume(ps *planState, b *planBuilder) {
 		Summary: "Restart " + id.String() + " with an empty volume", Why: "requested with --discard-volume; the old PVC is deleted with " +
 			"the pod",
 		Disrupts: []regions.ReplicaID{id},
-		Payload:  Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: ConditionReady, LoseDisk: true},
+		Payload: Payload{
+			Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: ConditionReady, LoseDisk: true, Repairs: !p.isReady(id.Ordinal),
+		},
 	})
 	if reason := b.plan.DisruptionViolation(*step.Exposure); reason != "" &&
 		b.members.Layout.Model != regions.ModelNone {

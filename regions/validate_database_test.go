@@ -204,8 +204,9 @@ func TestFailoverTimeoutAndSynchronousStandbys(t *testing.T) {
 	t.Parallel()
 	for field, want := range map[string]string{
 		"failoverTimeout: 20s": "", "failoverTimeout: 5m": "", "failoverTimeout: 19s": "invalid-duration",
-		"failoverTimeout: 301s": "invalid-duration", "failoverTimeout: 20.5s": "invalid-duration", "failoverTimeout: 30": "invalid-duration",
-		"synchronousStandbys: 1": "", "synchronousStandbys: 2": "", "synchronousStandbys: 0": "invalid-synchronous-standbys",
+		"failoverTimeout: 301s": "invalid-duration", "failoverTimeout: 20.5s": "invalid-duration",
+		"failoverTimeout: 30": "invalid-duration", "synchronousStandbys: 1": "", "synchronousStandbys: 2": "",
+		"synchronousStandbys: 0": "invalid-synchronous-standbys",
 		"synchronousStandbys: 3": "invalid-synchronous-standbys", "synchronousStandbys: -1": "invalid-synchronous-standbys",
 	} {
 		assert.Check(t, errorCodesOf(postgresTopology+"  "+field+"\n") == want, field)

@@ -85,7 +85,7 @@ func failoverTimeout(t *regions.Topology) Setting {
 	}
 	return Setting{
 		Parent: "spec", Field: "failoverTimeout", Value: strconv.Itoa(c.FailoverSeconds.Recommended) + "s", effect: "no restart",
-		Reason:  "A leader that is unreachable for this long is replaced. Raise it if the network between your regions often fails briefly.",
+		Reason:  "A leader that is unreachable for this long is replaced. Raise it if your network often fails briefly.",
 		missing: t.Spec.FailoverTimeout == "",
 	}
 }

@@ -70,6 +70,18 @@ func TestUpdateSkipsReplicasWithTerminatingPVCs(t *testing.T) {
 	})
 }
 
+// No update repairs it, so the step must not wait for it to be healthy.
+func TestSickReplicaWithTerminatingPVCCanBeDiscarded(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w, id := installCockroach(f), replicaIn("east", 2)
+		f.mutateLocked(func() { f.clusters["east"].deletePVCManually(id, regions.ReclaimRetain) })
+		f.sickenUntilRestarted(sickReplicas{id: unreadyButServing})
+		f.mustRun(f.prepareDiscardVolume(w, id, "discard"))
+		f.assertConverged(w)
+	})
+}
+
 // The run fails before it takes that replica down.
 func TestPVCDeletedDuringRunFailsRun(t *testing.T) {
 	t.Parallel()

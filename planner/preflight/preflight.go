@@ -137,7 +137,6 @@ func RunChecks(s Settings, clusters []TargetCluster) []Finding {
 	ch.checkPodCIDROverlap(clusters)
 	ch.checkNetworkMode(clusters)
 	ch.checkClockSkew(clusters)
-	ch.reportCommitLatency(clusters)
 	return ch.findings
 }
 

@@ -89,7 +89,7 @@ func (a preflightCmd) runPreflightChecks(ctx context.Context, o preflightOptions
 	if err := a.session.ProbeNetwork(ctx, w, o.probe, observed, clusters); err != nil {
 		return err
 	}
-	findings := preflight.RunChecks(w.PreflightSettings(), clusters)
+	findings := append(preflight.RunChecks(w.PreflightSettings(), clusters), view.CommitLatencyFindings(w.Topology, clusters)...)
 	if a.wantsJSON() {
 		err = view.WritePreflightJSON(a.out, w.Topology, findings, clusters)
 	} else {

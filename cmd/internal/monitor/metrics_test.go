@@ -104,7 +104,9 @@ spec:
 	}
 	status.AddDiagnosis(diagnosis.Reports{{
 		Writable: new(true), Findings: []diagnosis.Finding{{Replica: first, Code: "recent-crash"}},
-		Followers: []diagnosis.Follower{{Replica: regions.ReplicaID{Cluster: "b", Pool: "db"}, Acknowledges: true, DelaySeconds: new(0.02)}},
+		Followers: []diagnosis.Follower{
+			{Replica: regions.ReplicaID{Cluster: "b", Pool: "db"}, Acknowledges: true, DelaySeconds: new(0.02)},
+		},
 	}})
 	status.SingleCopy, status.Archive = archive.CommitsBlocked, &view.ArchiveStatus{
 		Known: true, Failing: true, WaitingBytes: 32, FreeBytes: 30, Gap: true,

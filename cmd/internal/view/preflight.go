@@ -7,8 +7,10 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/leadership"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 )
@@ -33,7 +35,26 @@ func WritePreflightJSON(w io.Writer, t *regions.Topology, findings []preflight.F
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(preflightDocument{
 		FormatVersion: "1.0", Deployment: t.Metadata.Name, Outcome: preflight.WorstLevel(findings), Findings: findings,
-		Paths: preflight.NetworkPaths(clusters), CommitLatency: leadership.ExpectedCommitLatencies(t, preflight.RoundTrips(clusters)),
+		Paths: preflight.NetworkPaths(clusters), CommitLatency: commitLatencies(t, clusters),
+	})
+}
+
+// commitLatencies takes the slowest successful connection between two clusters for their round trip.
+func commitLatencies(t *regions.Topology, clusters []preflight.TargetCluster) []leadership.CommitLatency {
+	roundTrips := map[[2]string]time.Duration{}
+	for _, path := range preflight.NetworkPaths(clusters) {
+		if key := [2]string{path.From, path.To}; path.Error == "" {
+			roundTrips[key] = max(roundTrips[key], path.RTT)
+		}
+	}
+	return leadership.ExpectedCommitLatencies(t, roundTrips)
+}
+
+// CommitLatencyFindings returns a finding for each region that the leader can be in, if the network was checked.
+func CommitLatencyFindings(t *regions.Topology, clusters []preflight.TargetCluster) []preflight.Finding {
+	return lists.Map(commitLatencies(t, clusters), func(l leadership.CommitLatency) preflight.Finding {
+		return preflight.Finding{Check: "commit-latency", Level: preflight.OK, Message: fmt.Sprintf(
+			"with the leader in %s, a commit waits about %s for %s", l.Region, preflight.FormatRTT(l.Duration()), l.WaitsFor)}
 	})
 }
 
