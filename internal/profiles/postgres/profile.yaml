@@ -227,13 +227,13 @@ upgrade:
           [ "${1:-$major}" = "$major" ] || fail "it has PostgreSQL $major, but the data is from PostgreSQL $1, and major upgrades are not supported"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
           cd /dev/shm || exit
-          for name in fitness patches primary standbys waits; do printf %s "$3" > $name.py; shift; done
+          for name in fitness patches primary rewinds standbys waits; do printf %s "$3" > $name.py; shift; done
           python3 -Bc 'import patches; patches.check()'
         - check
         - "{target}"
         - "{configuration}"
       timeout: 1m
-    scripts: [fitness.py, patches.py, primary.py, standbys.py, waits.py]
+    scripts: [fitness.py, patches.py, primary.py, rewinds.py, standbys.py, waits.py]
 
 # These are the commands of the etcd profile, which explains them.
 members:

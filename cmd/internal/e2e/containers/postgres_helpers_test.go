@@ -96,7 +96,7 @@ func (d *postgresDeployment) printLogsIfFailed() {
 	defer cancel()
 	for _, cluster := range d.clusters() {
 		if client := d.sandbox.clients[cluster]; d.t.Failed() && client != nil {
-			options := &corev1.PodLogOptions{Container: "postgres", TailLines: new(int64(150))}
+			options := &corev1.PodLogOptions{Container: "postgres", TailLines: new(int64(1500))}
 			log, err := client.CoreV1().Pods(d.settings.Name).GetLogs(d.firstPodName(), options).DoRaw(ctx)
 			d.t.Logf("log of %s (%v):\n%s", cluster, err, log)
 		}

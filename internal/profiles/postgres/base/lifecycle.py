@@ -13,6 +13,7 @@ import time
 
 import configuration
 import etcd_leader
+import rewinds
 import scratch
 from clients import (
     CA,
@@ -115,6 +116,7 @@ def check_volumes() -> None:
 def start() -> NoReturn:
     if not shutil.which("patroni"):
         raise Failure("The image has no Patroni. Build spec.image from docs/examples/postgres/Dockerfile.")
+    rewinds.remove_damaged_data()
     remove_incomplete_copy()
     with contextlib.suppress(OSError):  # there may be no data yet, and a read-only volume is for `quorate status` to report
         os.chmod(DATA, 0o700)  # fsGroup makes it group-writable
@@ -171,14 +173,7 @@ def remove_incomplete_copy() -> None:
     if os.path.exists(f"{DATA}/global/pg_control") or "backup_label" not in names and names != ["pg_wal"]:
         return
     print("Removing an incomplete copy of the primary.", flush=True)
-    for directory in set(glob.glob(f"{VOLUME}/*")) - {DATA}:  # the links to the tablespaces may not exist yet
-        for files in glob.glob(f"{glob.escape(directory)}/**/PG_[0-9]*_[0-9]*/", recursive=True):
-            shutil.rmtree(files)
-    for name in sorted(names, key=lambda name: name == "backup_label"):
-        if os.path.isdir(f"{DATA}/{name}") and not os.path.islink(f"{DATA}/{name}"):
-            shutil.rmtree(f"{DATA}/{name}")
-        else:
-            os.remove(f"{DATA}/{name}")
+    rewinds.empty_data_directory()
 
 
 def check_major_version() -> None:

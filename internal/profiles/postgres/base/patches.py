@@ -26,6 +26,7 @@ from patroni.postgresql.sync import parse_sync_standby_names
 
 import fitness
 import primary
+import rewinds
 import waits
 from primary import NO_STANDBY, is_strict, recorded_standbys
 from waits import Method
@@ -229,7 +230,7 @@ def handle_long_action_in_progress(original: Method, ha: Ha) -> str:
 
 
 def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
-    """A pg_rewind that fails halfway destroys the data directory, and Patroni would not try again."""
+    """A pg_rewind that runs out of space destroys the data directory."""
     message: str | None = None if fitness.volume_problem(fitness.ROOMY) or not waits.needs_rewind(ha) else original(ha)
     return message
 
@@ -250,6 +251,7 @@ WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (handle_starting_instance, Ha, "handle_starting_instance", "_run_cycle"),
     (handle_long_action_in_progress, Ha, "handle_long_action_in_progress", "_run_cycle"),
     (handle_rewind_or_reinitialize, Ha, "_handle_rewind_or_reinitialize", "recover"),
+    (rewinds.pg_rewind, Rewind, "pg_rewind", "execute"),
     (stop, Postgresql, "stop", "restart"),
 ]
 

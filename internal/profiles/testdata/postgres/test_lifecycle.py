@@ -12,6 +12,7 @@ import clients
 import leadership
 import lifecycle
 import repository
+import rewinds
 from clients import Failure
 
 
@@ -277,3 +278,19 @@ class Reload(pod.TestCase):
         with self.assert_failure():
             lifecycle.reload()
         self.assertEqual(self.killed, [])
+
+
+class Rewind(pod.TestCase):
+    def test_only_data_that_a_failed_rewind_has_changed_is_removed(self):
+        def rewind():
+            if changes:
+                pod.write(f"{self.data}/global/pg_filenode.map")
+            return succeeds
+
+        for changes, succeeds, is_kept in (True, True, True), (False, False, True), (True, False, False):
+            with self.subTest(changes=changes, succeeds=succeeds):
+                pod.write(f"{self.data}/global/pg_filenode.map", "old")
+                for path in "global", "global/pg_filenode.map":
+                    os.utime(f"{self.data}/{path}", (0, 0))
+                pod.output_of(rewinds.pg_rewind, rewind)
+                self.assertEqual((bool(os.listdir(self.data)), os.listdir(f"{self.root}/data")), (is_kept, ["pgdata"]))

@@ -237,6 +237,27 @@ class Durability(TestCase):
         sh(f"ip link set {self.primary.cluster} down")
         self.assertEqual(self.wait_for_commit(self.synchronous, self.other, seconds=180), self.synchronous)
 
+    def start_slow_rewind(self):
+        """Returns once pg_rewind has begun to change the former primary's files."""
+        self.primary.kill_container()
+        self.assertEqual(self.wait_for_commit(), self.synchronous)
+        sh(f"tc qdisc add dev {self.primary.cluster} root tbf rate 10mbit burst 256k latency 50ms")
+        self.primary.start_container()
+        wait_for("the rewind", lambda: self.primary.run("[ -s /data/pgdata/global/pg_filenode.map ]").returncode == 1)
+
+    def test_rewind_is_interrupted_by_a_switchover(self):
+        self.start_slow_rewind()
+        self.expect_success(self.synchronous.admin("switchover", self.other.name))
+        sh(f"tc qdisc delete dev {self.primary.cluster} root")
+        self.wait_until_healthy()
+
+    def test_rewind_is_interrupted_by_a_crash(self):
+        self.start_slow_rewind()
+        self.primary.kill_container()
+        sh(f"tc qdisc delete dev {self.primary.cluster} root")
+        self.primary.start_container()
+        self.wait_until_healthy()
+
     def test_retry_must_write(self):
         """The guide's advice: only the retry that writes waits for a standby."""
         for member in self.synchronous, self.other:

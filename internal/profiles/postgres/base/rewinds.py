@@ -1,0 +1,55 @@
+"""A pg_rewind that is interrupted leaves a data directory that is neither the old one nor the primary's. Patroni would try to start it.
+This removes it, so that Patroni copies the primary. A rewind that fails before its first change leaves the data alone."""
+from __future__ import annotations
+
+import contextlib
+import glob
+import os
+import shutil
+from collections.abc import Callable
+from typing import Any
+
+VOLUME = "/data"
+DATA, BEGUN, DAMAGED = f"{VOLUME}/pgdata", f"{VOLUME}/rewind-begun", f"{VOLUME}/rewind-failed"
+
+
+def pg_rewind(original: Callable[..., bool], *arguments: Any) -> bool:
+    """patches.py installs this wrapper."""
+    with open(BEGUN, "w") as file:
+        os.fsync(file.fileno())
+    if succeeded := original(*arguments):
+        os.remove(BEGUN)
+    remove_damaged_data()
+    return succeeded
+
+
+def has_changed_since(time: int) -> bool:
+    """Only pg_rewind writes to these directories while the server is down."""
+    paths = (f"{directory}/{name}" for top in ("base", "global", "pg_xact") for directory, _, names in os.walk(f"{DATA}/{top}")
+             for name in (".", *names))
+    return any(os.lstat(path).st_mtime_ns >= time for path in paths)
+
+
+def remove_damaged_data() -> None:
+    if os.path.exists(BEGUN):
+        if has_changed_since(os.stat(BEGUN).st_mtime_ns):
+            os.rename(BEGUN, DAMAGED)
+        else:
+            os.remove(BEGUN)
+    if os.path.exists(DAMAGED):
+        print("Removing the data of an interrupted pg_rewind, to copy the primary instead.", flush=True)
+        empty_data_directory()
+        os.remove(DAMAGED)
+
+
+def empty_data_directory() -> None:
+    """It removes backup_label last, by which an incomplete copy is recognised."""
+    for directory in set(glob.glob(f"{VOLUME}/*")) - {DATA}:  # the links to the tablespaces may not exist
+        for files in glob.glob(f"{glob.escape(directory)}/**/PG_[0-9]*_[0-9]*/", recursive=True):
+            shutil.rmtree(files)
+    for name in sorted(os.listdir(DATA) if os.path.isdir(DATA) else [], key=lambda name: name == "backup_label"):
+        if os.path.isdir(f"{DATA}/{name}") and not os.path.islink(f"{DATA}/{name}"):
+            shutil.rmtree(f"{DATA}/{name}")
+        else:
+            with contextlib.suppress(FileNotFoundError):  # Patroni renames its own files
+                os.remove(f"{DATA}/{name}")
