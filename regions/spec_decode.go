@@ -199,7 +199,7 @@ func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 // isDurationField reports whether the path holds a duration. A bare number there needs a unit, not quotes.
 func isDurationField(path string) bool {
 	name := path[strings.LastIndex(path, ".")+1:]
-	return slices.Contains([]string{"ttl", "soak", "timeout", "gateInterval", "finalizeAfter", "requireBackup"}, name)
+	return slices.Contains([]string{"ttl", "soak", "timeout", "gateInterval", "finalizeAfter", "requireBackup", "failoverTimeout"}, name)
 }
 
 func describePath(path string) string {

@@ -205,7 +205,7 @@ func TestFailoverTimeoutAndSynchronousStandbys(t *testing.T) {
 	for field, want := range map[string]string{
 		"failoverTimeout: 20s": "", "failoverTimeout: 5m": "", "failoverTimeout: 19s": "invalid-duration",
 		"failoverTimeout: 301s": "invalid-duration", "failoverTimeout: 20.5s": "invalid-duration",
-		"failoverTimeout: 30": "invalid-duration", "synchronousStandbys: 1": "", "synchronousStandbys: 2": "",
+		"failoverTimeout: soon": "invalid-duration", "synchronousStandbys: 1": "", "synchronousStandbys: 2": "",
 		"synchronousStandbys: 0": "invalid-synchronous-standbys",
 		"synchronousStandbys: 3": "invalid-synchronous-standbys", "synchronousStandbys: -1": "invalid-synchronous-standbys",
 	} {
