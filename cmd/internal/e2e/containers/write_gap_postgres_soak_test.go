@@ -117,7 +117,7 @@ func (b *postgresBenchmark) measure(operation string, action func()) {
 		}
 	}
 	events := b.eventsBetween(from, to)
-	promoted, required := lastEvent(events, "received promote request", from), lastEvent(events, "Commits wait for", to)
+	promoted, required := lastEvent(events, "received promote request", from), lastEvent(events, "Synchronous standbys:", to)
 	b.stages[operation] = append(b.stages[operation], [3]time.Duration{promoted.Sub(from), required.Sub(promoted), to.Sub(required)})
 	b.t.Logf("%s: no commits for %s from %s\n%s", operation, to.Sub(from), from, strings.Join(events, ""))
 	assert.Check(b.t, strings.Contains(operation, "rewind") == strings.Contains(strings.Join(events, ""), "running pg_rewind"), operation)

@@ -171,7 +171,7 @@ def end_stalled_senders(unchanged: collections.Counter[object]) -> None:
         if waiting := fitness.unsent_bytes(pid):
             unchanged[identity, title, waiting] += 1
             if unchanged[identity, title, waiting] > STALLED_SECONDS:
-                log.warning("The shutdown no longer waits for a standby that receives nothing.")
+                log.warning("Continuing the shutdown without a standby that has received no WAL for %d seconds.", STALLED_SECONDS)
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(int(pid), signal.SIGTERM)
 

@@ -100,7 +100,7 @@ class Server:
     def require(self, names: set[str]) -> int | None:
         listed = ",".join(f'"{name}"' for name in sorted(names))
         setting = f"{len(names)} ({listed})" if len(names) > 1 else listed or NO_STANDBY
-        log.info("Commits wait for %s.", " and ".join(sorted(names)) or "a standby")
+        log.info("Synchronous standbys: %s.", " and ".join(sorted(names)) or "none, so commits wait")
         term.polls_until, term.has_changed = 0 if names else term.polls_until, True
         if not self.server.config.set_synchronous_standby_names(setting if names else "*") and self.setting() != setting:
             self.server.config.write_postgresql_conf()
@@ -118,7 +118,7 @@ class Server:
     def record(self, names: set[str]) -> bool:
         if written := self.ha.dcs.write_sync_state(self.server.name, names, 0, version=self.version):
             self.version = written.version
-            log.info("A failover may promote %s.", " or ".join(sorted(names)) or "no standby")
+            log.info("Eligible for promotion: %s.", " or ".join(sorted(names)) or "none")
         return bool(written)
 
 

@@ -134,7 +134,7 @@ class Nearest(Distant):
         with self.pause("its return"):
             self.near.start_container()
             self.wait_for_standbys(self.near)
-        self.assertNotIn("may promote no standby", self.primary.log())
+        self.assertNotIn("for promotion: none", self.primary.log())
         wait_for("commits to wait for it alone", lambda: self.primary.query("show synchronous_standby_names") == f'"{self.near.name}"')
         followers = self.primary.report("diagnose")["followers"]
         self.assertEqual({row["replica"]: row["acknowledges"] for row in followers}, {"us1/db-0": True, "ap1/db-0": False})
@@ -183,7 +183,7 @@ class Nearest(Distant):
             self.firewall(self.near, "-F")
         self.assertIn("running pg_rewind", self.far.log())
         rewound = max(line[:23] for line in self.far.log().splitlines() if "running pg_rewind" in line)
-        self.assertGreater(min(line[:23] for line in self.near.log().splitlines() if f"Commits wait for {self.far.name}" in line), rewound)
+        self.assertGreater(min(line[:23] for line in self.near.log().splitlines() if f"Synchronous standbys: {self.far.name}" in line), rewound)
 
     def test_switchovers(self):
         for source, target in (self.primary, self.near), (self.near, self.far), (self.far, self.primary):
@@ -215,9 +215,9 @@ class Similar(Distant):
     round_trips = {"12": 40, "13": 40, "23": 40}
 
     def test_similar_distances_change_nothing(self):
-        changes = self.primary.log().count("Commits wait for")
+        changes = self.primary.log().count("Synchronous standbys:")
         self.expect_leader_for(90, self.primary)
-        self.assertEqual(self.primary.log().count("Commits wait for"), changes)
+        self.assertEqual(self.primary.log().count("Synchronous standbys:"), changes)
 
 
 class Both(Distant):
@@ -235,13 +235,13 @@ class Both(Distant):
     def test_wal_switches_change_nothing(self):
         """While a standby receives the padding, it reports that it has replayed more than the primary has sent."""
         sh(f"tc -n {self.primary.cluster} qdisc add dev far root tbf rate 300mbit burst 256k latency 50ms")
-        changes = self.primary.log().count("Commits wait for")
+        changes = self.primary.log().count("Synchronous standbys:")
         standbys = self.expect_success(self.primary.run("cd /scripts; python3 -c 'import primary; print(primary.STANDBYS)'"))
         poll = shlex.quote(f"select count(*) from ({standbys}) s \\watch interval=0.05 count=50")
         for _ in range(5):
             self.expect_success(self.primary.psql("set synchronous_commit = local; select pg_switch_wal()"))
             self.assertEqual(set(self.primary.run(f"echo {poll} | psql -XAtq -U postgres").stdout.split()), {"2"})
-        self.assertEqual(self.primary.log().count("Commits wait for"), changes)
+        self.assertEqual(self.primary.log().count("Synchronous standbys:"), changes)
 
     def test_commits_continue_with_one_standby(self):
         with self.pause("loss of a standby"):
@@ -280,23 +280,23 @@ class Losses(Distant):
         self.lose_primary_at(self.primary, line, lambda: self.stall_replication(self.near))
 
     def test_primary_is_lost_while_both_standbys_are_required(self):
-        self.lose_primary_in_a_handover(f"Commits wait for {self.far.name} and")
+        self.lose_primary_in_a_handover(f"Synchronous standbys: {self.far.name} and")
 
     def test_primary_is_lost_once_the_other_standby_is_recorded(self):
-        self.lose_primary_in_a_handover(f"may promote {self.far.name}.")
+        self.lose_primary_in_a_handover(f"for promotion: {self.far.name}.")
 
     def test_primary_is_lost_as_it_releases_the_first_standby(self):
-        self.lose_primary_in_a_handover(f"Commits wait for {self.far.name}.")
+        self.lose_primary_in_a_handover(f"Synchronous standbys: {self.far.name}.")
 
     def lose_primary_in_a_switchover(self, line, member=None):
         self.lose_primary_at(member or self.primary, line,
                              lambda: self.primary.run_in_background(f"python3 /scripts/admin.py switchover {self.far.name}"))
 
     def test_primary_is_lost_while_the_target_catches_up(self):
-        self.lose_primary_in_a_switchover(f"Commits wait for {self.far.name} and")
+        self.lose_primary_in_a_switchover(f"Synchronous standbys: {self.far.name} and")
 
     def test_primary_is_lost_once_the_target_is_recorded(self):
-        self.lose_primary_in_a_switchover(f"may promote {self.far.name} or")
+        self.lose_primary_in_a_switchover(f"for promotion: {self.far.name} or")
 
     def test_primary_is_lost_before_its_shutdown(self):
         self.lose_primary_in_a_switchover("Demoting self")
