@@ -183,7 +183,8 @@ class Nearest(Distant):
             self.firewall(self.near, "-F")
         self.assertIn("running pg_rewind", self.far.log())
         rewound = max(line[:23] for line in self.far.log().splitlines() if "running pg_rewind" in line)
-        self.assertGreater(min(line[:23] for line in self.near.log().splitlines() if f"Synchronous standbys: {self.far.name}" in line), rewound)
+        required = min(line[:23] for line in self.near.log().splitlines() if f"Synchronous standbys: {self.far.name}" in line)
+        self.assertGreater(required, rewound)
 
     def test_switchovers(self):
         for source, target in (self.primary, self.near), (self.near, self.far), (self.far, self.primary):
