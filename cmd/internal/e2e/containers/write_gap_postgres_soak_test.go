@@ -75,8 +75,8 @@ func TestWriteGapOfPostgresLosses(t *testing.T) {
 		lose("loss of the primary's region", "eu1", func() {})
 		lose("loss of the synchronous standby's region", "us1", func() {})
 		lose("loss of the primary's region, with a rewind", "eu1", func() {
-			b.sandbox.mustRunSandboxCLI(t, "partition", "eu1", "us1") // the next commit reaches only ap1
-			b.client.waitForPause()
+			b.sandbox.mustRunSandboxCLI(t, "partition", "eu1", "us1")
+			b.query("eu1", "select pg_logical_emit_message(false, '', repeat('x', 20000), true), pg_sleep(0.2)") // reaches only ap1
 			b.sandbox.mustRunSandboxCLI(t, "partition", "eu1", "ap1")
 		})
 	}
@@ -185,15 +185,4 @@ func (c *workloadClient) commitsSince(began time.Time) (commits []commit) {
 		}
 	}
 	return commits
-}
-
-// waitForPause returns once the client has waited for a commit for 300 ms.
-func (c *workloadClient) waitForPause() {
-	for range 100 {
-		if len(c.commitsSince(time.Now().Add(-300*time.Millisecond))) == 0 {
-			return
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	c.t.Fatal("commits have not paused")
 }
