@@ -269,7 +269,7 @@ bench microbench: export GOGC := 100
 bench-write-gap: ## measure the write gaps of real etcd and PostgreSQL during restarts and failovers (needs root)
 	@rm -f bin/write-gap.md
 	@QUORATE_ROUNDS=5 QUORATE_FIGURES=$(CURDIR)/bin/write-gap.md \
-		.ci/test-containers soak/write-gap -tags soak -count 1 -timeout 150m -run TestWriteGap
+		.ci/test-containers soak/write-gap -tags soak -count 1 -timeout 120m -run TestWriteGap
 	@cat bin/write-gap.md
 
 .PHONY: bench-build

@@ -64,6 +64,7 @@ func TestWriteGapBenchmark(t *testing.T) {
 			measure(tool, restart)
 			assert.Equal(t, len(lists.Difference(d.podUIDs(), before)), len(clusterNames), "%s did not replace every pod", tool)
 		}
+		d.expectExit(0, "switchover", d.settings.Clusters[(round+1)%len(d.settings.Clusters)].Region, "--auto-approve")
 		measure("quorate switchover", moveLeader)
 		measure("no change", func() { balanced.waitForWrites(30) })
 		restartWith("quorate restart", func() { d.expectExit(0, "restart", "--auto-approve") })

@@ -85,7 +85,8 @@ def until_next_leader(original: Method, ha: Ha, *arguments: Any) -> Any:
 def needs_rewind(ha: Ha) -> bool:
     """Checking for divergence takes a dozen round trips. A standby first follows a new primary, after which Patroni checks again."""
     server, leader = ha.state_handler, ha.cluster.leader
-    if leader and leader.name != server.name and server.state == "running" and not ha.is_paused() and not ha._rewind.is_needed:
+    is_guarded = leader and leader.member.tags.get("launcher", 1) >= 3  # against a diverged standby's confirmations
+    if is_guarded and leader.name != server.name and server.state == "running" and not ha.is_paused() and not ha._rewind.is_needed:
         if server.config.check_recovery_conf(ha._get_node_to_follow(ha.cluster)) == (True, False):  # a reload suffices
             return False
     if not ha._rewind.rewind_or_reinitialize_needed_and_possible(leader):
