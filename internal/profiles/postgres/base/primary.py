@@ -138,7 +138,8 @@ def process_multisync_replication(original: Method, ha: Ha) -> None:
     had_changed, term.has_changed = term.has_changed, False
     term.selector.observe(now, server.position(), server.standbys())
     requested = term.request[0] if now < term.request[1] else ""
-    term.handover.advance(server, recorded, term.selector.select(recorded, global_config.synchronous_node_count, requested))
+    current = recorded or term.handover.names  # a new primary keeps its first standby, which it has yet to record
+    term.handover.advance(server, recorded, term.selector.select(current, global_config.synchronous_node_count, requested))
     if had_changed or term.selector.needs_wal():
         server.write_wal()
 

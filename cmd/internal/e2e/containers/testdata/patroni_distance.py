@@ -128,13 +128,14 @@ class Distant(TestCase):
 
 class Nearest(Distant):
     def test_nearest_standby_is_synchronous_again_after_its_restart(self):
+        installation = len(self.primary.log())
         with self.pause("restart of the synchronous standby"):
             self.near.stop_container()
         self.wait_for_standbys(self.far)
         with self.pause("its return"):
             self.near.start_container()
             self.wait_for_standbys(self.near)
-        self.assertNotIn("for promotion: none", self.primary.log())
+        self.assertNotIn("for promotion: none", self.primary.log()[installation:])
         wait_for("commits to wait for it alone", lambda: self.primary.query("show synchronous_standby_names") == f'"{self.near.name}"')
         followers = self.primary.report("diagnose")["followers"]
         self.assertEqual({row["replica"]: row["acknowledges"] for row in followers}, {"us1/db-0": True, "ap1/db-0": False})
