@@ -34,7 +34,7 @@ def switchover(target: str) -> None:
 
 
 def checkpoint() -> None:
-    """Patroni's own checkpoint then has only the changes of a moment to write, and leaves still fewer for the one during the pause."""
+    """Writes the dirty buffers now, so that the shutdown checkpoint, during which commits pause, is short."""
     with contextlib.suppress(Failure):  # after a timeout, it continues
         connection = connect()
         query(connection, "set statement_timeout = '10s'")
@@ -119,7 +119,7 @@ def take_over() -> None:
         try:
             patroni("/switchover", {"leader": leader, "candidate": NAME}, timeout=40)
         except Failure as failure:  # if the primary's Patroni is down too, the request takes effect once its leader key has expired
-            cause = f" ({failure}). It is still promoted once the failover timeout has passed, so run `quorate status` then"
+            cause = f" ({failure}). It may still be promoted after the failover timeout, so check with `quorate status`"
     wait_for(f"{replica_of(NAME)} to become the primary{cause}", lambda: patroni("/patroni")["role"] == "primary", 40)
 
 
