@@ -163,7 +163,9 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 		time.Sleep(time.Duration(h.rng.IntN(40)) * time.Second)
 	}
 	h.mutateLocked(h.reconnectAllClusters)
+	h.mutateLocked(h.uncordonAllNodes)
 	time.Sleep(time.Second)
+	h.awaitElection()
 	if w.image == imageBroken {
 		return
 	}
@@ -209,8 +211,25 @@ func (h *faultInjector) maybeStartConcurrentApply(w testTopology, id string) (wa
 }
 
 func (h *faultInjector) reconnectAllClusters() {
-	for name := range h.clusters {
+	for _, name := range h.clusterNames() {
 		h.setRegionLostLocked(name, false)
+	}
+}
+
+// uncordonAllNodes ends the cordons, which could otherwise outlast the timeout of a run without faults.
+func (h *faultInjector) uncordonAllNodes() {
+	for _, name := range h.clusterNames() {
+		for node := range h.clusters[name].nodeCount() {
+			h.clusters[name].setCordoned(node, false)
+		}
+	}
+}
+
+// awaitElection waits for an election that the last fault started. A plan defers restarts while etcd has no leader.
+func (h *faultInjector) awaitElection() {
+	electing := false
+	if h.readLocked(func() { electing = h.asEtcd() != nil && h.asEtcd().electing }); electing {
+		time.Sleep(5 * time.Second)
 	}
 }
 
@@ -269,7 +288,7 @@ func (h *faultInjector) sickenRandomReplica(cure string) {
 
 // moveLeaderRandomly simulates an election.
 func (h *faultInjector) moveLeaderRandomly() {
-	if up := h.database.upReplicas(); h.asEtcd().isMajorityUp() && h.asEtcd().leader != (regions.ReplicaID{}) {
+	if up := h.asEtcd().reachableReplicas(); h.asEtcd().isMajorityUp() && h.asEtcd().leader != (regions.ReplicaID{}) {
 		h.asEtcd().setLeader(up[h.rng.IntN(len(up))])
 	}
 }
