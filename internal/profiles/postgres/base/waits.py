@@ -82,6 +82,19 @@ def until_next_leader(original: Method, ha: Ha, *arguments: Any) -> Any:
         return original(ha, *arguments)
 
 
+def promoted(ha: Ha, leader: Any) -> Any:
+    """A primary publishes its role just after the renewal of the leader key that starts a standby's cycle. The check needs that role."""
+    def is_primary() -> bool:
+        nonlocal leader
+        with contextlib.suppress(DCSError):
+            if leader.member.data.get("role") != "primary" and (latest := ha.dcs.get_cluster().leader) and latest.name == leader.name:
+                leader = latest
+        return bool(leader.member.data.get("role") == "primary")
+
+    poll(is_primary, 0.5)
+    return leader
+
+
 def needs_rewind(ha: Ha) -> bool:
     """Checking for divergence takes a dozen round trips. A standby first follows a new primary, after which Patroni checks again."""
     server, leader = ha.state_handler, ha.cluster.leader
@@ -89,6 +102,8 @@ def needs_rewind(ha: Ha) -> bool:
     if is_guarded and leader.name != server.name and server.state == "running" and not ha.is_paused() and not ha._rewind.is_needed:
         if server.config.check_recovery_conf(ha._get_node_to_follow(ha.cluster)) == (True, False):  # a reload suffices
             return False
+    if ha._rewind.is_needed and leader and leader.name != server.name:
+        leader = promoted(ha, leader)
     if not ha._rewind.rewind_or_reinitialize_needed_and_possible(leader):
         return False
     ha.load_cluster_from_dcs()  # the rewind would wait for another cycle to see the primary's checkpoint
