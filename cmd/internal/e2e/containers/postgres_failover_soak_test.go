@@ -78,12 +78,13 @@ func (d *postgresDeployment) fillVolume(cluster string) {
 }
 
 type diagnosedStatus struct {
-	State    string              `json:"state"`
-	Cause    *diagnosis.Finding  `json:"not_writable_cause"`
-	Warnings []diagnosis.Finding `json:"warnings"`
-	Usage    diskusage.Report    `json:"fullness"`
-	exitCode int
-	text     string
+	State     string               `json:"state"`
+	Cause     *diagnosis.Finding   `json:"not_writable_cause"`
+	Warnings  []diagnosis.Finding  `json:"warnings"`
+	Usage     diskusage.Report     `json:"fullness"`
+	Followers []diagnosis.Follower `json:"followers"`
+	exitCode  int
+	text      string
 }
 
 func (s diagnosedStatus) hasWarning(code string) bool {

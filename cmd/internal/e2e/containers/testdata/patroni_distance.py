@@ -182,10 +182,19 @@ class Nearest(Distant):
             time.sleep(0.4)
             self.lose(self.primary)
             self.firewall(self.near, "-F")
+            wait_for("the promotion", self.near.is_primary, 120)
+            self.assertEqual(self.near.report("diagnose")["cause"]["code"], "no-standby")
         self.assertIn("running pg_rewind", self.far.log())
         rewound = max(line[:23] for line in self.far.log().splitlines() if "running pg_rewind" in line)
         required = min(line[:23] for line in self.near.log().splitlines() if f"Synchronous standbys: {self.far.name}" in line)
         self.assertGreater(required, rewound)
+
+    def test_isolated_primary_demotes_itself_before_its_successor_is_promoted(self):
+        began = time.time()
+        self.cut_off(self.primary)
+        wait_for("the demotion", lambda: not self.primary.is_primary(), 120)
+        print(f"demoted after {time.time() - began:.1f}s", file=sys.stderr)
+        self.assertNotIn("received promote request", self.near.log() + self.far.log())
 
     def test_switchovers(self):
         for source, target in (self.primary, self.near), (self.near, self.far), (self.far, self.primary):
