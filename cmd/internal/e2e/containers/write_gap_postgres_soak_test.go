@@ -70,6 +70,8 @@ func TestWriteGapOfPostgresLosses(t *testing.T) {
 		})
 		b.sandbox.mustRunSandboxCLI(t, "heal")
 		b.startClusters(cluster)
+		b.waitUntilHealthy()
+		b.mustKubectl(cluster, "-n", "pgloss", "delete", "pod", b.firstPodName()) // a pod's third crash would rule out a switchover to it
 	}
 	for range benchmarkRounds(t) {
 		lose("loss of the primary's region", "eu1", func() {})
