@@ -1,9 +1,11 @@
 """A pg_rewind that is interrupted leaves a data directory that is neither the old one nor the primary's. Patroni would try to start it.
-This removes it, so that Patroni copies the primary. A rewind that fails before its first change leaves the data alone."""
+This removes it, so that Patroni copies the primary. A rewind that fails before its first change leaves the data alone, unless no later
+attempt could succeed."""
 from __future__ import annotations
 
 import contextlib
 import glob
+import logging
 import os
 import shutil
 from collections.abc import Callable
@@ -12,13 +14,25 @@ from typing import Any
 VOLUME = "/data"
 DATA, BEGUN, DAMAGED = f"{VOLUME}/pgdata", f"{VOLUME}/rewind-begun", f"{VOLUME}/rewind-failed"
 
+# A primary that has written far more than its standbys received has recycled the WAL of their last common checkpoint.
+MISSING_WAL = "could not find previous WAL record"
+
 
 def pg_rewind(original: Callable[..., bool], *arguments: Any) -> bool:
-    """patches.py installs this wrapper."""
+    """patches.py installs this wrapper. Patroni only logs why pg_rewind has failed."""
+    def notice_missing_wal(record: logging.LogRecord) -> bool:
+        if MISSING_WAL in record.getMessage():
+            os.replace(BEGUN, DAMAGED)
+        return True
+
     with open(BEGUN, "w") as file:
         os.fsync(file.fileno())
-    if succeeded := original(*arguments):
-        os.remove(BEGUN)
+    (log := logging.getLogger("patroni.postgresql.rewind")).addFilter(notice_missing_wal)
+    try:
+        if succeeded := original(*arguments):
+            os.remove(BEGUN)
+    finally:
+        log.removeFilter(notice_missing_wal)
     remove_damaged_data()
     return succeeded
 
@@ -37,7 +51,7 @@ def remove_damaged_data() -> None:
         else:
             os.remove(BEGUN)
     if os.path.exists(DAMAGED):
-        print("Removing the data of an interrupted pg_rewind, to copy the primary instead.", flush=True)
+        print("Removing the data that pg_rewind cannot repair, to copy the primary instead.", flush=True)
         empty_data_directory()
         os.remove(DAMAGED)
 

@@ -245,6 +245,20 @@ class Durability(TestCase):
         self.primary.start_container()
         wait_for("the rewind", lambda: self.primary.run("[ -s /data/pgdata/global/pg_filenode.map ]").returncode == 1)
 
+    def test_rewind_lacks_the_wal_of_the_last_common_checkpoint(self):
+        switch = "select pg_logical_emit_message(false, '', ''), pg_switch_wal();"
+        self.expect_success(self.primary.psql("checkpoint;" + 2 * switch))
+        wait_for("the standbys", lambda: self.primary.query("select bool_and(restart_lsn >= pg_current_wal_flush_lsn()) "
+                                                            "from pg_replication_slots") == "t")
+        sh("ip netns exec eu1 iptables -A OUTPUT -p tcp --sport 5432 -j DROP")
+        self.expect_success(self.primary.psql(12 * switch + "checkpoint"))
+        self.primary.kill()
+        self.wait_for_commit()
+        sh("ip netns exec eu1 iptables -F")
+        self.primary.start()
+        wait_for("the rewind to fail", lambda: "could not find previous WAL record" in self.primary.log())
+        self.wait_until_healthy()
+
     def test_rewind_is_interrupted_by_a_switchover(self):
         self.start_slow_rewind()
         self.expect_success(self.synchronous.admin("switchover", self.other.name))
