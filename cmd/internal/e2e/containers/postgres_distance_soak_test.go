@@ -40,7 +40,7 @@ func TestPostgresDistanceSettings(t *testing.T) {
 	expectNoLostCommit(c)
 }
 
-// expectCommitLatencies takes the cluster that commits wait for, by the leader's cluster.
+// expectCommitLatencies checks preflight's estimates. want maps the leader's cluster to the cluster that its commits wait for.
 func (d *postgresDeployment) expectCommitLatencies(want map[string]string, atLeast time.Duration) {
 	d.t.Helper()
 	var report struct {
@@ -56,7 +56,7 @@ func (d *postgresDeployment) expectCommitLatencies(want map[string]string, atLea
 	}
 }
 
-// waitForSettings waits until Patroni has the ttl, and status shows that exactly these clusters acknowledge commits.
+// waitForSettings checks Patroni's ttl, and waits until status shows that exactly these clusters acknowledge commits.
 func (d *postgresDeployment) waitForSettings(ttl string, clusters ...string) {
 	d.t.Helper()
 	assert.Equal(d.t, d.mustRunInPod("eu1", "patronictl show-config | sed -n 's/^ttl: //p'"), ttl)

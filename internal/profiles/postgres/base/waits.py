@@ -82,8 +82,9 @@ def until_next_leader(original: Method, ha: Ha, *arguments: Any) -> Any:
         return original(ha, *arguments)
 
 
-def promoted(ha: Ha, leader: Any) -> Any:
-    """A primary publishes its role just after the renewal of the leader key that starts a standby's cycle. The check needs that role."""
+def wait_for_primary_role(ha: Ha, leader: Any) -> Any:
+    """Patroni checks for divergence only if the leader has published the role primary. A new primary does so just after it renews the
+    leader key, which starts the standby's cycle. Returns the latest record of the leader."""
     def is_primary() -> bool:
         nonlocal leader
         with contextlib.suppress(DCSError):
@@ -103,7 +104,7 @@ def needs_rewind(ha: Ha) -> bool:
         if server.config.check_recovery_conf(ha._get_node_to_follow(ha.cluster)) == (True, False):  # a reload suffices
             return False
     if ha._rewind.is_needed and leader and leader.name != server.name:
-        leader = promoted(ha, leader)
+        leader = wait_for_primary_role(ha, leader)
     if not ha._rewind.rewind_or_reinitialize_needed_and_possible(leader):
         return False
     ha.load_cluster_from_dcs()  # the rewind would wait for another cycle to see the primary's checkpoint

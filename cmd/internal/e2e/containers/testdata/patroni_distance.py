@@ -190,10 +190,8 @@ class Nearest(Distant):
         self.assertGreater(required, rewound)
 
     def test_isolated_primary_demotes_itself_before_its_successor_is_promoted(self):
-        began = time.time()
         self.cut_off(self.primary)
-        wait_for("the demotion", lambda: not self.primary.is_primary(), 120)
-        print(f"demoted after {time.time() - began:.1f}s", file=sys.stderr)
+        wait_for("the demotion", lambda: "received fast shutdown request" in self.primary.log().partition("Demoting self")[2], 60)
         self.assertNotIn("received promote request", self.near.log() + self.far.log())
 
     def test_switchovers(self):
