@@ -157,7 +157,7 @@ func (s expansionScenario) adoptForExpansion() {
 	r := s.expectExit(0, "adopt", "--name", s.settings.Name, "--zone", s.dnsZone(), "--output-dir", s.dir, "--namespace", s.namespace,
 		"--cluster", "usw1=usw1@us-west1", "--into", "use1=use1@us-east1", "--into", "euw1=euw1@europe-west1", "--skip-probe",
 		"--replicas", "usw1=2", "--replicas", "use1=2", "--replicas", "euw1=1", "--auto-approve")
-	assert.Assert(s.t, strings.Contains(r.stderr, "spread.yaml --allow-removal usw1\n"), r.stderr)
+	assert.Assert(s.t, strings.Contains(r.stderr, "spread.yaml --allow-removal usw1 --kubeconfig "), r.stderr)
 	for _, name := range []string{"topology.yaml", "spread.yaml"} {
 		text, err := os.ReadFile(filepath.Join(s.dir, name))
 		assert.NilError(s.t, err)
