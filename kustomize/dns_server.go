@@ -96,7 +96,7 @@ func newDNSServerValues(governing map[string]string, t *regions.Topology, c regi
 	// An older DNS server would reject these fields.
 	served.Spec.HelperImage, served.Spec.PreferredLeaderRegions = "", nil
 	// Changing these leaves the DNS server alone.
-	served.Spec.Parameters, served.Spec.ClientAuthentication, served.Spec.Archive = nil, nil, nil
+	served.Spec.Parameters, served.Spec.ClientAuthentication, served.Spec.Archive, served.Spec.Endpoints = nil, nil, nil, nil
 	served.Spec.FailoverTimeout, served.Spec.SynchronousStandbys, served.Spec.ProfileRevision = "", 0, 0
 	canonical, err := regions.CanonicalYAML(&served)
 	if err != nil {

@@ -55,6 +55,8 @@ type Profile struct {
 	Archive *hooks.Archive `yaml:"archive" json:",omitempty"`
 	// Scripts describes the ConfigMap with the files that the commands run. It may be nil, and is not part of the digest.
 	Scripts *hooks.Scripts `yaml:"scripts" json:"-"`
+	// Endpoints describes the proxies of spec.endpoints. It may be nil, and is not part of the digest.
+	Endpoints *hooks.Endpoints `yaml:"endpoints" json:"-"`
 	// Certificates, Topology and Running are read by other packages, as profiles.Facts.
 	Certificates profiles.Certificates `yaml:"certificates"`
 	Topology     profiles.Topology     `yaml:"topology"`
@@ -210,6 +212,6 @@ func decodeProfile(data []byte, dir fs.FS, location string, opts hooks.Connectio
 		Hooks: definition.Hooks, Settings: definition.Settings, Client: definition.Client, Shadowing: definition.Shadowing,
 		Certificates: definition.Certificates, Topology: definition.Topology, Running: definition.Running, manifests: dir,
 		Snapshots: definition.Snapshots, Sidecars: definition.Sidecars, GeneratedSecrets: definition.GeneratedSecrets,
-		Configuration: definition.Configuration, Archive: definition.Archive, Scripts: definition.Scripts,
+		Configuration: definition.Configuration, Archive: definition.Archive, Scripts: definition.Scripts, Endpoints: definition.Endpoints,
 	}, nil
 }

@@ -129,6 +129,9 @@ func renderOverlay(
 	if err := renderIdentityConfigMap(files, dir, t, c); err != nil {
 		return err
 	}
+	if err := renderEndpoints(files, dir, p, v); err != nil {
+		return err
+	}
 	if !v.Policy {
 		delete(files, path.Join(dir, networkPolicyFile))
 	}

@@ -71,6 +71,7 @@ type templateValues struct {
 	OwnCPULimit bool
 	// Authority is true if the overlay includes the in-cluster DNS server.
 	Authority bool
+	Proxy     proxyValues
 	// Policy enables a NetworkPolicy that admits only other clusters' pods, clients and monitoring.
 	Policy              bool
 	OtherPods           []string // the pod CIDRs of the other clusters
@@ -180,7 +181,7 @@ func overlayTemplateValues(base templateValues, t *regions.Topology, p Profile, 
 	v.ClusterDomain = c.Name + "." + normalizedDNSZone(t)
 	v.DNSServers = t.PodDNSServers(c)
 	v.Authority = t.InClusterDNSServer() != nil
-	v.Image = t.ImageOf(c)
+	v.Image, v.Proxy = t.ImageOf(c), proxyTemplateValues(t, p, region.Name)
 	_, limits := requestsAndLimits(t.ResourcesOf(c))
 	v.OwnCPULimit = limits["cpu"] != "" && base.Limits["cpu"] == ""
 	v.setNetworkPolicyPeers(t, c)

@@ -30,6 +30,8 @@ type planBuilder struct {
 	postponedPeerLists map[string]regions.ObjectRef
 	// postponedScripts are the clusters whose scripts a step of its own updates.
 	postponedScripts []string
+	// postponesProxies is set if steps of their own apply the proxies' objects.
+	postponesProxies bool
 	// loadBalancers is nil until an operation needs it.
 	loadBalancers *plannedLoadBalancers
 	// barrier has the steps that all later steps depend on. afterBarrier has the steps that are known to depend on them.

@@ -126,6 +126,8 @@ type Input struct {
 	Configuration dbconfig.Reports
 	// OutdatedScripts are the running replicas that lack the desired files of the profile's scripts, if they were queried.
 	OutdatedScripts []regions.ReplicaID
+	// OutdatedProxies are the clusters in which a ready proxy has not loaded the desired configuration, if they were queried.
+	OutdatedProxies []string
 	// Archive has the replicas' status of the archive, and Survivors the positions of the replicas that remain in a recovery.
 	Archive, Survivors archive.Reports
 	// Health names the ready replicas that fail the health check, and Participation has the replicas' reports of their votes and

@@ -27,7 +27,9 @@ func buildApplyRequest(in Input, request applyRequest, appliesDatabaseSettings b
 		return runPlanningPasses(ps, applyRequest{}, []planningPass{restartWithEmptyVolume})
 	}
 	ps.approvesProfile, ps.appliesDatabaseSettings, ps.restoreSource = true, appliesDatabaseSettings, request.Restore
-	first := []planningPass{refuseRestoreOverData, repairLoadBalancers, ensureMemberListsFirst, checkUpdatedImages, removeClusters}
+	first := []planningPass{
+		postponeProxies, refuseRestoreOverData, repairLoadBalancers, ensureMemberListsFirst, checkUpdatedImages, removeClusters,
+	}
 	last := []planningPass{takeFirstBackup, listDNSChanges}
 	return runPlanningPasses(ps.withMembershipChanges(), request,
 		slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
@@ -57,6 +59,7 @@ func installPasses() []planningPass {
 		checkRepository,
 		installDatabase,
 		pinPartitions,
+		startProxies,
 		deleteUnusedLoadBalancers,
 		pruneObjects,
 	}
@@ -109,7 +112,7 @@ func volumePhase() []planningPass { return []planningPass{restartToExpandPVCs, r
 // votes before surplus replicas are removed.
 func scalePhase() []planningPass {
 	return []planningPass{
-		provisionForScaleUp,
+		updateProxies, provisionForScaleUp,
 		withPeerListUpdate(scaleUp), relaxScaleUpHealthChecks, raiseReplicationForNewRegions, awaitPlacementAfterScaling,
 		scaleDownAt(scaleDownLast), raiseReplicationAfterScaling, awaitPlacementAfterScaling,
 	}
@@ -118,8 +121,8 @@ func scalePhase() []planningPass {
 // finishPhase comes last, because finalizing an upgrade prevents a rollback, and pods of the previous template may use the pruned objects.
 func finishPhase() []planningPass {
 	return []planningPass{
-		noteUnplaceableData, noteRegionExpansionCosts, finalizeUpgrade, recordDatabaseIDLate, deleteUnusedLoadBalancers, pruneObjects,
-		awaitPlacementAfterRestore,
+		noteUnplaceableData, noteRegionExpansionCosts, startProxies, finalizeUpgrade, recordDatabaseIDLate, deleteUnusedLoadBalancers,
+		pruneObjects, noteRemovedProxies, awaitPlacementAfterRestore,
 	}
 }
 

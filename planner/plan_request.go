@@ -91,7 +91,8 @@ func (deleteVolumesRequest) evidence(*planState) []evidence.Kind {
 }
 
 func (r RecoveryRequest) evidence(ps *planState) []evidence.Kind {
-	return append([]evidence.Kind{evidence.RetainedVolumes, evidence.ConfigMaps, evidence.Reports}, r.archiveEvidence(ps)...)
+	return slices.Concat([]evidence.Kind{evidence.RetainedVolumes, evidence.ConfigMaps, evidence.Reports}, r.archiveEvidence(ps),
+		ps.proxiesEvidence())
 }
 
 func (finalizeRequest) evidence(ps *planState) []evidence.Kind {
@@ -133,7 +134,7 @@ func EvidenceForApply(in Input) []evidence.Kind {
 		onlyIf(DataVersionQuery(in) != nil, evidence.DataVersion), onlyIf(DataSizeQuery(in) != nil, evidence.DataSizes),
 		onlyIf(NeedsBackup(in), evidence.Backup), onlyIf(ps.notesLeaderDeviation(), evidence.Leadership),
 		onlyIf(ps.comparesConfiguration(), evidence.Configuration), ps.generatedSecretEvidence(), ps.archiveEvidence(),
-		ps.sicknessEvidence(ps.outdatedReplicaIDs()), ps.scriptsEvidence(),
+		ps.sicknessEvidence(ps.outdatedReplicaIDs()), ps.scriptsEvidence(), ps.proxiesEvidence(),
 	), func(k evidence.Kind) bool { return in.Evidence[k].Status == evidence.NotQueried })
 }
 

@@ -145,7 +145,7 @@ func noteLocalClients(ps *planState, b *planBuilder, stopping []regions.ReplicaI
 			clusters = append(clusters, s.name)
 		}
 	}
-	if len(clusters) > 0 {
+	if len(clusters) > 0 && ps.Topology.Spec.Endpoints == nil { // proxies route to other clusters
 		b.addNote("applications in " + joinWithAnd(clusters) + " that connect through their own cluster's Service lose the database " +
 			"while the local replicas are unavailable. To fail over, they need the DNS names of other regions; see " +
 			"docs/guides/clients.md [local-clients]")

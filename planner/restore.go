@@ -139,8 +139,10 @@ func (r *recoveryPlanner) planOperation(ps *planState, b *planBuilder) {
 		r.planRestore(ps, b)
 	case r.Operation == OperationUndo:
 		r.planUndo(ps, b)
+		r.checkLostServersDropped(ps, b)
 	default:
-		if r.planRecover(ps, b); len(b.plan.Refusals) == 0 {
+		r.planRecover(ps, b)
+		if r.checkLostServersDropped(ps, b); len(b.plan.Refusals) == 0 {
 			r.finishPromotion(ps, b)
 		}
 	}

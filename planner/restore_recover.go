@@ -33,6 +33,7 @@ func (r *recoveryPlanner) planRecover(ps *planState, b *planBuilder) {
 	repairLoadBalancers(ps, b)
 	r.checkDatabaseID(ps, b)
 	r.fenceClusters(ps, b, r.lost)
+	r.dropLostServers(ps, b)
 	r.removeLostMembers(ps, b)
 	r.removeLostClusters(ps, b)
 }

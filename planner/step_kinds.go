@@ -108,6 +108,8 @@ const (
 	HookCheckRepository = "checkRepository"
 	// HookScripts updates and tests the ConfigMap with the profile's scripts, in one cluster at a time.
 	HookScripts = "scripts"
+	// HookProxies waits until a cluster's proxies have loaded their configuration, and meet Payload.Condition.
+	HookProxies = "proxies"
 	// HookApproveProfile records the digest of a directory profile.
 	HookApproveProfile = "approveProfile"
 	// HookRestart records which pods to restart, and HookRestarted marks the restart as complete.
@@ -229,6 +231,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Kind: KindHook, Hook: HookScripts, Everywhere: true, News: regions.ChangeObjects, Open: "the kubelets' update of the files",
 		TestsInPod: true,
 	},
+	{Kind: KindHook, Hook: HookProxies, Open: "the kubelets' update of the files", TestsInPod: true},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
 	{Kind: KindHook, Hook: HookRestart, Serves: true, Everywhere: true, News: regions.ChangeRestarted},
 	{

@@ -32,6 +32,8 @@ type ClusterState struct {
 	Lease          *LeaseState // nil if no run has acquired it
 	// Authority is the state of the in-cluster DNS server; nil if the topology has none, or if it was not read (as in a watch).
 	Authority *DNSServerState
+	// Proxies is nil without spec.endpoints, or if they were not read (as in a watch).
+	Proxies *ProxiesState
 	// Certificates is the state of the replicas' certificates; nil if quorate issues none, or if they were not read (as in a watch).
 	Certificates *CertificatesState
 	// LoadBalancers are the replicas' load balancer Services, by pool, then ordinal. They are not read for a deployment that has none.

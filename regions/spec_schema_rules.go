@@ -72,6 +72,7 @@ func workloadRules() map[string]func(*schemaNode) {
 		"spec.container":            dnsLabelRule,
 		"spec.namespace":            dnsLabelRule,
 		"spec.image":                exampleRule(exampleImage()),
+		"spec.endpoints.image":      exampleRule("registry.example.com/haproxy:3.2"),
 		"spec.helperImage":          exampleRule("registry.example.com/quorate:v1.0.0"),
 		"spec.base":                 exampleRule("./base"),
 		"spec.storage.size":         quantityRule,

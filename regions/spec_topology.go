@@ -72,6 +72,9 @@ type Spec struct {
 	// Archive is the repository for the database's backups and its write-ahead log. Only for profiles that archive. Adding or removing
 	// it triggers a rolling restart. docs/guides/postgres-backups.md describes the setup.
 	Archive *Archive `yaml:"archive,omitempty" json:"archive,omitempty"`
+	// Endpoints adds proxies to every cluster, so that applications need only one address, the Service NAME-public. Only for profiles
+	// that have such proxies. Default: none. Changing it restarts no replica. docs/guides/postgres-endpoints.md describes them.
+	Endpoints *Endpoints `yaml:"endpoints,omitempty" json:"endpoints,omitempty"`
 	// Components are kustomize components that apply to every cluster. Each is a directory under the topology file's directory.
 	Components []string `yaml:"components,omitempty" json:"components,omitempty"`
 	// Patches are kustomize patches that apply to every cluster. Use them for settings that have no topology field.

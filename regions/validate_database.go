@@ -40,7 +40,8 @@ func databaseCodeDocs() []CodeDoc {
 		{codeInvalidAuthentication, SeverityError, "a client authentication rule is malformed, or the profile refuses it"},
 		{codeInvalidArchive, SeverityError, "spec.archive is incomplete, or the profile refuses one of its options"},
 		{codeNoArchive, SeverityWarning, "the profile can archive to a backup repository, but the topology names none"},
-		{codeUnsupportedVersion, SeverityError, "a sidecar's image is older than the profile supports"},
+		{codeUnsupportedVersion, SeverityError, "the profile does not support the image of a sidecar or of the proxies"},
+		{codeEndpointNamespaces, SeverityError, "spec.endpoints requires the same namespace in all clusters"},
 	}
 }
 
@@ -59,6 +60,7 @@ func (c databaseValidator) validate() {
 	c.validateRequiredLayout()
 	c.validateCommonNames()
 	c.validateArchive()
+	c.validateEndpoints()
 }
 
 func (c databaseValidator) validateRevision() {

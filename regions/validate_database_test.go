@@ -214,3 +214,33 @@ func TestFailoverTimeoutAndSynchronousStandbys(t *testing.T) {
 		assert.Check(t, want != "" || errorCodesOf(etcd.Replace(postgresTopology)) == "not-for-profile", field)
 	}
 }
+
+func TestEndpointsValidation(t *testing.T) {
+	t.Parallel()
+	with := func(image, rule string) string {
+		return postgresTopology + "  endpoints: {image: \"" + image + "\"}\n  clientAuthentication: ['" + rule + "']\n"
+	}
+	const image, rule = "example.com:3000/haproxy:3.2", "hostssl all all all cert"
+	for want, texts := range map[string][]string{
+		"": {
+			with(image, rule), with("haproxy:3.10.1", rule), with("haproxy:lts", rule),
+			with(image, "hostssl\tshop, \"a b\"\t+web\tall\tcert"),
+		},
+		"invalid-client-authentication": {
+			with(image, "hostssl all all 10.0.0.0/8 cert"), with(image, "hostssl all all samenet md5"), with(image, `hostssl all all "all" md5`),
+			with(image, "hostssl all all .example.com reject"), with(image, "hostssl all all 10.0.0.0 255.0.0.0 md5"),
+			with(image, "hostssl all all ::/0 reject"), with(image, "hostssl all all 0.0.0.0/0 md5"),
+			with(image, "hostssl all, all all 10.1.0.0/16 cert"), with(image, `hostssl "a all all " all ::1/128 cert`),
+		},
+		"unsupported-version": {with("haproxy:3.0", rule), with("haproxy:2.8.1-bookworm", rule), with("haproxy:3.2-alpine", rule)},
+		"missing-image":       {with("", rule)},
+		"endpoint-namespaces": {strings.Replace(with(image, rule), "{name: b,", "{name: b, namespace: other,", 1)},
+	} {
+		for _, text := range texts {
+			assert.Check(t, errorCodesOf(text) == want, "%s: %s", errorCodesOf(text), text[len(postgresTopology):])
+		}
+	}
+	other := strings.Replace(postgresTopology, "profile: postgres", "profile: etcd", 1)
+	other = strings.Replace(other, "sidecars: {etcd: {image: \"example.com/etcd:v3.6.16\"}}", "endpoints: {image: haproxy}", 1)
+	assert.Equal(t, errorCodesOf(other), "not-for-profile")
+}

@@ -28,6 +28,8 @@ type Collector struct {
 	ConfigMap func(ctx context.Context, cluster, name string) (map[string]string, error)
 	// GeneratedSecret reads the Secret with the profile's generatedSecrets. The data is empty if it does not exist.
 	GeneratedSecret func(ctx context.Context, cluster string) (map[string]string, error)
+	// ProxyReport runs the profile's endpoints.status in a pod.
+	ProxyReport func(ctx context.Context, cluster, pod string) (string, error)
 	// Backup finds the latest backup.
 	Backup func(ctx context.Context, in planner.Input) planner.Backup
 	// DryRunWrites and DryRunExpansions send server-side dry runs.
@@ -46,7 +48,7 @@ func Reset(in planner.Input) planner.Input {
 	in.Room, in.RemovalCheck, in.Leadership = planner.Headroom{}, planner.RemovalCheck{}, leadership.Selection{}
 	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied = nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
-	in.Health, in.Participation, in.OutdatedScripts = participation.Health{}, nil, nil
+	in.Health, in.Participation, in.OutdatedScripts, in.OutdatedProxies = participation.Health{}, nil, nil, nil
 	return in
 }
 

@@ -24,6 +24,7 @@ const (
 	SwitchoverTarget Kind = "switchover-target"
 	Configuration    Kind = "configuration"
 	Scripts          Kind = "scripts"
+	Proxies          Kind = "proxies"
 	Archive          Kind = "archive"
 	Survivors        Kind = "survivor-positions"
 	Health           Kind = "database-health" // a run has its own health checks

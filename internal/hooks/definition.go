@@ -51,6 +51,8 @@ type Definition[C, T, R any] struct {
 	Archive *Archive `yaml:"archive"`
 	// Scripts describes the ConfigMap with the files that the commands run.
 	Scripts *Scripts `yaml:"scripts"`
+	// Endpoints describes the proxies of spec.endpoints.
+	Endpoints *Endpoints `yaml:"endpoints"`
 	// Identity describes the replica IDs and the peer list that the database needs from spec.identity.
 	Identity     Identity `yaml:"identity"`
 	Certificates C        `yaml:"certificates"`
@@ -130,7 +132,8 @@ func (d Definition[C, T, R]) Validate() []error {
 	errs = slices.Concat(errs, d.Layout.validate("layout"), validateSidecars("sidecars", d.Sidecars),
 		validateGeneratedSecrets("generatedSecrets", d.GeneratedSecrets), d.Configuration.validate("configuration", d.SeedPort),
 		d.Hooks.validateParticipationHooks(d.SeedPort), d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
-	errs = slices.Concat(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort))
+	errs = slices.Concat(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort),
+		d.Endpoints.validate("endpoints", d.SeedPort))
 	if g := d.Hooks.Gate; g != nil {
 		errs = append(errs, g.validate("hooks.healthCheck", d.SeedPort)...)
 	}

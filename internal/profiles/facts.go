@@ -71,6 +71,7 @@ type Facts struct {
 	GeneratedSecrets     []string             `yaml:"-" json:"-"`
 	Configuration        *hooks.Configuration `yaml:"-" json:"-"`
 	Archive              *hooks.Archive       `yaml:"-" json:"-"`
+	Endpoints            *hooks.Endpoints     `yaml:"-" json:"-"`
 	InitialStateVariable bool                 `yaml:"-" json:"-"`
 	// SwitchoverLimit is why the profile cannot make a given replica the leader. It is empty if it can.
 	SwitchoverLimit string `yaml:"-" json:"-"`
@@ -307,7 +308,7 @@ func factsOf(d hooks.Definition[Certificates, Topology, CommandLine], hasManifes
 	}
 	f.Identity, f.DataPaths = d.Identity, d.DataPaths
 	f.Layout, f.Sidecars, f.GeneratedSecrets, f.Configuration = d.Layout, d.Sidecars, d.GeneratedSecrets, d.Configuration
-	f.Archive = d.Archive
+	f.Archive, f.Endpoints = d.Archive, d.Endpoints
 	f.InitialStateVariable = d.Members.InitialStateVariable
 	f.Members.ListedIn, f.StartupState = d.Members.ListedIn, d.Members.StartupState
 	f.VerifiesMembership, f.SwitchoverLimit = d.VerifiesMembership(), d.Hooks.Handover.DescribeLimit()

@@ -61,8 +61,8 @@ func TestFactsMatchProfileYAML(t *testing.T) {
 			assert.Assert(t, got.Layout.Regions == 3 && got.Configuration != nil && len(got.Sidecars)+len(got.GeneratedSecrets) == 2)
 			assert.Assert(t, got.StartupState && got.InitialStateVariable)
 			want.Layout, want.Sidecars, want.GeneratedSecrets = got.Layout, got.Sidecars, got.GeneratedSecrets
-			assert.Assert(t, got.Archive != nil)
-			want.Archive = got.Archive
+			assert.Assert(t, got.Archive != nil && got.Endpoints != nil)
+			want.Archive, want.Endpoints = got.Archive, got.Endpoints
 			want.Configuration, want.StartupState, want.InitialStateVariable = got.Configuration, true, true
 		}
 		assert.NilError(t, yaml.Unmarshal(bytes.ReplaceAll(data, []byte("initialListFlag:"), []byte("listedIn:")), &want))

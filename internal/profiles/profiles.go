@@ -3,6 +3,7 @@
 //	profile.yaml  ports, hooks, health check and Facts; decoded by internal/hooks
 //	base/         templates shared by all clusters; absent if the user provides the base
 //	overlay/      templates of one cluster's overlay
+//	endpoints/    templates of the proxies that spec.endpoints adds to an overlay
 //	own/          templates that an overlay adds to a user base (spec.spread)
 //	example/      placeholder manifests for `quorate init --example`, if there is no base/
 //

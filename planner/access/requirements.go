@@ -71,6 +71,9 @@ func (b *requirementsBuilder) addStateReads() {
 	b.addNamespaced("to see which run holds the deployment lock", coordinationGroup, "leases", stateName, "get")
 	b.addMemberListAccess("get")
 	b.addLoadBalancerAccess("list")
+	if b.cluster.Proxies {
+		b.addNamespaced("to read the status of the proxies", appsGroup, "deployments", regions.ProxyName(b.cluster.Deployment), "get")
+	}
 	if b.cluster.Secure {
 		b.addNamespaced("to read the replicas' public certificates (no private keys)", coreGroup, "configmaps",
 			regions.CertificatesName(b.cluster.Deployment), "get")

@@ -42,6 +42,8 @@ func (p certificatesPort) Issue(ctx context.Context, cluster string, generation 
 		c.certificates = state
 		c.recordChange()
 		p.sim.checkClustersTrusted(cluster)
+		p.sim.checkProxiesTrust(cluster)
+		c.reconcileProxies()
 		return nil
 	})
 }

@@ -211,6 +211,7 @@ func assumedBehaviour(t *regions.Topology, p kustomize.Profile) []string {
 		{p.Configuration != nil, "the parameters are valid, and each needs a restart"},
 		{p.Upgrade.ImageCheck != nil, "the image passes its check"},
 		{p.Scripts != nil, "new scripts pass their self-test"},
+		{t.Spec.Endpoints != nil, "the proxies start, and reach the leader"},
 		{t.Spec.Archive != nil, "the repository responds, and a backup takes seconds"},
 		{p.Members.Drain != nil, "draining a member takes about a minute"},
 		{p.Members.CanRemove(), "removing a member takes effect at once"},

@@ -16,6 +16,7 @@ import (
 // fakeCluster is one simulated Kubernetes cluster.
 type fakeCluster struct {
 	generatedSecret map[string]string
+	proxies         fakeProxies
 	sim             *Simulator
 	fakeProvisioner
 	driver                *fakeCSIDriver
@@ -192,6 +193,7 @@ func (c *fakeCluster) observedState() regions.ClusterState {
 		state.MemberList = new(c.memberList)
 	}
 	state.Record, state.Authority, state.Certificates = c.stateConfigMap, c.dnsServerState(), c.withIssuedCertificates(c.certificates)
+	state.Proxies = c.proxiesState()
 	if state.Certificates == nil && c.sim.topology.Secure() && c.isSecretMounted(regions.CertificatesName(c.sim.topology.Metadata.Name)) {
 		state.Certificates = &regions.CertificatesState{OfOthers: true} // user-provided; their content is not simulated
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -47,7 +48,11 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 			s.updateSpec(func(n *statefulSetSpec) { n.template = regions.WithQuantitiesOf(podTemplateOf(object), n.template) })
 		}
 		c.objects[ref] = object
-		c.reconcileDNSServer(ref)
+		if endpoints.IsProxyObject(p.sim.topology, ref) {
+			c.reconcileProxies()
+		} else {
+			c.reconcileDNSServer(ref)
+		}
 		c.recordChange()
 		return nil
 	})
@@ -67,6 +72,8 @@ func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.Obj
 				c.certificates = nil
 			case regions.GeneratedSecretName(p.sim.topology.Metadata.Name):
 				c.generatedSecret = nil
+			case regions.ProxyName(p.sim.topology.Metadata.Name):
+				c.proxies = fakeProxies{}
 			case regions.MemberListName(p.sim.topology.Metadata.Name):
 				c.memberList = regions.MemberList{}
 			case regions.StateConfigMapName(p.sim.topology.Metadata.Name):

@@ -75,7 +75,7 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 	}
 	ports.Workspaces, ports.Attacher = workspacesPort{r}, volumeAttacherPort{r}
 	ports.Planner, ports.ConfigMaps, ports.Strategies = r, r, statefulSetsPort{r}
-	ports.Secrets, ports.Images = profilePort{r}, profilePort{r}
+	ports.Secrets, ports.Images, ports.Proxies = profilePort{r}, profilePort{r}, proxiesPort{r}
 	ports.Services, ports.Hairpin = loadBalancersPort{r}, loadBalancersPort{r}
 	if r.isRecovery() {
 		ports.Volumes = recoveryRetainerPort{r}

@@ -25,6 +25,7 @@ func uncheckedPortMethods() map[string]string {
 		"Certificates.Shown":    readOnly,
 		"Files.Arrived":         readOnly,
 		"Own.Own":               readOnly,
+		"Proxies.Report":        readOnly,
 		"Retention.Find":        readOnly,
 		"Deletions.Terminating": readOnly,
 		"Secrets.ReadSecret":    readOnly,

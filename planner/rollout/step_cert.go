@@ -87,6 +87,9 @@ func (c certificatesStep) verifyStep(ctx context.Context) error {
 	if err := c.waitUntilPresented(ctx, &trusted); err != nil {
 		return err
 	}
+	if err := c.waitUntilProxiesTrust(ctx, trusted); err != nil {
+		return err
+	}
 	return c.markCertificatesVerified(ctx, trusted)
 }
 

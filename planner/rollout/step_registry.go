@@ -69,6 +69,7 @@ func stepHandlers() []stepHandler {
 		{planner.KindHook, planner.HookCheckImage, newCheckImageAction},
 		{planner.KindHook, planner.HookCheckRepository, newCheckRepositoryAction},
 		{planner.KindHook, planner.HookScripts, newUpdateScriptsAction},
+		{planner.KindHook, planner.HookProxies, newCheckProxiesAction},
 		{planner.KindHook, planner.HookSecret, newGeneratedSecretAction},
 		{planner.KindSwitchover, "", newSwitchoverAction},
 		{planner.KindFault, "", newFaultAction},

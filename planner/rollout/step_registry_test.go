@@ -27,6 +27,7 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 		Configuration: &hooks.Configuration{}, Archive: &hooks.Archive{Check: &hooks.Hook{}}, Scripts: &hooks.Scripts{},
 	}}}
 	x.Secrets, x.Images, x.ConfigMaps = struct{ GeneratedSecrets }{}, struct{ ImageRunner }{}, struct{ ConfigMapReader }{}
+	topology.Spec.Endpoints, x.Proxies = &regions.Endpoints{}, struct{ ProxyReader }{}
 	for _, kind := range planner.AllTraits() {
 		if kind.Kind == planner.KindHook && kind.Hook == "" {
 			continue // a hook of another quorate version

@@ -183,8 +183,12 @@ func (b *proposalBuilder) preApplyTasks() []string {
 	}
 	for _, s := range b.profile.Sidecars {
 		if b.choices.Base == "" {
-			out = append(out, "copy the official "+s.Name+" image to "+b.sidecarImage(s)+", or change spec.sidecars."+s.Name+".image")
+			out = append(out, "copy the official "+s.Name+" image to "+b.officialImage(s.Image)+", or change spec.sidecars."+s.Name+
+				".image")
 		}
+	}
+	if e := b.profile.Endpoints; e != nil && b.profile.BringsManifests && b.choices.Base == "" {
+		out = append(out, "copy the proxies' official image to "+b.officialImage(e.Image)+", or change spec.endpoints.image")
 	}
 	for _, c := range b.overlaps {
 		out = append(out, c.String())

@@ -10,7 +10,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/recommended"
 	"quorate.dev/quorate/regions"
@@ -133,6 +132,11 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 	w.writeLinef("  resources:\n    requests: {cpu: %s, memory: %s}\n    limits: {cpu: %s, memory: %s}", cpu, memory, cpu, memory)
 	b.writeParameters(w, memory)
 	b.writeSidecars(w)
+	if e := b.profile.Endpoints; e != nil && b.profile.BringsManifests {
+		w.writeComment(2, "One address for applications in every cluster: the Service "+regions.EndpointServiceName(c.Name)+". Use the "+
+			"official image, or a copy of it in your registry.")
+		w.writeLinef("  endpoints: {image: %q}", b.officialImage(e.Image))
+	}
 	if b.profile.Archive != nil {
 		w.writeComment(2, "Backups and point-in-time recovery. Create the Secret in every cluster, then enable this block.")
 		w.writeLinef("  # archive:\n  #   secret: %s-archive\n  #   retentionDays: 14\n  #   repository: %s", c.Name,
@@ -162,15 +166,15 @@ func (b *proposalBuilder) writeSidecars(w *yamlWriter) {
 			w.writeLinef("  sidecars:")
 		}
 		w.writeComment(4, "The official "+s.Name+" image, or a copy of it in your registry.")
-		w.writeLinef("    %s: {image: %q}", s.Name, b.sidecarImage(s))
+		w.writeLinef("    %s: {image: %q}", s.Name, b.officialImage(s.Image))
 	}
 }
 
-// sidecarImage is in the registry of the DNS server's images, or else beside the database's image.
-func (b *proposalBuilder) sidecarImage(s hooks.Sidecar) string {
+// officialImage is in the registry of the DNS server's images, or else beside the database's image.
+func (b *proposalBuilder) officialImage(example string) string {
 	image := b.choices.Image
-	registry := cmp.Or(strings.TrimRight(b.choices.Registry, "/"), image[:max(0, strings.LastIndex(image, "/"))], path.Dir(s.Image))
-	return registry + "/" + path.Base(s.Image)
+	registry := cmp.Or(strings.TrimRight(b.choices.Registry, "/"), image[:max(0, strings.LastIndex(image, "/"))], path.Dir(example))
+	return registry + "/" + path.Base(example)
 }
 
 // writeSettings writes the settings that are fields of the mapping at a path.

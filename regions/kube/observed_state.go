@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -51,6 +52,8 @@ type Scope struct {
 	// LoadBalancers means that the replicas' load balancer Services are read and watched. Without it, they are read only if the state
 	// ConfigMap shows that there may be some.
 	LoadBalancers bool
+	// Proxies means that the deployment has proxies, which are read too.
+	Proxies bool
 	// Holder is the cluster whose DNS server will use an issued token. If it is empty, the token is for the shared ServiceAccount.
 	Holder string
 }
@@ -91,7 +94,9 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	var certificates *regions.CertificatesState
 	var memberList *regions.MemberList
 	var services loadBalancerServices
+	var proxies *appsv1.Deployment
 	err := runConcurrently(
+		func() (err error) { proxies, err = o.getProxyDeployment(ctx, scope); return err },
 		func() (err error) {
 			memberList, err = memberListStore{o.connection}.readMemberList(ctx, scope)
 			return err
@@ -125,7 +130,7 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	}
 	state.Record, state.Lease, state.Authority, state.Certificates = record, lease, dnsServer, certificates
 	state.ElsewhereNamespaces, state.Neighbours, state.MemberList = others.namespaces, others.neighbours, memberList
-	state.LoadBalancers, state.ForeignServices = services.own, services.foreign
+	state.LoadBalancers, state.ForeignServices, state.Proxies = services.own, services.foreign, toProxiesState(scope, proxies, objects.pods)
 	state.MarkRetainedInPlace()
 	recordUnreadableResources(&state, map[string]bool{
 		regions.UnreadOtherNamespaces: others.readable,

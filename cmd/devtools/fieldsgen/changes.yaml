@@ -30,6 +30,9 @@ spec.profileRevision: {to: 2, with: *postgres, later: restarts}
 spec.parameters: {to: {max_connections: "200"}, with: *postgres, later: restarts, but: if a parameter needs it}
 spec.clientAuthentication: {to: [hostssl all all all cert], with: *postgres, later: free}
 spec.failoverTimeout: {to: 45s, with: *postgres, later: free}
+spec.endpoints: {to: &endpoints {image: "registry.example.com/haproxy:3.2"}, with: *postgres, later: free}
+spec.endpoints.image:
+  {to: "registry.example.com/haproxy:3.3", with: {<<: *postgres, spec.endpoints: *endpoints}, later: free, but: but it restarts the proxies}
 spec.synchronousStandbys: {to: 2, with: *postgres, later: free}
 spec.archive: {to: &archive {secret: shop-archive, retentionDays: 14, repository: {type: s3, path: /shop}}, with: *postgres, later: restarts}
 spec.archive.repository: {to: {type: s3, path: /other}, with: &archived {<<: *postgres, spec.archive: *archive}, later: free}

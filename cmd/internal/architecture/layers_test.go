@@ -95,6 +95,7 @@ func layerRules() []layerRule {
 		{"internal/dbconfig", layerPure, []string{"regions", "internal/hooks"}},
 		{"internal/archive", layerPure, []string{"regions", "internal/hooks", "internal/dbconfig"}},
 		{"internal/sharedsecret", layerPure, nil},
+		{"internal/endpoints", layerPure, []string{"regions"}},
 		{"internal/scripts", layerPure, []string{"regions", "internal/hooks"}},
 		{"internal/diagnosis", layerPure, []string{"regions"}},
 		{"internal/ownership", layerPure, []string{"regions", "planner"}},
@@ -132,7 +133,7 @@ func layerRules() []layerRule {
 		{"cmd/internal/helperpod", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/podtools",
 			"cmd/internal/snapshotfile")},
 		{"cmd/internal/extcommand", layerCommand, nil},
-		{"cmd/internal/terraform", layerCommand, []string{"regions", "dns", "kustomize", "planner"}},
+		{"cmd/internal/terraform", layerCommand, []string{"regions", "dns", "kustomize", "planner", "internal/endpoints"}},
 		{"cmd/internal/netcheck", layerCommand, []string{
 			"regions", "regions/kube", "dns", "planner", "planner/preflight",
 			"planner/rollout", "internal/loadbalancer", "cmd/internal/failure",

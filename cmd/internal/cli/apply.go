@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/terraform"
+	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -140,7 +141,11 @@ func connectionHints(t *regions.Topology, profile kustomize.Profile, plan *plann
 	}
 	restoresRegion := plan.HasStep(func(t planner.Traits) bool { return t.BringsBack })
 	changesReplicas := slices.ContainsFunc(plan.Steps, addsReplica) && !restoresRegion || len(plan.RemovedReplicas())+len(plan.Leavers) > 0
-	switch text := terraform.ConnectionString(t, profile); {
+	text := terraform.ConnectionString(t, profile)
+	if single := endpoints.ConnectionString(t); single != "" {
+		return endpointHints(single, text, profile, plan, changesReplicas)
+	}
+	switch {
 	case profile.Client == nil:
 	case plan.InstallsDatabase() && text == "":
 		return fmt.Sprintf("to connect to the database: %s\n", profile.Client.Usage())
@@ -150,6 +155,21 @@ func connectionHints(t *regions.Topology, profile kustomize.Profile, plan *plann
 		return fmt.Sprintf("the replicas have changed; update the connection string of your clients: %s\n", text)
 	case text != "" && plan.HasStep(func(t planner.Traits) bool { return t.News == regions.ChangeMemberList }):
 		return "connection string: " + text + "\n" // the run may have finished an interrupted installation
+	}
+	return ""
+}
+
+// endpointHints is connectionHints for a topology with spec.endpoints.
+func endpointHints(single, multiHost string, profile kustomize.Profile, plan *planner.Plan, changesReplicas bool) string {
+	createsService := func(c planner.ObjectChange) bool {
+		return c.Action == planner.ActionCreate && c.Object.Name == regions.EndpointServiceName(plan.Deployment)
+	}
+	hints := "connection string in every cluster: " + single + "\nfor clients outside the clusters: " + multiHost + "\n"
+	switch {
+	case plan.InstallsDatabase():
+		return "to connect to the database: " + profile.Client.Usage() + "\n" + hints
+	case !plan.Destroys && (changesReplicas || slices.ContainsFunc(plan.Objects, createsService)):
+		return hints
 	}
 	return ""
 }

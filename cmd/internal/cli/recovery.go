@@ -217,7 +217,8 @@ func (a *app) confirmUnfenced(ctx context.Context, recovery *planner.Recovery) e
 	}
 	for _, cluster := range recovery.Unconfirmed {
 		view.WriteWrappedLines(a.err, a.stderrStyle(), "quorate cannot stop the replicas in "+cluster+". They may be serving now, and "+
-			"they restart when the region returns. Clients that reach them would then use a second database.")
+			"they restart when the region returns. Clients that reach them, also through any proxies in that cluster, would "+
+			"then use a second database.")
 		if err := a.confirmAnswer(ctx, "To declare cluster "+cluster+" lost anyway, type its name: ", cluster); err != nil {
 			return err
 		}

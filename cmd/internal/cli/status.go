@@ -117,6 +117,7 @@ func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, obser
 	status.ProfileNotApprovedIn = w.ClustersWithoutProfileApproval(in.Observed)
 	status.HealthProblems, status.UnreadySidecars = collected.HealthProblems, w.FindUnreadySidecars(ctx, in.Observed)
 	status.HealthUnchecked = collected.IsHealthUnchecked() || len(status.ProfileNotApprovedIn) > 0
+	status.AddEndpoints(w.CheckEndpoints(ctx, in.Observed, !status.HealthUnchecked))
 	status.Corruption = planner.FindCorruption(in)
 	status.CompareVolumes(w.Desired)
 	status.DiskUsage = (<-usage).WithMeasurements(collected.Diagnosis)

@@ -56,6 +56,8 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"                      between regions; empty without a DNS zone\n" +
 			"    region_endpoints  the same, with one DNS name for each region\n" +
 			"    connection_string the profile's connection string for them, if any\n" +
+			"    service_connection_string\n" +
+			"                      the single-host string of spec.endpoints, if any\n" +
 			"    port              the profile's port named client, otherwise its seedPort;\n" +
 			"                      if it has neither, endpoints are only host names\n" +
 			"    tls               true if the topology enables TLS; otherwise false\n\n" +

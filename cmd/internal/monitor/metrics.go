@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
@@ -117,6 +118,7 @@ func deploymentMetrics(s Snapshot, check safety.SurvivalCheck) []*dto.MetricFami
 	}
 	m.addLeadership(s.Topology, s.Status.Leadership)
 	m.addDiagnosis(s.Status)
+	m.addEndpoints(s.Status)
 	m.addLastBackup(s)
 	m.addArchive(s.Status)
 	m.addLastDrill(s)
@@ -215,6 +217,15 @@ func (m *metricSet) addDiagnosis(s *view.Status) {
 		m.add("quorate_replica_synchronous", "1 if commits wait for the replica.", oneIf(f.Acknowledges), labels...)
 		if f.DelaySeconds != nil {
 			m.add("quorate_replication_delay_seconds", "How long the replica took to confirm the latest write.", *f.DelaySeconds, labels...)
+		}
+	}
+}
+
+func (m *metricSet) addEndpoints(s *view.Status) {
+	for _, c := range lists.Filter(s.Clusters, func(c view.ClusterStatus) bool { return c.Endpoint != nil }) {
+		for _, state := range endpoints.States() {
+			m.add("quorate_endpoint_state", "1 for the current state of the cluster's endpoint.", oneIf(c.Endpoint.State == state),
+				"cluster", c.Name, "state", string(state))
 		}
 	}
 }

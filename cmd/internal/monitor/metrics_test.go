@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
@@ -102,6 +103,7 @@ spec:
 		Quotas:  []diskusage.ReplicaUsage{{ID: first, Used: 10, Capacity: 20}},
 		Unknown: []diskusage.MissingUsage{{Kind: diskusage.KindDisk, Replicas: []regions.ReplicaID{{Cluster: "b", Pool: "db"}}}},
 	}
+	status.AddEndpoints(map[string]endpoints.Health{"a": {State: endpoints.Down}})
 	status.AddDiagnosis(diagnosis.Reports{{
 		Writable: new(true), Findings: []diagnosis.Finding{{Replica: first, Code: "recent-crash"}},
 		Followers: []diagnosis.Follower{

@@ -147,6 +147,7 @@ func newClusterScope(d *Deployment, c regions.Cluster, readOnly bool) kube.Scope
 		Deployment: d.Topology.Metadata.Name, Namespace: c.Namespace,
 		Region: d.Topology.RegionOf(c.Name), Container: d.databaseContainer(), ReadOnly: readOnly,
 		MemberList: d.Topology.HasDynamicMembership(), LoadBalancers: d.Topology.MayHaveLoadBalancers(),
+		Proxies: d.Topology.Spec.Endpoints != nil,
 	}
 	if d.Topology.MountsCertificates() {
 		scope.Certificates, scope.CertificatesBrought = kube.CertificatesPublic, d.Topology.HasExternalCertificates()
@@ -261,6 +262,6 @@ func (w *Clusters) enginePorts(dnsServer dnsservers.Client, lease leaseOptions) 
 		Volumes: volumesPort{w}, Disposal: volumesPort{w}, Withdrawal: clusterRemovalPort{w}, Resizing: pvcExpansionPort{w},
 		Own: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: objectDeletionPort{w}, Attacher: volumesPort{w},
 		Workspaces: w.newWorkspacesPort(), Services: loadBalancersPort{w}, Hairpin: loadBalancersPort{w},
-		Secrets: profilePort{w}, Images: profilePort{w}, Strategies: statefulSetsPort{w},
+		Secrets: profilePort{w}, Images: profilePort{w}, Strategies: statefulSetsPort{w}, Proxies: proxiesPort{w},
 	}
 }

@@ -37,7 +37,7 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 		KeepsCA:         d.Topology.IssuesCertificates() && slices.Contains(d.Topology.CAClusters(), c.Name),
 		Inside:          inClusterDNS, Others: others, Serves: !inClusterDNS && len(d.Topology.ExternalDNSServers()) == 0 ||
 			len(d.Topology.RFC2136Publishers()) > 0,
-		ListsMembers: d.Topology.HasDynamicMembership(), Leaves: c.Leaves,
+		ListsMembers: d.Topology.HasDynamicMembership(), Leaves: c.Leaves, Proxies: d.Topology.Spec.Endpoints != nil,
 		GeneratesSecret: len(d.Profile.GeneratedSecrets) > 0, ChecksImage: d.Profile.Upgrade.ImageCheck != nil,
 		ArchiveSecret: cmp.Or(d.Topology.Spec.Archive, &regions.Archive{}).Secret,
 		Execs:         execs, UsesHTTP: usesHTTP, NeedsProfileApproval: d.Topology.UsesProfileDirectory(),

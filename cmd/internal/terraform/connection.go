@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
@@ -33,7 +34,8 @@ func connectionDetails(t *regions.Topology, profile kustomize.Profile) map[strin
 	return map[string]string{
 		"endpoints": joinEndpoints(replicaNames), "region_endpoints": joinEndpoints(regionNames),
 		"port": port, "tls": strconv.FormatBool(t.Secure()),
-		"connection_string": profile.Client.ConnectionStringFor(joinEndpoints(replicaNames)),
+		"connection_string":         profile.Client.ConnectionStringFor(joinEndpoints(replicaNames)),
+		"service_connection_string": endpoints.ConnectionString(t),
 	}
 }
 

@@ -35,7 +35,7 @@ func DesiredState(in planner.Input) map[string]string {
 func MissingState() map[string]string {
 	result := map[string]string{"schema_version": "1"}
 	const keys = "deployment namespace clusters statefulsets digest wanted profile secret_keys endpoints region_endpoints port tls " +
-		"connection_string"
+		"connection_string service_connection_string"
 	for key := range strings.FieldsSeq(keys) {
 		result[key] = ""
 	}

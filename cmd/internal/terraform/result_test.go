@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 )
 
 // deploymentFiles has one input of every kind. The generated Secret db-HASH sorts before or after db-c, depending on its hash.
@@ -199,6 +200,7 @@ func TestConnectionDetails(t *testing.T) {
 		"endpoints": "db-0.w1.db.example.com:7000,db-0.e1.db.example.com:7000,db-0.w2.db.example.com:7000," +
 			"db-1.e1.db.example.com:7000,db-2.e1.db.example.com:7000",
 		"region_endpoints": "west.db.example.com:7000,east.db.example.com:7000", "port": "7000", "tls": "false", "connection_string": "",
+		"service_connection_string": "",
 	})
 
 	in.Profile.Client = &hooks.Client{ConnectionString: "db://{endpoints}/a?b=c"}
@@ -212,6 +214,11 @@ func TestConnectionDetails(t *testing.T) {
 	in.Profile.SeedPort = 0
 	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["region_endpoints"], "west.db.example.com,east.db.example.com")
 	in.Topology.Spec.DNS.Zone = ""
-	assert.DeepEqual(t, terraform.ConnectionDetails(in.Topology, in.Profile),
-		map[string]string{"endpoints": "", "region_endpoints": "", "port": "", "tls": "false", "connection_string": ""})
+	assert.DeepEqual(t, terraform.ConnectionDetails(in.Topology, in.Profile), map[string]string{
+		"endpoints": "", "region_endpoints": "", "port": "", "tls": "false", "connection_string": "", "service_connection_string": "",
+	})
+
+	in.Topology.Spec.Profile, in.Topology.Spec.Endpoints, in.Topology.ProfileSource = "postgres", &regions.Endpoints{}, nil
+	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["service_connection_string"], "postgresql://db-public."+
+		in.Topology.Spec.Namespace+".svc:5432/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5")
 }

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
@@ -146,6 +147,8 @@ type ClusterStatus struct {
 	Version   string       `json:"version,omitempty"`
 	Lease     *LeaseStatus `json:"lease,omitempty"`
 	Pools     []PoolStatus `json:"pools"`
+	// Endpoint is omitted without spec.endpoints, and if the cluster is unreachable.
+	Endpoint *endpoints.Health `json:"endpoint,omitempty"`
 	// Evacuation is set while the cluster is evacuated.
 	Evacuation           *regions.Evacuation `json:"evacuation,omitempty"`
 	NamespaceTerminating bool                `json:"namespace_goes,omitempty"`

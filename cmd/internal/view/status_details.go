@@ -125,7 +125,7 @@ func (p statusPage) deploymentDetails() []string {
 			out = append(out, p.paintUnlessInSummary(ansiYellow, problem))
 		}
 	}
-	for _, warning := range p.describeWarnings() {
+	for _, warning := range append(p.describeWarnings(), p.describeEndpointProblems()...) {
 		out = append(out, p.paintUnlessInSummary(ansiYellow, p.Suggestions.Complete(warning)))
 	}
 	if p.Upgrade != nil && p.State != condition.UpgradeUnfinalized {

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/regions"
 )
@@ -69,4 +70,16 @@ func TestOnlyTheWritableLeaderReportsFollowers(t *testing.T) {
 		{Replica: regions.ReplicaID{Cluster: "usw1", Pool: "bank"}, Acknowledges: true, DelaySeconds: new(0.021)},
 		{Replica: regions.ReplicaID{Cluster: "usw1", Pool: "bank", Ordinal: 1}},
 	})
+}
+
+func TestBrokenEndpointIsAWarning(t *testing.T) {
+	t.Parallel()
+	status := newStatusFixture(t).buildStatus()
+	status.AddEndpoints(map[string]endpoints.Health{"use1": {State: endpoints.Up}})
+	_, severity := status.Classify()
+	assert.Equal(t, severity, condition.SeverityOK)
+	status.AddEndpoints(map[string]endpoints.Health{"usw1": endpoints.Check(regions.ProxiesState{Exists: true, Wanted: 2}, nil)})
+	_, severity = status.Classify()
+	assert.Equal(t, severity, condition.SeverityWarning)
+	assert.Equal(t, status.CheckSurvival().Result, safety.GoalMet)
 }

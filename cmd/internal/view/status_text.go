@@ -54,6 +54,7 @@ func (p statusPage) overviewRows() [][]string {
 		{"Leader:", p.Leadership.describe()},
 		{"Synchronous:", p.describeFollowers(true)},
 		{"Asynchronous:", p.describeFollowers(false)},
+		{"Endpoints:", p.describeEndpoints()},
 		{"DNS zone:", p.Zone},
 		{"Survival goal:", describeSurvivalGoal(p.SurvivalGoal, p.WhileUpdating) + goalCondition(p.SurvivalGoal, p.Conditional)},
 		{"Non-voting pools:", strings.Join(p.topology.Spec.NonVotingPools, ", ")},

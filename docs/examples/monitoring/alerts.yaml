@@ -128,6 +128,23 @@ groups:
           summary: Replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} reports {{ $labels.code }}.
           runbook_url: https://git.example.com/quorate/docs/guides/postgres.md#troubleshooting
 
+      # A failover takes less time.
+      - alert: QuorateEndpointDown
+        expr: max by (quorate_deployment, quorate_cluster) (quorate_endpoint_state{state="down"}) == 1
+        for: 2m
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: Applications in {{ $labels.quorate_cluster }} cannot write through the endpoint.
+          runbook_url: https://git.example.com/quorate/docs/guides/postgres-endpoints.md#troubleshooting
+
+      - alert: QuorateEndpointDegraded
+        expr: max by (quorate_deployment, quorate_cluster) (quorate_endpoint_state{state=~"degraded|unknown"}) == 1
+        for: 15m
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: A proxy in {{ $labels.quorate_cluster }} is missing, cannot be queried or has rejected its configuration.
+          runbook_url: https://git.example.com/quorate/docs/guides/postgres-endpoints.md#troubleshooting
+
       - alert: QuorateQuotaFilling
         expr: max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_quota_used_bytes / quorate_quota_limit_bytes) >= 0.8
         for: 15m

@@ -341,6 +341,24 @@ tests:
           - value: 1
             labels: '{alertname="QuorateReplicaWarning", deployment="bank", quorate_cluster="use1", quorate_replica="bank-0", code="recent-crash"}'
 
+  - name: one endpoint is down, one is degraded, and one follows a failover
+    interval: 1m
+    input_series:
+      - series: quorate_endpoint_state{quorate_deployment="bank", quorate_cluster="use1", state="down"}
+        values: 0x10 1x10
+      - series: quorate_endpoint_state{quorate_deployment="bank", quorate_cluster="usw1", state="degraded"}
+        values: 1x20
+      - series: quorate_endpoint_state{quorate_deployment="bank", quorate_cluster="euw1", state="down"}
+        values: 0x15 1 0x4
+      - series: quorate_monitor_data_current{quorate_deployment="bank"}
+        values: 1x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - {value: 1, labels: '{alertname="QuorateEndpointDown", deployment="bank", quorate_cluster="use1"}'}
+          - {value: 1, labels: '{alertname="QuorateEndpointDegraded", deployment="bank", quorate_cluster="usw1"}'}
+
   - name: one monitor is stale, and after 20 minutes the other one stops
     interval: 1m
     input_series:

@@ -1,5 +1,5 @@
 """client.py CONNECTION_STRING LOG: commits rows until it is terminated, and then reads them back. `sandbox witness judge LOG` evaluates the
-log. The client shares no code with quorate, and finds the primary only through libpq's list of hosts."""
+log. The client shares no code with quorate, and knows only its connection string."""
 from __future__ import annotations
 
 import datetime

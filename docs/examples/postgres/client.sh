@@ -1,9 +1,9 @@
 #!/bin/sh
-# client.sh ROOT DIRECTORY CONNECTION_STRING: runs client.py in the root file system of the PostgreSQL test image, on a sandbox host with a
-# DNS server on its loopback interface. DIRECTORY has the certificates of the user app, and receives client.jsonl.
+# client.sh ROOT DIRECTORY CONNECTION_STRING DNS_SERVER: runs client.py in the root file system of the PostgreSQL test image, on a sandbox
+# host. DIRECTORY has the certificates of the user app, and receives client.jsonl.
 set -eu
 cp "$(dirname "$0")/client.py" "$2"
-echo 'nameserver 127.0.0.1' > "$2/resolv.conf"
+printf 'nameserver %s\nsearch cluster.local\n' "$4" > "$2/resolv.conf"
 # shellcheck disable=SC2016 # the inner shell expands them
 exec unshare --mount sh -ec '
   mount --bind "$2" "$1/mnt"

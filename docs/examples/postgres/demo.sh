@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs PostgreSQL in real containers across three regions, and kills the primary's region while a client outside the clusters commits
-# continuously. At the end, it prints the longest gap between commits and the acknowledged commits that were lost.
+# Installs PostgreSQL in real containers across three regions, and kills the primary's region while a client in another region commits
+# through the endpoint. At the end, it prints the longest gap between commits and the acknowledged commits that were lost.
 #
 #   demo.sh up     run the demo and leave the sandbox running
 #   demo.sh down   stop the sandbox and delete its files
@@ -34,20 +34,22 @@ acknowledged() { grep -c '"endpoint"' client.jsonl; }
 has_committed() { (($(acknowledged) >= $1)); }
 await_commits() { until_true "100 more commits are acknowledged" has_committed $(($(acknowledged || true) + 100)); }
 
-say "Build quorate, the container runtime and an image with PostgreSQL and Patroni (several minutes the first time)"
+say "Build quorate, the container runtime and images with PostgreSQL, Patroni and HAProxy (several minutes the first time)"
 # Each build leaves CPUs idle while it downloads and links. The sandbox goes first, because the others share its packages.
-"$root/.ci/postgres-image" > /dev/null &
+{ "$root/.ci/postgres-image" && "$root/.ci/debian-image" proxy; } > /dev/null &
 make --no-print-directory -s -C "$root" build-sandbox
 make --no-print-directory -s -C "$root" build-quorate &
 sandbox build --containers --light
 wait $!
 image=$("$root/.ci/postgres-image")
+proxy=$("$root/.ci/debian-image" proxy)
 
 say "Start three local Kubernetes clusters, and load the images"
 remove
 run sandbox up "${name[@]}" --runtime containers --light --cluster eu1=eu-central --cluster us1=us-east --cluster ap1=ap-south
 run sandbox load-image "${name[@]}" quorate.test/quorate:demo "$bin/quorate"
 run sandbox load-image "${name[@]}" --rootfs "$image" quorate.test/postgres-patroni:17 /bin/bash
+run sandbox load-image "${name[@]}" --rootfs "$proxy" quorate.test/haproxy:3.2 /bin/bash
 
 mkdir -p "$work"
 cd "$work"
@@ -64,13 +66,11 @@ run quorate apply --auto-approve
 run quorate sql --execute 'create role app login in role certificate_users; create table commits (n bigint); grant all on commits to app'
 run quorate certs client app
 
-say "Start a client outside the clusters. It lists all replicas, and libpq finds the primary"
-sandbox run "${name[@]}" --at client -- quorate dns serve --listen 127.0.0.1:53 2> dns.log &
-until_true "the client can resolve names" grep -q '^serving' dns.log
-hosts=$(printf 'shop-0.%s.shop.db.example.com,' eu1 us1 ap1)
+say "Start a client in us-east. It connects to the Service shop-public, whose proxies find the primary"
+cluster_dns=198.18.2.10
 sandbox witness mark client.jsonl "steady state"
-sandbox run "${name[@]}" --at client -- sh "$here/client.sh" "$image" "$work" \
-  "postgresql://${hosts%,}/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5" &
+sandbox run "${name[@]}" --at us1-n0 -- sh "$here/client.sh" "$image" "$work" \
+  "postgresql://shop-public.shop.svc/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5" $cluster_dns &
 client=$!
 await_commits
 

@@ -282,6 +282,12 @@ output "connection_string" {
   depends_on  = [terraform_data.rollout]
 }
 
+output "service_connection_string" {
+  description = "Connection string with the one address that every cluster has. Null without spec.endpoints."
+  value       = lookup(local.desired, "service_connection_string", "") == "" ? null : lookup(local.desired, "service_connection_string", "")
+  depends_on  = [terraform_data.rollout]
+}
+
 output "port" {
   description = "Client port from the profile. If the profile declares none, it is null and the endpoints are only host names."
   value       = local.desired.port == "" ? null : tonumber(local.desired.port)

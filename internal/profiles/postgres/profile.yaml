@@ -82,6 +82,24 @@ client:
       argv: [pg_restore, --username=postgres, --dbname=postgres, --exit-on-error]
   connectionString: postgresql://{endpoints}/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5
 
+endpoints:
+  image: registry.example.com/haproxy:3.2
+  images:
+    - refuse: :([12]\.\d+|3\.0)([.@-][^/]*)?$
+      reason: the proxies need HAProxy 3.1 or newer
+    - refuse: :[^/]*alpine[^/]*$
+      reason: the proxies need bash. Use the variant that is based on Debian
+  port: 5432
+  configuration: haproxy.cfg
+  status:
+    argv: [bash, /etc/proxy/run.sh, status]
+    timeout: 10s
+  connectionString: postgresql://{endpoints}/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5
+  clientAuthentication:
+    - refuse: ^
+      unless: '^\s*hostssl(\s+([^\s",]|"[^"]*")+(,\s*([^\s",]|"[^"]*")+)*){2}\s+all\s'
+      reason: PostgreSQL sees the address of a proxy instead of the client's. Use the address all, and restrict clients with spec.networkPolicy
+
 scripts:
   configMapSuffix: -scripts
   checksums:

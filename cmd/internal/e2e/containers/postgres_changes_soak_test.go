@@ -117,12 +117,13 @@ func TestPostgresConfiguration(t *testing.T) {
 // A region is moved, a lost one is replaced, and a replica moves to another cluster of its region.
 func TestPostgresRegionChanges(t *testing.T) {
 	d := newPostgresDeployment(t, "moving")
+	d.useEndpoints()
 	d.install()
 	d.mustRunInPod("eu1", `psql -U postgres -c "insert into commits select generate_series(2, 1000)"`)
 	expectData := func() {
 		t.Helper()
 		for _, cluster := range d.clusters() {
-			assert.Equal(t, d.query(cluster, "select count(*) from commits"), "1000", cluster)
+			assert.Equal(t, d.query(cluster, "select count(*) from commits where n <= 1000"), "1000", cluster)
 		}
 		d.waitUntilHealthy()
 	}
@@ -135,10 +136,12 @@ func TestPostgresRegionChanges(t *testing.T) {
 		d.loadImage("17", d.rootfs)
 	}
 
-	first := d.settings.Clusters[0]
+	first, c := d.settings.Clusters[0], d.startEndpointClient("ap1")
+	c.beginPhase("a region is added")
 	d.writeTopology(func(s *topologySettings) { s.Clusters = append(s.Clusters, d.startSpareCluster(s, 0)) })
 	d.loadImage("17", d.rootfs)
 	d.applyAndReadConnectionString()
+	c.beginPhase("the primary's region is removed")
 	d.writeTopology(func(s *topologySettings) {
 		s.Clusters, s.LeaderRegion = append(s.Clusters[3:], s.Clusters[1:3]...), "us-west"
 	})
@@ -149,6 +152,8 @@ func TestPostgresRegionChanges(t *testing.T) {
 	replaceCluster(1, func(s *topologySettings) clusterSettings { first.Region, s.Survives = "us-east", "none"; return first })
 	d.applyAndReadConnectionString("--allow-removal", "us1")
 	expectData()
+	expectNoLostCommit(c)
+	c.expectNoErrorIn("a region is added")
 
 	d.stopClusters("ap1")
 	replaceCluster(2, func(s *topologySettings) clusterSettings { s.Survives = "region"; return d.startSpareCluster(s, 1) })
@@ -160,20 +165,23 @@ func TestPostgresRegionChanges(t *testing.T) {
 	d.mustRunAndLog("apply", "--clean-up", "ap1", "--auto-approve")
 	d.expectCleanedUp("ap1", 2)
 	expectData()
+	expectNoLostCommit(d.startEndpointClient("ap2"))
 }
 
 func TestPostgresCertificateRotation(t *testing.T) {
 	d := newPostgresDeployment(t, "rotated")
+	d.useEndpoints()
 	d.install()
-	c, pods := d.startClient("application"), d.podUIDs()
+	c, pods := d.startEndpointClient("us1"), d.podUIDs()
 	c.beginPhase("certificates")
 	d.mustRunAndLog("certs", "rotate", "--auto-approve")
 	assert.DeepEqual(t, d.podUIDs(), pods)
 	c.beginPhase("the next CA is trusted")
 	d.mustRunAndLog("certs", "rotate", "--ca", "--auto-approve")
 	expectNoLostCommit(c)
+	c.expectNoErrorIn("certificates")
 
-	c = d.startClient("renewed")
+	c = d.startEndpointClient("ap1")
 	c.beginPhase("the next CA takes over")
 	d.mustRunAndLog("certs", "rotate", "--finish", "--auto-approve")
 	d.expectEmptyPlan()

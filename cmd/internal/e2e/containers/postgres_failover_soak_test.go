@@ -37,12 +37,13 @@ func TestPatroniNewestInputs(t *testing.T) {
 }
 
 // runPatroniTests runs each test of a file in namespaces of its own, without Kubernetes.
-func runPatroniTests(t *testing.T, file, version string) {
+func runPatroniTests(t *testing.T, file, version string, variables ...string) {
 	skipUnlessConfigured(t)
 	scripts, err := filepath.Abs("../../../../internal/profiles/postgres/base")
 	assert.NilError(t, err)
 	env := append(os.Environ(), "ROOTFS="+postgresRoot(t, version), "SCRIPTS="+scripts, "QUORATE="+binaryPaths.quorate,
 		"ETCD="+filepath.Join(os.Getenv("QUORATE_CONTAINER_TOOLS"), "etcd-v3.6.16", "etcd"))
+	env = append(env, variables...)
 	if version == newestPostgres {
 		env = append(env, "FAST_FAILOVER=1") // the other version keeps the timing of 7c8976ed
 	}

@@ -87,6 +87,8 @@ func followFirstDeployment(t *testing.T, database string, nodes int) *etcdDeploy
 			f.mustRunSandboxCLI(t, "load-image", "quorate.test/quorate:"+version, binaryPaths.quorate)
 		case strings.HasPrefix(command, "docker build") && database == "PostgreSQL":
 			d.loadImage("17.12", postgresRoot(t, ""))
+		case strings.HasPrefix(command, "make image IMAGE=quorate.test/haproxy:") && database == "PostgreSQL":
+			d.loadProxyImage("3.2")
 		case strings.HasPrefix(command, "quorate "):
 			t.Logf("$ %s\n%s", command, user.runInShell(command))
 		}

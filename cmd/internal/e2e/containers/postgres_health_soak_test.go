@@ -145,6 +145,7 @@ func TestPostgresHostNetwork(t *testing.T) {
 			s.Clusters[i].ExtraFields = "nodeCIDRs: [" + cluster.NodeCIDR + "]"
 		}
 	})
+	d.useEndpoints()
 	d.install()
 	d.checkApplicationsAreConfined()
 	d.checkRestartAndFailover()
@@ -154,6 +155,7 @@ func TestPostgresLoadBalancers(t *testing.T) {
 	n := newNetworkDeployment(t, "lbpg", "--pod-network", "isolated", "--load-balancer", "simulated")
 	n.setNetwork("mode: loadBalancer, loadBalancer: {preset: aws}")
 	d := asPostgres(n.etcdDeployment)
+	d.useEndpoints()
 	d.install()
 	d.connectionString += "&load_balance_hosts=random" // as the guide says for load balancers
 	d.checkRestartAndFailover()
@@ -161,10 +163,10 @@ func TestPostgresLoadBalancers(t *testing.T) {
 
 func (d *postgresDeployment) checkRestartAndFailover() {
 	d.t.Helper()
-	c := d.startClient("application")
+	c, inCluster := d.startClient("application"), d.startEndpointClient("us1")
 	c.beginPhase("restart")
 	d.mustRunAndLog("restart", "--auto-approve")
 	c.beginPhase("the primary's region is killed")
 	d.stopClusters(d.primaryCluster())
-	expectNoLostCommit(c)
+	expectNoLostCommit(c, inCluster)
 }

@@ -42,6 +42,12 @@ spec:
 {{- with .SynchronousStandbys}}
   synchronousStandbys: {{.}}
 {{- end}}
+{{- with .ProxyTag}}
+  endpoints: {image: "quorate.test/haproxy:{{.}}"}
+{{- end}}
+{{- with .ExtraSpec}}
+  {{.}}
+{{- end}}
 {{- with .Archive}}
   archive: {{.}}
 {{- end}}
@@ -73,8 +79,8 @@ spec:
 type postgresDeployment struct {
 	*etcdDeployment
 	rootfs string
-	// connectionString is the one that apply printed last.
-	connectionString string
+	// connectionString lists all replicas, and serviceConnectionString names the endpoint. They are those that apply printed last.
+	connectionString, serviceConnectionString string
 }
 
 func newPostgresDeployment(t *testing.T, name string) *postgresDeployment {
@@ -115,6 +121,28 @@ func (d *postgresDeployment) loadImage(tag, rootfs string) {
 	d.t.Helper()
 	d.sandbox.mustRunSandboxCLI(d.t, "load-image", "--timeout", "10m", "--rootfs", rootfs, "quorate.test/postgres-patroni:"+tag,
 		"/bin/bash")
+	if d.settings.ProxyTag != "" {
+		d.loadProxyImage(d.settings.ProxyTag)
+	}
+}
+
+func debianRoot(t *testing.T, image string) string {
+	t.Helper()
+	rootfs, err := subprocess.Output(exec.CommandContext(t.Context(), "../../../../.ci/debian-image", image))
+	assert.NilError(t, err)
+	return strings.TrimSpace(rootfs)
+}
+
+func (d *postgresDeployment) loadProxyImage(tag string) {
+	d.t.Helper()
+	d.sandbox.mustRunSandboxCLI(d.t, "load-image", "--timeout", "10m", "--rootfs", debianRoot(d.t, "proxy"), "quorate.test/haproxy:"+tag,
+		"/bin/bash")
+}
+
+func (d *postgresDeployment) useEndpoints() {
+	d.t.Helper()
+	d.loadProxyImage("3.2")
+	d.writeTopology(func(s *topologySettings) { s.ProxyTag = "3.2" })
 }
 
 // restrictNamespaces enforces the restricted Pod Security level, and binds modes of `quorate rbac` to the groups of the same name.
@@ -159,8 +187,9 @@ func (d *postgresDeployment) applyAndReadConnectionString(flags ...string) {
 	d.t.Helper()
 	r := d.expectExit(0, append([]string{"apply", "--auto-approve"}, flags...)...)
 	d.t.Log(r.Stdout, r.Stderr)
-	d.connectionString = regexp.MustCompile(`postgresql://[^\s']+`).FindString(r.Stderr)
-	assert.Assert(d.t, d.connectionString != "")
+	printed := regexp.MustCompile(`postgresql://[^\s']+`).FindAllString(r.Stderr, -1)
+	assert.Assert(d.t, len(printed) > 0)
+	d.connectionString, d.serviceConnectionString = printed[len(printed)-1], printed[0]
 }
 
 func (d *postgresDeployment) createClientUser() {
@@ -178,15 +207,30 @@ func (d *postgresDeployment) startClient(host string) *workloadClient {
 	dnsServer := d.sandbox.startOnExternalHost(d.t, host, append([]string{binaryPaths.quorate}, d.quorateArgs("dns", "serve",
 		"--listen", "127.0.0.1:53")...)...)
 	dnsServer.WaitForOutput(d.t, "", d.settings.Name+".db.example.com. at ")
-	c := &workloadClient{etcdDeployment: d.etcdDeployment, dir: d.t.TempDir()}
-	d.expectExit(0, "certs", "client", "app", "--output-dir", c.dir)
-	script, err := filepath.Abs("../../../../docs/examples/postgres/client.sh")
-	assert.NilError(d.t, err)
-	c.process = d.sandbox.startOnExternalHost(d.t, host, "sh", script, d.rootfs, c.dir, d.connectionString)
 	d.t.Cleanup(func() {
 		_ = dnsServer.Signal(syscall.SIGTERM) // it may have exited
 		dnsServer.Wait()
 	})
+	return d.startClientAt(host, d.connectionString, "127.0.0.1")
+}
+
+// startEndpointClient starts an application on a cluster's node. It knows only the Service, and the cluster's own DNS server.
+func (d *postgresDeployment) startEndpointClient(cluster string) *workloadClient {
+	d.t.Helper()
+	return d.startClientAt(cluster+"-n0", d.serviceConnectionString, d.clusterDNS(cluster))
+}
+
+func (d *postgresDeployment) clusterDNS(cluster string) string {
+	return d.sandbox.serviceIPs(cluster, 10)[0].String()
+}
+
+func (d *postgresDeployment) startClientAt(host, connectionString, dnsServer string) *workloadClient {
+	d.t.Helper()
+	c := &workloadClient{etcdDeployment: d.etcdDeployment, dir: d.t.TempDir()}
+	d.expectExit(0, "certs", "client", "app", "--output-dir", c.dir)
+	script, err := filepath.Abs("../../../../docs/examples/postgres/client.sh")
+	assert.NilError(d.t, err)
+	c.process = d.sandbox.startOnExternalHost(d.t, host, "sh", script, d.rootfs, c.dir, connectionString, dnsServer)
 	c.waitForWrites(5)
 	return c
 }

@@ -16,7 +16,7 @@ import (
 
 // The survivor is a standby that has fallen behind, so the archive has commits that it lacks.
 func TestPostgresRecoverWithoutPrimary(t *testing.T) {
-	d, store := newPostgresForRecovery(t, "stale", "us-east")
+	d, store := newPostgresForRecovery(t, "stale", "us-east", (*postgresDeployment).useEndpoints)
 	d.isolate("eu1")
 	d.sql("insert into commits select generate_series(2, 100)")
 	d.archiveNow()
@@ -25,6 +25,7 @@ func TestPostgresRecoverWithoutPrimary(t *testing.T) {
 	d.recoverInEurope("100")
 	assert.Equal(t, d.inPod("eu1", `timeout 3 psql -U postgres -c "create table waiting ()"`).Code, 124)
 	d.waitForStatus("commits are blocked", func(s postgresStatus) bool { return s.SingleCopy == "blocked" })
+	assert.DeepEqual(t, d.proxiedReplicas("eu1"), []string{"stale-0.eu1"})
 	d.growBack(store)
 	d.checkOldSideIsKeptApart()
 }
@@ -119,8 +120,11 @@ func recoverTwoRegions(flags ...string) []string {
 	return slices.Concat([]string{"recover", "--lost", "us-east,ap-south", "--confirm-unfenced", "us1,ap1", "--auto-approve"}, flags)
 }
 
-func newPostgresForRecovery(t *testing.T, name string, primary string) (*postgresDeployment, repository) {
+func newPostgresForRecovery(t *testing.T, name, primary string, options ...func(*postgresDeployment)) (*postgresDeployment, repository) {
 	d := newPostgresDeployment(t, name)
+	for _, option := range options {
+		option(d)
+	}
 	// Use quorate's default timeout, because a primary that cannot archive may need its pod's whole grace period of five minutes.
 	d.writeTopology(func(s *topologySettings) { s.LeaderRegion, s.Timeout = primary, "15m" })
 	store := d.startRepository()
@@ -159,7 +163,7 @@ func (d *postgresDeployment) growBack(store repository, flags ...string) {
 
 // checkOldSideIsKeptApart brings the lost regions back. They have a quorum, and their own primary.
 func (d *postgresDeployment) checkOldSideIsKeptApart() {
-	t, lost := d.t, []string{"us1", "ap1"}
+	t, lost, c := d.t, []string{"us1", "ap1"}, d.startEndpointClient("eu1")
 	d.startClusters(lost...)
 	eventually(t, "the old side accepts writes", func() string {
 		const write = `timeout 5 psql -U postgres -c "insert into commits values (-1)"`
@@ -172,6 +176,10 @@ func (d *postgresDeployment) checkOldSideIsKeptApart() {
 	assert.Equal(t, d.query("eu1", "select count(*), (select count(*) from pg_stat_replication) from commits where n < 0"), "0|2")
 	assert.Equal(t, len(strings.Fields(d.mustRunInPod("eu1", "patronictl list --format tsv | tail -n +2 | cut -f2"))), 3)
 	d.waitForState("split-brain")
+	expectNoLostCommit(c)
+	assert.Equal(t, d.query("us1", "select count(*) from commits where n > 100"), "0")
+	assert.DeepEqual(t, d.proxiedReplicas("eu1"), []string{"stale-0.ap2", "stale-0.eu1", "stale-0.us2"})
+	assert.DeepEqual(t, d.proxiedReplicas("us1"), []string{"stale-0.ap1", "stale-0.eu1", "stale-0.us1"})
 	d.runGuideCommand(recoveryGuide, "quorate recover --keep", "--keep", "--auto-approve --keep")
 	d.runGuideCommand(recoveryGuide, "quorate apply --clean-up", "apply", "apply --auto-approve")
 	for _, cluster := range lost {

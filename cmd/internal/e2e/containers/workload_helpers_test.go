@@ -101,6 +101,9 @@ func (c *workloadClient) waitForWrites(n int) {
 	}
 	before := count()
 	eventually(c.t, "the client has written more", func() string {
+		if c.process.HasExited() {
+			c.t.Fatalf("the client has exited: %s", c.process.Output())
+		}
 		if now := count(); now < before+n {
 			return fmt.Sprintf("%d of %d more writes were acknowledged; output: %q", now-before, n, c.process.Output())
 		}

@@ -26,7 +26,8 @@ func (a containerCommands) newRunCommand() *cobra.Command {
 		Long: "Run a command in the foreground on a client host: a network namespace with its\n" +
 			"own IP address that can reach the control planes, nodes and pods of all\n" +
 			"clusters. The host is created on first use. `sandbox down` removes it and kills\n" +
-			"its processes. The command uses this machine's file system, and `run` exits with\nthe command's exit code.",
+			"its processes. The command uses this machine's file system, and `run` exits with\nthe command's exit code.\n\n" +
+			"HOST can also be a node, such as us1-n0, which reaches its cluster's Services.",
 		Example: "  sandbox run --at client -- curl -k https://198.18.0.16:6443/version",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -35,10 +36,13 @@ func (a containerCommands) newRunCommand() *cobra.Command {
 			}
 			var pid int
 			err := a.withContainersManager(cmd.Context(), "run", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
+				var err error
+				if pid, err = m.NodeProcess(spec, hostName); pid != 0 || err != nil {
+					return err
+				}
 				if err := a.registerClientHost(spec, hostName); err != nil {
 					return err
 				}
-				var err error
 				pid, err = m.EnsureClientHost(ctx, spec, hostName)
 				return err
 			})

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/hostinit"
 	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
@@ -32,6 +33,19 @@ func (m Manager) EnsureClientHost(ctx context.Context, spec *state.Spec, name st
 	process, isRunning, err := m.runningInitProcess(name)
 	if err != nil || !isRunning {
 		return 0, errors.Join(fmt.Errorf("client host %s exited unexpectedly; see %s", name, m.initLogPath(name)), err)
+	}
+	return process.PID, nil
+}
+
+// NodeProcess returns the PID of a node's init process, or 0 if no node has that name.
+func (m Manager) NodeProcess(spec *state.Spec, name string) (int, error) {
+	layout, err := hosts.NewLayout(spec)
+	if err != nil || !slices.ContainsFunc(layout.Hosts, func(h hosts.Host) bool { return h.Name == name && h.Kind == hosts.Node }) {
+		return 0, err
+	}
+	process, isRunning, err := m.runningInitProcess(name)
+	if err != nil || !isRunning {
+		return 0, errors.Join(fmt.Errorf("node %s is not running; start its cluster with `sandbox start`", name), err)
 	}
 	return process.PID, nil
 }

@@ -15,6 +15,9 @@ resources:
 {{- if .Authority}}
   - authority
 {{- end}}
+{{- if .Proxy.Image}}
+  - endpoints
+{{- end}}
 {{- if .PerZone}}
 {{- range .Pools}}
   - {{scalar .Dir}}

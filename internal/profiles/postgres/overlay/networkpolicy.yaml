@@ -39,6 +39,20 @@ spec:
           port: {{.Ports.patroni}}
         - protocol: TCP
           port: {{.Ports.peer}}
+{{- if .Proxy.Image}}
+    # This cluster's proxies. Those of other clusters are in the pod CIDRs above.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: haproxy
+              app.kubernetes.io/instance: {{scalar .Name}}
+              app.kubernetes.io/component: proxy
+      ports:
+        - protocol: TCP
+          port: {{.Ports.client}}
+        - protocol: TCP
+          port: {{.Ports.patroni}}
+{{- end}}
 {{- if .Clients}}
     - from:
 {{- template "policyPeers" .Clients}}

@@ -1,0 +1,186 @@
+"""Runs the proxy that `quorate render` writes for us1, with real HAProxy, in front of the members of patroni_cluster.py. PROXY_ROOTFS is
+the directory of its image, and QUORATE the program."""
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+import threading
+import time
+import unittest
+
+import patroni_cluster
+from patroni_cluster import CLUSTERS, ZONE, sh, wait_for
+
+HOST = "192.0.2.100"
+TOPOLOGY = f"""apiVersion: quorate.dev/v1alpha1
+kind: Topology
+metadata: {{name: db}}
+spec:
+  profile: postgres
+  image: quorate.test/postgres:17
+  sidecars: {{etcd: {{image: "quorate.test/etcd:v3.6.16"}}}}
+  endpoints: {{image: "quorate.test/haproxy:3.2"}}
+  storage: {{size: 1Gi, className: standard}}
+  resources: {{requests: {{cpu: "1", memory: 1Gi}}}}
+  dns: {{zone: {ZONE}}}
+  regions:
+""" + "".join(f"    - {{name: r-{name}, clusters: [{{name: {name}, replicas: 1}}]}}\n" for name in CLUSTERS)
+
+
+class NameServer:
+    """Answers A queries for the members, or SERVFAIL while it is failing."""
+
+    def __init__(self, members):
+        self.addresses, self.is_failing = {member.host: member.address for member in members}, False
+        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.socket.bind((HOST, 53))
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        while True:
+            query, client = self.socket.recvfrom(512)
+            labels, at = [], 12
+            while query[at]:
+                labels.append(query[at + 1:at + 1 + query[at]].decode())
+                at += 1 + query[at]
+            address = query[at + 2] == 1 and not self.is_failing and self.addresses.get(".".join(labels))
+            answer = b"\xc0\x0c\0\1\0\1\0\0\0\5\0\4" + socket.inet_aton(address) if address else b""
+            header = query[:2] + bytes([0x85, 0x82 if self.is_failing else 0x80, 0, 1, 0, bool(address), 0, 0, 0, 0])
+            self.socket.sendto(header + query[12:at + 5] + answer, client)
+
+
+class TestProxy(patroni_cluster.TestCase):
+    settings = {"failoverTimeoutSeconds": 20}
+
+    def setUp(self):
+        super().setUp()
+        self.expect_success(self.primary.psql("create role app login password 'secret'; grant all on commits to app"))
+        self.root = f"{self.directory}/proxy/root"
+        self.configuration = pathlib.Path(f"{self.root}/etc/proxy/haproxy.cfg")
+        self.trusted = pathlib.Path(f"{self.root}/etc/trusted/ca.crt")
+        pathlib.Path(f"{self.directory}/topology.yaml").write_text(TOPOLOGY)
+        sh(f"""ip link set lo up; ip address add {HOST}/24 dev regions; cd {self.directory}; {os.environ["QUORATE"]} render -o out
+            mkdir proxy; cd proxy; mkdir upper work root
+            mount -t overlay overlay -o lowerdir={os.environ["PROXY_ROOTFS"]},upperdir=upper,workdir=work root; mount --rbind /dev root/dev
+            mkdir -p root/etc/trusted root/run/proxy; chown 99 root/run/proxy; echo nameserver {HOST} > root/etc/resolv.conf
+            cp -r ../out/overlays/us1/endpoints root/etc/proxy; cp ../certificates/ca.crt root/etc/trusted
+            chmod -R a+rX root/etc/proxy root/etc/trusted""")
+        self.dns, self.in_proxy = NameServer(self.members), ["chroot", "--userspec=99:99", self.root, "bash", "/etc/proxy/run.sh"]
+        self.proxy = subprocess.Popen(self.in_proxy, stdout=2)
+        self.addCleanup(self.proxy.kill)
+        self.wait_for_route(5432, self.primary)
+
+    def psql(self, port, *arguments):
+        return ["chroot", self.members[0].root, "psql", "-XAtq", f"postgresql://app:secret@127.0.0.1:{port}/postgres?connect_timeout=5"
+                "&sslmode=verify-full&sslrootcert=/etc/quorate/certificates/ca.crt", *arguments]
+
+    def route(self, port):
+        return subprocess.run(self.psql(port, "-c", "select inet_server_addr()"), capture_output=True, text=True).stdout.strip()
+
+    def wait_for_route(self, port, member):
+        wait_for(f"port {port} to lead to {member.name}", lambda: self.route(port) == member.address)
+
+    def open_session(self, port=5432):
+        """The process exits when its connection is closed. It has no deadline of its own."""
+        session = subprocess.Popen(self.psql(port, "-c", "select 1", "-c", "select pg_sleep(600)"), stdout=subprocess.PIPE)
+        self.addCleanup(session.stdout.close)
+        self.addCleanup(session.kill)
+        self.assertEqual(session.stdout.readline(), b"1\n")
+        return session
+
+    def status(self):
+        lines = subprocess.run([*self.in_proxy, "status"], capture_output=True, text=True, check=True).stdout.splitlines()
+        return {line.split()[0]: line.split()[1] for line in lines}
+
+    def update(self, file, text, key="configuration"):
+        before = self.status().get(key)
+        file.with_suffix(".new").write_text(text)
+        file.with_suffix(".new").replace(file)
+        wait_for("the proxy to notice the file", lambda: self.status().get(key) != before)
+
+    def without(self, member):
+        return "".join(line for line in self.configuration.read_text().splitlines(True) if member.name not in line)
+
+    def test_switchover_and_the_order_of_reads(self):
+        europe, local, asia = self.members
+        self.wait_for_route(5433, local)
+        self.assertEqual(self.status()["write"], europe.name)
+        self.expect_success(europe.admin("switchover", local.name))
+        self.wait_for_route(5432, local)
+        self.wait_until_healthy()
+        self.assertEqual({self.route(5432) for _ in range(10)}, {local.address})
+        wait_for("the other standbys to be checked", lambda: self.route(5433) == local.address, 15)
+        self.expect_success(local.admin("switchover", asia.name))
+        self.wait_until_healthy()
+        sh("ip link set us1 down")
+        self.wait_for_route(5433, europe)
+        sh("ip link set eu1 down")
+        self.wait_for_route(5433, asia)
+        sh("ip link set eu1 up; ip link set us1 up")
+
+    def test_silent_loss_closes_connections_from_before_and_after_a_reload(self):
+        sessions = [self.open_session()]
+        self.update(self.configuration, self.configuration.read_text() + "# another version\n")
+        sessions.append(self.open_session())
+        sh("ip link set eu1 down")
+        wait_for("the sessions to end", lambda: all(session.poll() is not None for session in sessions), 40)
+        self.wait_for_route(5432, self.wait_for_commit(*self.members[1:]))
+        sh("ip link set eu1 up")
+
+    def test_reloads_drop_and_misroute_no_connection(self):
+        session, original, routes = self.open_session(), self.configuration.read_text(), set()
+        self.dns.is_failing = True
+        done = threading.Event()
+        client = threading.Thread(target=lambda: [routes.add(self.route(5432)) for _ in iter(done.is_set, True)])
+        client.start()
+        self.update(self.configuration, self.without(self.members[2]))
+        self.update(self.configuration, original)
+        self.update(self.trusted, self.trusted.read_text() * 2, "trusted")
+        time.sleep(35)  # longer than HAProxy's default hold periods
+        done.set()
+        client.join()
+        self.assertEqual((routes, session.poll()), ({self.primary.address}, None))
+
+    def test_removed_server_loses_its_connections(self):
+        session = self.open_session()
+        self.update(self.configuration, self.without(self.primary))
+        wait_for("the session to end", lambda: session.poll() is not None, 10)
+        self.assertEqual((self.route(5432), self.status().get("write")), ("", None))
+
+    def test_rejected_configuration_leaves_the_previous_one(self):
+        session, original = self.open_session(), self.configuration.read_text()
+        self.update(self.configuration, original + "  no-such-keyword\n", "rejected-configuration")
+        self.update(self.trusted, self.trusted.read_text() * 2, "trusted")
+        self.assertIn("reason", self.status())
+        self.assertEqual(self.route(5432), self.primary.address)
+        self.update(self.configuration, original, "rejected-configuration")
+        self.assertIsNone(session.poll())
+
+    def test_stalled_patroni_closes_no_connection(self):
+        session = self.open_session()
+        self.primary.admin("reload")
+        os.kill(self.primary.pid, signal.SIGSTOP)
+        time.sleep(10)
+        os.kill(self.primary.pid, signal.SIGCONT)
+        time.sleep(10)
+        self.assertIsNone(session.poll())
+        self.assertNotIn("Traceback", self.synchronous.log())
+
+    def test_another_replica_at_a_stale_address_is_not_used(self):
+        text = self.configuration.read_text()
+        self.update(self.configuration, text.replace(f"verifyhost {self.primary.host}", f"verifyhost other.{ZONE}"))
+        wait_for("the proxy to drop it", lambda: "write" not in self.status(), 30)
+
+    def test_query_can_be_cancelled_and_the_proxy_stops(self):
+        for port in 5432, 5433:
+            session = self.open_session(port)
+            time.sleep(1)
+            session.send_signal(signal.SIGINT)
+            self.assertEqual(session.wait(10), 1)
+        self.proxy.send_signal(signal.SIGUSR1)
+        self.assertEqual(self.proxy.wait(20), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()

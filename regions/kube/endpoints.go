@@ -1,0 +1,45 @@
+package kube
+
+import (
+	"context"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/regions"
+)
+
+// getProxyDeployment returns nil if the scope has no proxies, or their Deployment does not exist.
+func (o stateObserver) getProxyDeployment(ctx context.Context, scope Scope) (*appsv1.Deployment, error) {
+	if !scope.Proxies {
+		return nil, nil //nolint:nilnil // there is none
+	}
+	name := regions.ProxyName(scope.Deployment)
+	return nilIfNotFound(getObject(ctx, o.connection, "Deployment", o.clientset.AppsV1().Deployments, scope.Namespace, name))
+}
+
+func toProxiesState(scope Scope, deployment *appsv1.Deployment, pods []*corev1.Pod) *regions.ProxiesState {
+	if !scope.Proxies {
+		return nil
+	}
+	d := toDNSServerState(deployment)
+	state := &regions.ProxiesState{
+		Exists: d.Exists, Wanted: d.Wanted, Pending: d.NotReadyReason(),
+		Updating: d.Exists && (!d.Seen || d.Updated < d.Wanted || d.Total > d.Wanted),
+	}
+	waiting := ""
+	for _, pod := range pods {
+		if pod.Labels[componentLabel] != regions.ProxyComponent || pod.Labels[instanceLabel] != scope.Deployment {
+			continue
+		}
+		if isPodReady(pod) {
+			state.Ready = append(state.Ready, pod.Name)
+		} else if reason := toPodState(pod, regions.ReplicaID{}, "", nil).Waiting; reason != "" && state.Pending != "" {
+			waiting = "; pod " + pod.Name + ": " + regions.SafeValue(reason)
+		}
+	}
+	state.Pending += waiting
+	slices.Sort(state.Ready)
+	return state
+}
