@@ -3,7 +3,7 @@
 # host. DIRECTORY has the certificates of the user app, and receives client.jsonl.
 set -eu
 cp "$(dirname "$0")/client.py" "$2"
-printf 'nameserver %s\nsearch cluster.local\n' "$4" > "$2/resolv.conf"
+printf 'nameserver %s\nsearch cluster.local\noptions ndots:5\n' "$4" > "$2/resolv.conf"
 # shellcheck disable=SC2016 # the inner shell expands them
 exec unshare --mount sh -ec '
   mount --bind "$2" "$1/mnt"

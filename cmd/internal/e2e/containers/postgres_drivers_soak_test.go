@@ -66,6 +66,9 @@ func TestPostgresDrivers(t *testing.T) {
 	acknowledged := map[string][]string{}
 	for name, driver := range drivers {
 		_, acknowledged[name] = commitsOf(driver)
+		failures := regexp.MustCompile(`(?m)^failed .*`).FindAllString(driver.Output(), -1)
+		isRepeated := func(a, b string) bool { return slices.Equal(strings.Fields(a)[2:], strings.Fields(b)[2:]) }
+		t.Logf("the errors of %s:\n%s", name, strings.Join(slices.CompactFunc(failures, isRepeated), "\n"))
 	}
 	stored := strings.Fields(d.mustRunInPod(d.primaryCluster(), "psql -U postgres -d shop -Atc 'table commits'"))
 	for name, numbers := range acknowledged {
@@ -86,7 +89,7 @@ func (d *postgresDeployment) startDrivers(cluster string) map[string]*subprocess
 	assert.NilError(t, err)
 	d.expectExit(0, "certs", "client", "web", "--output-dir", filepath.Join(dir, "certs"))
 	for file, text := range map[string]string{
-		"resolv.conf": "nameserver " + d.clusterDNS(cluster) + "\nsearch cluster.local\n", "users": `"web" "secret"`,
+		"resolv.conf": "nameserver " + d.clusterDNS(cluster) + "\nsearch cluster.local\noptions ndots:5\n", "users": `"web" "secret"`,
 		"pgbouncer.ini": recipe("[databases]") + "\nlisten_addr = 127.0.0.1\nunix_socket_dir =\npool_mode = transaction\n" +
 			"auth_type = scram-sha-256\nauth_file = users\nuser = nobody\n",
 	} {

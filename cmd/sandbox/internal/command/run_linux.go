@@ -34,10 +34,11 @@ func (a containerCommands) newRunCommand() *cobra.Command {
 			if hostName == "" {
 				return errors.New("run: --at HOST is required, for example --at client")
 			}
-			var pid int
+			pid, run := 0, containers.RunOnHost
 			err := a.withContainersManager(cmd.Context(), "run", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
 				var err error
 				if pid, err = m.NodeProcess(spec, hostName); pid != 0 || err != nil {
+					run = containers.RunInNodeNetwork
 					return err
 				}
 				if err := a.registerClientHost(spec, hostName); err != nil {
@@ -49,7 +50,7 @@ func (a containerCommands) newRunCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.runOnClientHost(pid, args)
+			return a.runOnClientHost(func(cmd *exec.Cmd) error { return run(pid, cmd) }, args)
 		},
 	}
 	cmd.Flags().StringVar(&hostName, "at", "", "name of the client host; created if it does not exist")
@@ -74,7 +75,7 @@ func (a containerCommands) registerClientHost(spec *state.Spec, name string) err
 
 // runOnClientHost runs the command with this process's standard streams and propagates its exit code. Terminal signals reach both
 // processes, but only the command acts on them.
-func (a containerCommands) runOnClientHost(pid int, args []string) error {
+func (a containerCommands) runOnClientHost(run func(*exec.Cmd) error, args []string) error {
 	path, err := exec.LookPath(args[0])
 	if err == nil {
 		path, err = filepath.Abs(path)
@@ -92,7 +93,7 @@ func (a containerCommands) runOnClientHost(pid int, args []string) error {
 	}
 	cmd := exec.Command(self, append([]string{clientHostExecCommandName, path}, args...)...)
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = dir, os.Stdin, a.stdout, a.stderr
-	err = runForwardingSignals(cmd, func() error { return containers.RunOnHost(pid, cmd) })
+	err = runForwardingSignals(cmd, func() error { return run(cmd) })
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exitCodeError(shellExitCode(exit.ProcessState))
 	}

@@ -80,6 +80,11 @@ func RunOnHost(pid int, cmd *exec.Cmd) error {
 	return namespaces.RunInNamespaces(pid, cmd, namespaces.Network, namespaces.Mount, namespaces.PID, namespaces.UTS)
 }
 
+// RunInNodeNetwork is RunOnHost for a node, whose own mounts would hide this machine's /tmp.
+func RunInNodeNetwork(pid int, cmd *exec.Cmd) error {
+	return namespaces.RunInNamespaces(pid, cmd, namespaces.Network, namespaces.PID)
+}
+
 // ApplyPartitions enforces the spec's network partitions on every running host. Other hosts apply them when they start.
 func (m Manager) ApplyPartitions(ctx context.Context, spec *state.Spec) error {
 	layout, err := hosts.NewLayout(spec)

@@ -117,8 +117,8 @@ func (l Layout) Routes(from Host) []Route {
 		// The pods are unreachable. This route keeps packets for them from leaving through the machine's default gateway.
 		routes = append(routes, Route{To: l.Plan.PodCIDR(0)})
 	}
-	if l.Plan.Overlay && from.Kind == Node {
-		// A node has no default route, but pods in the host network need a route before kube-proxy can translate a Service IP.
+	if from.Kind == Node {
+		// A node has no default route, but its processes need a route before kube-proxy can translate a Service IP.
 		for _, services := range l.Plan.Networks(l.Plan.ServiceCIDR(from.Index)) {
 			routes = append(routes, Route{To: services})
 		}
