@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -99,8 +100,10 @@ func (d *postgresDeployment) startDrivers(cluster string) map[string]*subprocess
 	const inImage = `mount --bind "$1" "$0/mnt"; mount --bind "$1/resolv.conf" "$0/etc/resolv.conf"; mount --rbind /dev "$0/dev"
 		mount -t proc proc "$0/proc"; shift; exec chroot "$0" env -C /mnt -i PATH=/usr/bin:/usr/sbin PGPASSWORD=secret "$@"`
 	start := func(argv ...string) *subprocess.Process {
-		return d.sandbox.startOnExternalHost(t, cluster+"-n0", append([]string{"unshare", "--mount", "sh", "-ec", inImage, rootfs, dir},
+		p := d.sandbox.startOnExternalHost(t, cluster+"-n0", append([]string{"unshare", "--mount", "sh", "-ec", inImage, rootfs, dir},
 			argv...)...)
+		t.Cleanup(func() { _ = p.Signal(syscall.SIGTERM) }) // it may have exited
+		return p
 	}
 	start("pgbouncer", "pgbouncer.ini")
 	return map[string]*subprocess.Process{

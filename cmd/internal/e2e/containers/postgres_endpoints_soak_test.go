@@ -61,10 +61,10 @@ func TestPostgresEndpoints(t *testing.T) {
 	d.expectBrokenEndpoints()
 
 	c.beginPhase("the proxies of ap1 lose the primary")
-	waitForAlerts := d.startAlerting("QuorateEndpoint")
+	waitForAlerts := d.startAlerting("Endpoint")
 	d.sandbox.mustRunSandboxCLI(t, "partition", "ap1", "eu1")
 	d.expectBrokenEndpoints("ap1 down")
-	waitForAlerts("QuorateEndpointDown")
+	waitForAlerts("EndpointDown ap1")
 	d.sandbox.mustRunSandboxCLI(t, "heal")
 	d.expectBrokenEndpoints()
 	expectNoLostCommit(c)

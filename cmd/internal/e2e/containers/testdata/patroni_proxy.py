@@ -91,7 +91,7 @@ class TestProxy(patroni_cluster.TestCase):
 
     def status(self):
         lines = subprocess.run([*self.in_proxy, "status"], capture_output=True, text=True, check=True).stdout.splitlines()
-        return {line.split()[0]: line.split()[1] for line in lines}
+        return {line.split()[0]: line.split()[1] for line in lines if line}
 
     def update(self, file, text, key="configuration"):
         before = self.status().get(key)
@@ -113,11 +113,20 @@ class TestProxy(patroni_cluster.TestCase):
         wait_for("the other standbys to be checked", lambda: self.route(5433) == local.address, 15)
         self.expect_success(local.admin("switchover", asia.name))
         self.wait_until_healthy()
-        sh("ip link set us1 down")
-        self.wait_for_route(5433, europe)
-        sh("ip link set eu1 down")
-        self.wait_for_route(5433, asia)
-        sh("ip link set eu1 up; ip link set us1 up")
+        for hidden, fallback in (local, europe), (europe, asia):
+            sh(f"ip route add unreachable {hidden.address}")  # only for the proxy
+            self.addCleanup(sh, f"ip route delete unreachable {hidden.address}")
+            self.wait_for_route(5433, fallback)
+
+    def test_demoted_primary_gets_no_writes_before_it_is_marked_down(self):
+        self.update(self.configuration, self.configuration.read_text().replace("fall 8", "fall 1000"))
+        for member in self.members[1:]:
+            member.kill()
+        wait_for("the primary to restart as a standby", lambda: self.primary.query("select pg_is_in_recovery()") == "t")
+        wait_for("the proxy to refuse connections", lambda: self.route(5432) == "", 10)
+        for member in self.members[1:]:
+            member.start()
+        self.wait_for_route(5432, self.wait_for_commit())
 
     def test_silent_loss_closes_connections_from_before_and_after_a_reload(self):
         sessions = [self.open_session()]
