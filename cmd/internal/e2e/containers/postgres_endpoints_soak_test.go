@@ -107,7 +107,7 @@ func (d *postgresDeployment) get(cluster, deployment string, port int) string {
 func (d *postgresDeployment) proxiedReplicas(cluster string) (names []string) {
 	d.t.Helper()
 	eventually(d.t, "a proxy in "+cluster+" responds", func() string {
-		for _, found := range regexp.MustCompile(`server="([^"]+)"`).FindAllStringSubmatch(d.get(cluster, "-proxy", 8404), -1) {
+		for _, found := range regexp.MustCompile(`,server="([^"]+)"`).FindAllStringSubmatch(d.get(cluster, "-proxy", 8404), -1) {
 			names = append(names, found[1])
 		}
 		if len(names) == 0 {
