@@ -71,11 +71,12 @@ func waitForFaultCleanup(t *testing.T, c *Cluster, f Fault) {
 func TestFaultExpiresWithoutRenewal(t *testing.T) {
 	t.Parallel()
 	start := time.Now()
-	c, f := installDatabaseWithFault(t, 6*time.Second)
-	if err := c.RenewFault(t.Context(), f, time.Since(start)); err != nil {
+	c, f := installDatabaseWithFault(t, time.Hour) // a short fault could expire during the setup
+	f.Lasts = 6 * time.Second
+	renewed := time.Now() // before the request, whose duration counts towards the 6s
+	if err := c.RenewFault(t.Context(), f, renewed.Sub(start)); err != nil {
 		t.Fatal(err)
 	}
-	renewed := time.Now()
 	waitForFaultCleanup(t, c, f)
 	if lasted := time.Since(renewed); lasted < 5*time.Second {
 		t.Errorf("it ended %s after it was renewed for 6s", lasted)

@@ -271,7 +271,9 @@ func (d *testDeployment) readStatus(code int) statusOutput {
 // pinned, and that the Leases are released.
 func (d *testDeployment) expectSteadyState() {
 	d.t.Helper()
-	for _, c := range d.readStatus(0).Clusters {
+	var status statusOutput
+	d.runForJSON(&status, 0, "status", "--timeout", "30s") // by default, status does not wait for a slow cluster
+	for _, c := range status.Clusters {
 		p := c.Pools[0]
 		if p.Replicas != d.settings.Replicas[c.Name] || len(p.Members) != p.Replicas || p.Hold != "held" {
 			d.t.Errorf("%s: %d replicas, %s; want %d, partition pinned", c.Name, p.Replicas, p.Hold, d.settings.Replicas[c.Name])

@@ -25,7 +25,7 @@ func (d *etcdDeployment) checkSwitchover(c *workloadClient) {
 	d.expectExit(0, subprocess.RunbookArgs(d.t, "slow-writes", "switchover", "us-east1", "eu-central", "$", "--auto-approve")...)
 	assert.Equal(d.t, d.leaderCluster(), "eu1")
 	status := d.readStatus().Leadership
-	assert.Assert(d.t, status.Leader.Cluster == "eu1" && !*status.InPreferredRegion && len(status.Replicas) == len(clusterNames))
+	assert.Assert(d.t, status.Leader.Cluster == "eu1" && !*status.InPreferredRegion && len(status.Replicas) == len(clusterNames), status)
 	for _, r := range status.Replicas {
 		assert.Check(d.t, r.Lag != nil && (r.Role == "follower") == (r.ID != status.Leader), r)
 	}

@@ -39,15 +39,16 @@ type statusDocument struct {
 	}
 }
 
-// readStatus ignores the exit code, which only shows whether a cluster is unreachable.
+// readStatus ignores the exit code, which only shows whether a cluster is unreachable. Without --timeout, a replica that is briefly slower
+// than the others would be missing.
 func (d *etcdDeployment) readStatus() (status statusDocument) {
 	d.t.Helper()
-	r := subprocess.Run(d.t, d.quorateCommand("status", "--output", "json"))
+	r := subprocess.Run(d.t, d.quorateCommand("status", "--output", "json", "--timeout", "20s"))
 	assert.NilError(d.t, json.Unmarshal([]byte(r.Stdout), &status), r.Stderr)
 	return status
 }
 
-// waitForState polls, because `quorate status` does not wait for a slow cluster, and clusters that have just started are slow.
+// waitForState polls, because clusters that have just started are slow.
 func (d *etcdDeployment) waitForState(want string) {
 	d.t.Helper()
 	eventually(d.t, "the state is "+want, func() string {
