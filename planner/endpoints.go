@@ -66,7 +66,8 @@ func updateProxies(ps *planState, b *planBuilder) {
 	}
 }
 
-// startProxies creates missing proxies once the database runs, and waits for those that an interrupted run has left unfinished.
+// startProxies creates missing proxies once the database runs, and waits for those that are unfinished or broken. It follows the rollout,
+// which a broken proxy must not delay.
 func startProxies(ps *planState, b *planBuilder) {
 	for _, s := range ps.clustersForProxies() {
 		checked, condition := b.plan.findStep(s.name+"/proxies/check"), ConditionRolledOut
@@ -76,7 +77,7 @@ func startProxies(ps *planState, b *planBuilder) {
 		case checked != nil && checked.Payload.Condition == ConditionRolledOut:
 			continue
 		case p.Updating || len(p.Ready) == 0 && p.Wanted > 0:
-		case b.scalesUp:
+		case b.scalesUp, checked == nil && slices.Contains(ps.BrokenProxies, s.name):
 			condition = ConditionReady
 		default:
 			continue

@@ -128,6 +128,8 @@ type Input struct {
 	OutdatedScripts []regions.ReplicaID
 	// OutdatedProxies are the clusters in which a ready proxy has not loaded the desired configuration, if they were queried.
 	OutdatedProxies []string
+	// BrokenProxies are the clusters in which a ready proxy has no route to the leader, or did not respond.
+	BrokenProxies []string
 	// Archive has the replicas' status of the archive, and Survivors the positions of the replicas that remain in a recovery.
 	Archive, Survivors archive.Reports
 	// Health names the ready replicas that fail the health check, and Participation has the replicas' reports of their votes and

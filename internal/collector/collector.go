@@ -48,7 +48,8 @@ func Reset(in planner.Input) planner.Input {
 	in.Room, in.RemovalCheck, in.Leadership = planner.Headroom{}, planner.RemovalCheck{}, leadership.Selection{}
 	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied = nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
-	in.Health, in.Participation, in.OutdatedScripts, in.OutdatedProxies = participation.Health{}, nil, nil, nil
+	in.Health, in.Participation, in.OutdatedScripts = participation.Health{}, nil, nil
+	in.OutdatedProxies, in.BrokenProxies = nil, nil
 	return in
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
@@ -170,31 +169,6 @@ func (c Collector) scripts(ctx context.Context, in planner.Input, _ *planner.Pla
 	}
 	outdated, err := c.Database.OutdatedScripts(ctx, in, StatesToReport(planner.WithoutRemovedClusters(in)))
 	return outcome{func(in *planner.Input) { in.OutdatedScripts = outdated }, err}
-}
-
-func (c Collector) proxies(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
-	if c.ProxyReport == nil {
-		return outcome{err: errNotInProfile}
-	}
-	states := planner.ReachableStates(planner.WithoutRemovedClusters(in).Observed)
-	isOutdated, errs := make([]bool, len(states)), make([]error, len(states))
-	c.Database.RunConcurrently(len(states), 0, func(i int) {
-		cluster := states[i].Cluster
-		desired := endpoints.DesiredConfiguration(in.Topology, in.Desired[cluster])
-		for _, pod := range cmp.Or(states[i].Proxies, &regions.ProxiesState{}).Ready {
-			report, err := endpoints.Read(c.ProxyReport(ctx, cluster, pod))
-			isOutdated[i] = isOutdated[i] || err == nil && report.Configuration != desired
-			errs[i] = cmp.Or(errs[i], err)
-		}
-	})
-	return outcome{func(in *planner.Input) {
-		in.OutdatedProxies = nil
-		for i, state := range states {
-			if isOutdated[i] {
-				in.OutdatedProxies = append(in.OutdatedProxies, state.Cluster)
-			}
-		}
-	}, cmp.Or(errs...)}
 }
 
 // The seconds for which a plan and a status wait for the repository. A repository that hangs must not hide the rest of a status.

@@ -95,7 +95,7 @@ func TestEndpoints(t *testing.T) {
 			f.mustRun(c)
 			f.assertProxies(next, 1, "west", "east", "north", "south")
 		},
-		"they load a new CA before a replica uses it": func(f *testSimulator) {
+		"a CA rotation completes": func(f *testSimulator) {
 			f.installWithLeader(w)
 			for _, rotation := range []planner.Rotation{planner.RotateCA, planner.RotateFinish} {
 				f.mustRun(f.prepareRotation(w, string(rotation), rotation))
@@ -115,12 +115,6 @@ func TestEndpoints(t *testing.T) {
 			bringBack()
 			f.mustApply(changed, "returned")
 			f.assertProxies(changed, 1, rolloutOrder...)
-		},
-		"a re-run checks the last cluster again": func(f *testSimulator) {
-			f.installWithLeader(w)
-			f.editProxyReports("north", func(report string) (string, error) { return report + "configuration previous\n", nil })
-			f.assertProxiesFailIn(f.prepareApply(changed, "change"), "north")
-			f.assertProxiesFailIn(f.prepareApply(changed, "again"), "north")
 		},
 		"a broken proxy delays neither a recovery nor its first standby": func(f *testSimulator) {
 			f.installWithLeader(w)
@@ -157,6 +151,15 @@ func TestEndpoints(t *testing.T) {
 			f.assertProxiesFailIn(f.prepareApply(changed, "again"), "east")
 			f.assertProxies(changed, 1, "west")
 			f.assertProxies(w, 1, "north")
+		}
+		scenarios[name+" in the last cluster also fails a re-run"] = func(f *testSimulator) {
+			f.installWithLeader(w)
+			f.editProxyReports("north", edit)
+			f.assertProxiesFailIn(f.prepareApply(changed, "change"), "north")
+			f.assertProxiesFailIn(f.prepareApply(changed, "again"), "north")
+			f.editProxyReports("north", nil)
+			f.mustApply(changed, "repaired")
+			f.assertConverged(changed)
 		}
 	}
 	for name, lost := range map[string][]string{"a majority": eastOnly, "one region": {"north"}} {
