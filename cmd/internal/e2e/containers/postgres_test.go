@@ -46,7 +46,8 @@ func TestPostgresRestoreHistories(t *testing.T) { runArchiveHistories(t, "") }
 // runArchiveHistories runs the script in the image's root file system, without a network.
 func runArchiveHistories(t *testing.T, version string) {
 	skipUnlessConfigured(t)
-	const script = `mkdir "$2/upper" "$2/work" "$2/root"
+	const script = `mount -t tmpfs scratch "$2"
+mkdir "$2/upper" "$2/work" "$2/root"
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/root"
 mkdir -p "$2/root/scripts" "$2/root/data" "$2/root/etc/quorate/archive"
 cp ../../../../internal/profiles/postgres/base/*.py testdata/archive_histories.py "$2/root/scripts"
