@@ -114,28 +114,33 @@ func TestPostgresConfiguration(t *testing.T) {
 	expectNoLostCommit(c)
 }
 
-// A region is moved, a lost one is replaced, and a replica moves to another cluster of its region.
-func TestPostgresRegionChanges(t *testing.T) {
-	d := newPostgresDeployment(t, "moving")
+// newMovingDeployment installs a database with endpoints. expectData checks that every replica of the current topology has its rows.
+func newMovingDeployment(t *testing.T, name string) (d *postgresDeployment, expectData func()) {
+	d = newPostgresDeployment(t, name)
 	d.useEndpoints()
 	d.install()
 	d.mustRunInPod("eu1", `psql -U postgres -c "insert into commits select generate_series(2, 1000)"`)
-	expectData := func() {
+	return d, func() {
 		t.Helper()
 		for _, cluster := range d.clusters() {
 			assert.Equal(t, d.query(cluster, "select count(*) from commits where n <= 1000"), "1000", cluster)
 		}
 		d.waitUntilHealthy()
 	}
-	replaceCluster := func(index int, with func(*topologySettings) clusterSettings) {
-		d.writeTopology(func(s *topologySettings) {
-			s.Clusters = slices.Clone(s.Clusters)
-			s.Clusters[index] = with(s)
-			s.LeaderRegion = s.Clusters[0].Region
-		})
-		d.loadImage("17", d.rootfs)
-	}
+}
 
+func (d *postgresDeployment) replaceCluster(index int, with func(*topologySettings) clusterSettings) {
+	d.writeTopology(func(s *topologySettings) {
+		s.Clusters = slices.Clone(s.Clusters)
+		s.Clusters[index] = with(s)
+		s.LeaderRegion = s.Clusters[0].Region
+	})
+	d.loadImage("17", d.rootfs)
+}
+
+// A region is moved, and a replica moves to another cluster of its region.
+func TestPostgresRegionChanges(t *testing.T) {
+	d, expectData := newMovingDeployment(t, "moving")
 	first, c := d.settings.Clusters[0], d.startEndpointClient("ap1")
 	c.beginPhase("a region is added")
 	d.writeTopology(func(s *topologySettings) { s.Clusters = append(s.Clusters, d.startSpareCluster(s, 0)) })
@@ -149,18 +154,21 @@ func TestPostgresRegionChanges(t *testing.T) {
 	assert.Equal(t, d.primaryCluster(), "us2")
 	expectData()
 
-	replaceCluster(1, func(s *topologySettings) clusterSettings { first.Region, s.Survives = "us-east", "none"; return first })
+	d.replaceCluster(1, func(s *topologySettings) clusterSettings { first.Region, s.Survives = "us-east", "none"; return first })
 	d.applyAndReadConnectionString("--allow-removal", "us1")
 	expectData()
 	expectNoLostCommit(c)
 	c.expectNoErrorIn("a region is added")
+}
 
+func TestPostgresLostRegionIsReplaced(t *testing.T) {
+	d, expectData := newMovingDeployment(t, "replaced")
 	d.stopClusters("ap1")
-	replaceCluster(2, func(s *topologySettings) clusterSettings { s.Survives = "region"; return d.startSpareCluster(s, 1) })
+	d.replaceCluster(2, func(s *topologySettings) clusterSettings { return d.startSpareCluster(s, 1) })
 	d.applyAndReadConnectionString("--exclude-region", "ap-south", "--allow-removal", "ap1")
 	d.startClusters("ap1")
 	eventually(t, "the kubelet in ap1 reports that the removed replica is not ready", func() string {
-		return failureOf(d.sandbox.kubectl(t, "ap1", "-n", d.settings.Name, "wait", "--for=condition=Ready=false", "pod/moving-0"))
+		return failureOf(d.sandbox.kubectl(t, "ap1", "-n", d.settings.Name, "wait", "--for=condition=Ready=false", "pod/replaced-0"))
 	})
 	d.mustRunAndLog("apply", "--clean-up", "ap1", "--auto-approve")
 	d.expectCleanedUp("ap1", 2)
