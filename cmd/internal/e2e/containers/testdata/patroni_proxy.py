@@ -53,6 +53,12 @@ class NameServer:
 class TestProxy(patroni_cluster.TestCase):
     settings = {"failoverTimeoutSeconds": 20}
 
+    def connect_members(self):
+        """Patroni sends the headers and the body of a response separately. A busy one pauses between them."""
+        for member in self.members:
+            sh(f"""cd {member.root}/usr/lib/python3/dist-packages/patroni; rm __pycache__/api.*
+                sed -i 's/self.wfile.write(body/time.sleep(0.05); &/' api.py; grep -q 'sleep(0.05)' api.py""")
+
     def setUp(self):
         super().setUp()
         self.expect_success(self.primary.psql("create role app login password 'secret'; grant all on commits to app"))
