@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 )
 
-// The recipes of the guide write from us1, during a switchover and the silent loss of the next primary's region.
+// The recipes of the guide write from us1, during a switchover, the silent loss of the next primary's region, and that of their proxies.
 func TestPostgresDrivers(t *testing.T) {
 	d := newPostgresDeployment(t, "bank")
 	d.useEndpoints()
@@ -63,6 +63,13 @@ func TestPostgresDrivers(t *testing.T) {
 	writeAgain()
 	disrupt("switchover", func() { d.mustRunAndLog("switchover", "ap-south", "--auto-approve") })
 	disrupt("silent loss", func() { d.isolate("ap1") })
+	lost := time.Now()
+	d.loseProxiesSilently("us1")
+	writeAgain()
+	for _, name := range slices.Sorted(maps.Keys(drivers)) {
+		stopped, resumed := longestGap(lost, drivers[name])
+		t.Logf("loss of the proxies: %s paused for %.1fs", name, resumed.Sub(stopped).Seconds())
+	}
 
 	acknowledged := map[string][]string{}
 	for name, driver := range drivers {
@@ -75,6 +82,17 @@ func TestPostgresDrivers(t *testing.T) {
 	for name, numbers := range acknowledged {
 		assert.Check(t, len(lists.Difference(numbers, stored)) == 0, "%s has lost %v", name, lists.Difference(numbers, stored))
 	}
+}
+
+// loseProxiesSilently replaces a cluster's proxies. As if their node had failed, the clients are not told that the connections have ended.
+func (d *postgresDeployment) loseProxiesSilently(cluster string) {
+	const proxies = "--selector=app.kubernetes.io/component=proxy"
+	addresses := strings.Fields(d.mustKubectl(cluster, "get", "pods", proxies, "-o", "jsonpath={.items[*].status.podIP}"))
+	nft := func(command string) { d.sandbox.mustRunSandboxCLI(d.t, "run", "--at", cluster+"-n0", "--", "nft", command) }
+	nft("add table ip lost; add chain ip lost in { type filter hook input priority 0; }; add rule ip lost in ip saddr { " +
+		strings.Join(addresses, ", ") + " } drop")
+	d.t.Cleanup(func() { nft("delete table ip lost") })
+	d.mustKubectl(cluster, "delete", "pods", proxies, "--now")
 }
 
 // startDrivers runs the programs of testdata/drivers on a cluster's node.
