@@ -88,7 +88,9 @@ func TestPostgresDrivers(t *testing.T) {
 func (d *postgresDeployment) loseProxiesSilently(cluster string) {
 	const proxies = "--selector=app.kubernetes.io/component=proxy"
 	addresses := strings.Fields(d.mustKubectl(cluster, "get", "pods", proxies, "-o", "jsonpath={.items[*].status.podIP}"))
-	nft := func(command string) { d.sandbox.mustRunSandboxCLI(d.t, "run", "--at", cluster+"-n0", "--", "nft", command) }
+	nft := func(command string) {
+		d.sandbox.mustRunSandboxCLI(d.t, "run", "--at", cluster+"-n0", "--", "nft", command)
+	}
 	nft("add table ip lost; add chain ip lost in { type filter hook input priority 0; }; add rule ip lost in ip saddr { " +
 		strings.Join(addresses, ", ") + " } drop")
 	d.t.Cleanup(func() { nft("delete table ip lost") })
