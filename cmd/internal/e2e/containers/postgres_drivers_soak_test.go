@@ -40,7 +40,7 @@ func TestPostgresDrivers(t *testing.T) {
 			eventually(t, name+" commits", func() string {
 				assert.Assert(t, !driver.HasExited(), "%s has exited: %s", name, driver.Output())
 				if times, _ := commitsOf(driver); len(times) < 20 || times[len(times)-20].Before(since) {
-					return driver.Output()
+					return "its output is: " + driver.Output()
 				}
 				return ""
 			})

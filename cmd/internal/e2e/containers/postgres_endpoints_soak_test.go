@@ -165,7 +165,7 @@ func (d *postgresDeployment) checkExporter() {
 			metrics := d.get(cluster, "-exporter", 9187)
 			if !strings.Contains(metrics, "\npg_up 1\n") || !strings.Contains(metrics, "\npg_replication_is_replica "+isReplica+"\n") ||
 				regexp.MustCompile(`pg_scrape_collector_success\S* 0`).MatchString(metrics) {
-				return metrics
+				return "its metrics are: " + metrics
 			}
 			return ""
 		})
