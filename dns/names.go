@@ -54,10 +54,10 @@ func replicaName(zone string, id regions.ReplicaID) string {
 	return Canonical(id.Pod() + "." + id.Cluster + "." + zone)
 }
 
-// ClusterName returns the name for all replicas of a cluster, <cluster>.<zone>.
+// ClusterName returns the name for all members of a cluster, <cluster>.<zone>.
 func ClusterName(zone, cluster string) string { return Canonical(cluster + "." + zone) }
 
-// RegionName returns the name for all replicas of a region, <region>.<zone>.
+// RegionName returns the name for all members of a region, <region>.<zone>.
 func RegionName(zone, region string) string { return Canonical(region + "." + zone) }
 
 // SeedName returns the name of seed i, join-<i>.<zone>.
@@ -92,7 +92,9 @@ func namesForReplicas(t *regions.Topology, seeds, replicas []regions.ReplicaID) 
 		}
 	}
 	for _, id := range replicas {
-		add(ReplicaName(t, id), id)
+		if add(ReplicaName(t, id), id); t.IsReadPool(id.Pool) {
+			continue // a client of these names may need the leader
+		}
 		add(ClusterName(zone, id.Cluster), id)
 		add(RegionName(zone, regionOf[id.Cluster]), id)
 	}

@@ -98,6 +98,12 @@ func newDNSServerValues(governing map[string]string, t *regions.Topology, c regi
 	// Changing these leaves the DNS server alone.
 	served.Spec.Parameters, served.Spec.ClientAuthentication, served.Spec.Archive, served.Spec.Endpoints = nil, nil, nil, nil
 	served.Spec.FailoverTimeout, served.Spec.SynchronousStandbys, served.Spec.ProfileRevision = "", 0, 0
+	served.Spec.ReadReplicaResources = regions.Resources{}
+	for _, region := range served.Spec.Regions {
+		for i := range region.Clusters { // it serves the name of every pod in a pool that it knows
+			region.Clusters[i].ReadReplicas = min(region.Clusters[i].ReadReplicas, 1)
+		}
+	}
 	canonical, err := regions.CanonicalYAML(&served)
 	if err != nil {
 		return dnsServerValues{}, err
@@ -205,6 +211,7 @@ func dnsServerConfigDigest(t *regions.Topology, corefile []byte) (string, error)
 	for _, r := range t.Spec.Regions {
 		entry := region{Name: r.Name}
 		for _, c := range r.Clusters {
+			c.ReadReplicas = min(c.ReadReplicas, 1)
 			entry.Clusters = append(entry.Clusters, cluster{Name: c.Name, Namespace: c.Namespace, Pools: t.Pools(c)})
 		}
 		config.Regions = append(config.Regions, entry)
@@ -223,14 +230,13 @@ func profileGoverningServices(files map[string][]byte, t *regions.Topology) (map
 	tree.files = files
 	r := newBaseReader(tree)
 	r.readDir("base", inheritedSettings{})
-	if !t.HasStatefulSetPerZone() {
-		return r.servicesByStatefulSet(), asError(r.problems)
+	if t.HasStatefulSetPerZone() {
+		r.readDir("base/statefulset", inheritedSettings{}) // only included by the overlays, once per zone
 	}
-	r.readDir("base/statefulset", inheritedSettings{}) // only included by the overlays, once per zone
 	services := r.servicesByStatefulSet()
-	for _, c := range t.OrderedClusters() {
-		for _, pool := range t.Pools(c) {
-			services[pool.Name] = services[t.Metadata.Name]
+	for _, pool := range t.PoolNames() {
+		if services[pool] = services[t.Metadata.Name]; t.IsReadPool(pool) {
+			services[pool] = pool
 		}
 	}
 	return services, asError(r.problems)

@@ -14,8 +14,9 @@ const endpointsDir = "endpoints"
 type proxyValues struct {
 	Name, Service, Image string
 	Port                 int
-	// Near are the replicas in the cluster's region, and Far the others. Both are sorted, so that reordering regions reloads nothing.
-	Near, Far []proxyServer
+	// Near are the members in the cluster's region, Far the others, and Readers the region's read replicas. All are sorted, so that
+	// reordering regions reloads nothing.
+	Near, Far, Readers []proxyServer
 }
 
 // proxyServer is a replica. Its Name is POD.CLUSTER.
@@ -33,7 +34,12 @@ func proxyTemplateValues(t *regions.Topology, p Profile, region string) proxyVal
 	slices.SortFunc(replicas, func(a, b regions.Replica) int { return a.ID.Compare(b.ID) })
 	for _, r := range replicas {
 		name, list := r.ID.Pod()+"."+r.ID.Cluster, &v.Far
-		if r.Region == region {
+		switch isRead := t.IsReadPool(r.ID.Pool); {
+		case isRead && r.Region != region:
+			continue
+		case isRead:
+			list = &v.Readers
+		case r.Region == region:
 			list = &v.Near
 		}
 		*list = append(*list, proxyServer{name, name + "." + normalizedDNSZone(t)})

@@ -15,7 +15,7 @@ import (
 // BootstrapMemberList returns the member list with which the replicas bootstrap the database.
 func BootstrapMemberList(t *regions.Topology, p Profile) regions.MemberList {
 	if p.Members.StartupState {
-		ids := lists.Map(t.Replicas(), func(r regions.Replica) regions.ReplicaID { return r.ID })
+		ids := lists.Map(t.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID })
 		return t.WithInitialState(regions.BootstrappingState(ids, StartupListEntries(t, p, ids)))
 	}
 	entries := lists.Map(replicaDNSNames(t), func(host string) string { return p.Members.ListEntry(host, p.SeedPort) })

@@ -129,7 +129,7 @@ func renderOverlay(
 	if err := renderIdentityConfigMap(files, dir, t, c); err != nil {
 		return err
 	}
-	if err := renderEndpoints(files, dir, p, v); err != nil {
+	if err := errors.Join(renderEndpoints(files, dir, p, v), renderReadReplicas(files, dir, p, v)); err != nil {
 		return err
 	}
 	if !v.Policy {

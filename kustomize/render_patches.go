@@ -50,7 +50,7 @@ func buildOverlayLayers(t *regions.Topology, c regions.Cluster, v templateValues
 	if settings, err := clusterOverridesPatch(t, c); err != nil {
 		return overlayLayers{}, err
 	} else if !hasUserBase && settings != "" {
-		builtin = append(builtin, patchEntry{Target: &regions.PatchTarget{Group: "apps", Kind: "StatefulSet"}, Patch: settings})
+		builtin = append(builtin, patchEntry{Target: memberStatefulSets(c), Patch: settings})
 	}
 	hostNetwork, err := hostNetworkPatches(t, v, hasUserBase)
 	if err != nil {
@@ -77,6 +77,15 @@ func buildOverlayLayers(t *regions.Topology, c regions.Cluster, v templateValues
 	}
 	l.Patches, err = formatPatchList(append(builtin, added...))
 	return l, err
+}
+
+// memberStatefulSets omits the read replicas, which are rendered with the cluster's overrides.
+func memberStatefulSets(c regions.Cluster) *regions.PatchTarget {
+	target := &regions.PatchTarget{Group: "apps", Kind: "StatefulSet"}
+	if c.ReadReplicas > 0 {
+		target.LabelSelector = "app.kubernetes.io/component=database"
+	}
+	return target
 }
 
 // formatPatchList encodes patch entries, indented like the lists in the templates.

@@ -72,6 +72,7 @@ type templateValues struct {
 	// Authority is true if the overlay includes the in-cluster DNS server.
 	Authority bool
 	Proxy     proxyValues
+	Readers   readReplicaValues
 	// Policy enables a NetworkPolicy that admits only other clusters' pods, clients and monitoring.
 	Policy              bool
 	OtherPods           []string // the pod CIDRs of the other clusters
@@ -185,7 +186,8 @@ func overlayTemplateValues(base templateValues, t *regions.Topology, p Profile, 
 	_, limits := requestsAndLimits(t.ResourcesOf(c))
 	v.OwnCPULimit = limits["cpu"] != "" && base.Limits["cpu"] == ""
 	v.setNetworkPolicyPeers(t, c)
-	for _, pool := range t.Pools(c) {
+	v.Readers = readReplicaTemplateValues(t, c)
+	for _, pool := range lists.Filter(t.Pools(c), func(pool regions.PoolSize) bool { return !t.IsReadPool(pool.Name) }) {
 		v.Pools = append(v.Pools, poolValues{
 			Name: pool.Name, Zone: pool.Zone, Dir: zoneOverlayDir(pool.Zone), NamePattern: regexp.QuoteMeta(pool.Name),
 			Replicas: pool.Replicas,
@@ -239,7 +241,7 @@ func seedHostNames(zone string) []string {
 
 // replicaDNSNames returns the stable names of all replicas. They are sorted, so that reordering regions changes no argument.
 func replicaDNSNames(t *regions.Topology) []string {
-	out := lists.Map(t.Replicas(), func(r regions.Replica) string { return r.ID.Pod() + "." + r.ID.Cluster + "." + normalizedDNSZone(t) })
+	out := lists.Map(t.MemberReplicas(), func(r regions.Replica) string { return regions.MemberName(r.ID) + "." + normalizedDNSZone(t) })
 	slices.Sort(out)
 	return out
 }

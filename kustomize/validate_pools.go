@@ -34,7 +34,9 @@ func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map
 		}
 		delete(statefulSets, pool.Name)
 		errs = append(errs, checkStatefulSet(sts, pool, expectedImageFor(t, p, c))...)
-		errs = append(errs, checkCommandContainers(p, sts)...)
+		if !t.IsReadPool(pool.Name) { // they have no sidecars
+			errs = append(errs, checkCommandContainers(p, sts)...)
+		}
 		errs = append(errs, checkPodDNSRequirements(sts, objects)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(statefulSets)) {

@@ -125,7 +125,7 @@ func (c StepCheck) planState(in Input) *planState {
 	}
 	ps := newPlanState(in)
 	ps.running = &c
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if p.live != nil && !c.Step.Traits().AsTheyWere && !c.Step.Traits().Calm {
 			p.template = NewestTemplate(*p.live)
 		}
@@ -137,7 +137,7 @@ func (c StepCheck) planState(in Input) *planState {
 func (c StepCheck) liveMembers(ps *planState) regions.Membership {
 	members := regions.ObservedMembership(ps.fullTopology, ps.clusterStates, regions.SurplusCountsAsMember)
 	for _, state := range ps.clusterStates {
-		for _, pod := range state.Pods {
+		for _, pod := range state.MemberPods() {
 			if pod.Loose == nil && !slices.Contains(ExpectedReplicas(state), pod.ID) {
 				members.Down[pod.ID] = true
 			}

@@ -60,6 +60,7 @@ func safetyChecks() []safetyCheck {
 	recovery := exemption{isRecovery, "a restore or recovery stops all replicas, and must work without a quorum"}
 	cleanUp := exemption{isCleanUp, "a tombstoned cluster is no longer part of the database"}
 	removed := exemption{stopsRemovedMember, "another region has confirmed that the member is removed"}
+	reader := exemption{isReadReplica, "the database does not depend on its read replicas"}
 	volumesDelete := exemption{deletesRetainedVolumes, "no replica uses a retained volume, which the step verifies"}
 	replacesAllData := exemption{isRecovery, "a restore or recovery replaces all members, and starts them with the topology's template"}
 	return []safetyCheck{
@@ -135,7 +136,7 @@ func safetyChecks() []safetyCheck {
 		{name: checkGitOpsSuspended, effects: effectRecreatesStatefulSet | effectRemovesPartition, evaluate: refuseReconciledStatefulSets},
 		{
 			name: checkQuorum, effects: effectTakesDown, beforeStep: true, evidence: quorumEvidence, evaluate: refuseQuorumLoss,
-			waitsOn: []string{codeBreaksGoal, codeOutage}, exemptions: []exemption{destroy, recovery, cleanUp},
+			waitsOn: []string{codeBreaksGoal, codeOutage}, exemptions: []exemption{destroy, recovery, cleanUp, reader},
 		},
 		{
 			name: "voter-placement", effects: effectPlannedOutage, beforeStep: true, evidence: placementEvidence,
@@ -144,14 +145,14 @@ func safetyChecks() []safetyCheck {
 		{
 			// The plan has health check steps, and the engine's guard repeats them. A plan is not refused, because health may return.
 			name: checkHealth, effects: effectTakesDown, evaluate: checkHealthEverywhere,
-			exemptions: []exemption{destroy, recovery, cleanUp, removed},
+			exemptions: []exemption{destroy, recovery, cleanUp, removed, reader},
 		},
 		{
 			// A repair skips `quorum` and `health`, but not this check.
 			name: checkNeededReplica, effects: effectTakesDown | effectGivesUpVolume | effectRemovesMember, beforeStep: true,
 			evidence: neededReplicaEvidence, evaluate: refuseNeededReplicas, waitsOn: []string{checkNeededReplica},
 			exemptions: []exemption{
-				destroy, recovery, cleanUp, removed,
+				destroy, recovery, cleanUp, removed, reader,
 				{acceptsOutage, "the user has accepted an outage with --expect-unavailable"},
 				{isPlannedOutage, "an evacuation or a drill needs a healthy database, or finishes what the user has begun"},
 				{stopsNoReplica, "`survival-goal` covers the removal of a member that keeps running"},
@@ -160,7 +161,7 @@ func safetyChecks() []safetyCheck {
 		{
 			name: checkLastCopy, effects: effectGivesUpVolume | effectRemovesMember, beforeStep: true, evidence: lastCopyEvidence,
 			evaluate: refuseLastCopies, exemptions: []exemption{
-				destroy, recovery,
+				destroy, recovery, reader,
 				{isDeclaredLost, "the user has declared the volume lost"},
 				{keepsAllData, "the database has removed the member, and its volume is retained"},
 			},
@@ -183,7 +184,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{
 			name: "removal-dry-run", effects: effectRemovesMember, evidence: removalDryRunEvidence,
-			evaluate: ignoringSteps(refuseFailedRemovalCheck), exemptions: []exemption{recovery},
+			evaluate: ignoringSteps(refuseFailedRemovalCheck), exemptions: []exemption{recovery, reader},
 		},
 		{
 			name: checkCorruptionAlarm, effects: effectRemovesMember, beforeStep: true, evidence: corruptionEvidence,
@@ -296,6 +297,7 @@ func isApply(p *Plan, _ Step) bool                { return isRequest[applyReques
 func isFailback(p *Plan, _ Step) bool             { return isRequest[failbackRequest](p) }
 func isFinalize(p *Plan, _ Step) bool             { return isRequest[finalizeRequest](p) }
 func isReplace(p *Plan, s Step) bool              { return s.Payload.Replaces || isRequest[replaceRequest](p) }
+func isReadReplica(_ *Plan, s Step) bool          { return s.Payload.ReadReplica }
 func acceptsOutage(_ *Plan, s Step) bool          { return s.Payload.AcceptsOutage }
 func isPlannedOutage(_ *Plan, s Step) bool        { return s.Traits().Calm }
 func removesLostMembers(_ *Plan, s Step) bool     { return len(s.Payload.Leavers) > 0 }

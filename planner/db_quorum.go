@@ -10,12 +10,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// PossiblyRunningReplicas returns the replicas whose database process may be running. It includes Pending pods with an IP address,
+// PossiblyRunningReplicas returns the members whose database process may be running. It includes Pending pods with an IP address,
 // because a pod is Pending even if only another container fails to start.
 func PossiblyRunningReplicas(states []regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range states {
-		for _, pod := range state.Pods {
+		for _, pod := range state.MemberPods() {
 			if pod.Phase == "Running" || pod.Phase == "Pending" && len(pod.IPs) > 0 {
 				out = append(out, pod.ID)
 			}
@@ -65,12 +65,12 @@ func ReplicasToQueryForQuorum(in Input) []regions.ReplicaID {
 	return PossiblyRunningReplicas(states)
 }
 
-// splitByReachability returns the states of the reachable clusters, including evacuated ones, and the names of the unreachable clusters.
+// splitByReachability returns the states of the reachable clusters, including evacuated ones, and the unreachable ones with members.
 func (in Input) splitByReachability() (states []regions.ClusterState, unreachable []string) {
 	for _, c := range in.Topology.OrderedClusters() {
 		if o := in.observationOf(c.Name); o.Unreachable == "" {
 			states = append(states, o.State)
-		} else {
+		} else if !c.HasOnlyReadReplicas() {
 			unreachable = append(unreachable, c.Name)
 		}
 	}

@@ -19,7 +19,7 @@ func recordDatabaseIDLate(ps *planState, b *planBuilder) {
 
 // mayHaveDatabaseID reports whether a state ConfigMap has the ID, or an unavailable cluster's state ConfigMap may have it.
 func (ps *planState) mayHaveDatabaseID() bool {
-	return ps.hasUnavailableCluster() || ps.hasDatabaseID()
+	return len(ps.unavailableMemberClusters()) > 0 || ps.hasDatabaseID()
 }
 
 func (ps *planState) hasDatabaseID() bool { return ps.databaseID() != "" }

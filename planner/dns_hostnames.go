@@ -23,7 +23,7 @@ func UnavailableHostnames(t *regions.Topology, states []regions.ClusterState) []
 		}
 	}
 	var out []string
-	for _, r := range t.Replicas() {
+	for _, r := range t.MemberReplicas() {
 		if !up[r.ID] {
 			out = append(out, Hostname(t, r.ID))
 		}

@@ -19,6 +19,13 @@ func startDNSServers(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
 		before = append(before, createDNSServerDeployment(b, s, ready)...)
 	}
+	if !awaitDNSServers(ps, b, before) && len(credentials) > 0 {
+		b.chainTail = credentials
+	}
+}
+
+// awaitDNSServers reports whether it has added any step.
+func awaitDNSServers(ps *planState, b *planBuilder, before []string) bool {
 	var waits []string
 	for _, s := range ps.clusters {
 		if why := dnsServerWaitReason(ps, b, s); why != "" {
@@ -31,9 +38,8 @@ func startDNSServers(ps *planState, b *planBuilder) {
 	}
 	if len(waits) > 0 {
 		b.chainTail = waits
-	} else if len(credentials) > 0 {
-		b.chainTail = credentials
 	}
+	return len(waits) > 0
 }
 
 // issueDNSCredentials adds the steps that issue tokens for watching the other clusters, and returns their IDs.
@@ -91,6 +97,8 @@ func dnsServerWaitReason(ps *planState, b *planBuilder, s *targetCluster) string
 		return ""
 	case !ps.initialised:
 		return "replicas discover each other through DNS"
+	case !ps.scope.includes(s.spec.HasOnlyReadReplicas()):
+		return ""
 	case changesDNSServer(b, s):
 		return "this plan changes the DNS server's objects"
 	}

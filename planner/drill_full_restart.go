@@ -16,7 +16,7 @@ const fullRestartBackupAge = 24 * time.Hour
 // objective if that is longer.
 func (r Drill) addFullRestartSteps(ps *planState, b *planBuilder) {
 	revisions := map[string]string{}
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if p.live != nil {
 			revisions[p.cluster.name+"/"+p.name] = p.live.UpdateRevision
 		}
@@ -40,7 +40,7 @@ func (r Drill) addFullRestartSteps(ps *planState, b *planBuilder) {
 
 func noteOrderedReadyDeadlock(ps *planState, b *planBuilder) {
 	var ordered []string
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if p.liveReplicas() > 1 && !p.live.Parallel {
 			ordered = append(ordered, p.cluster.name+"/"+p.name)
 		}
@@ -70,7 +70,7 @@ func (r Drill) refuseUnsafeFullRestart(ps *planState, b *planBuilder) {
 		}
 	}
 	refusePendingHealthCheck(ps, b)
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		refusePartlyExpandedPool(b, p)
 	}
 	refuseUnknownDataVolumes(ps, b)

@@ -135,7 +135,7 @@ func expansionUnfinishedRefusal(v regions.Volume) Refusal {
 // refuseUnknownDataVolumes refuses unless the running pods are known to keep their data on their own PVCs. It reports only the first
 // StatefulSet, because the others usually have the same template.
 func refuseUnknownDataVolumes(ps *planState, b *planBuilder) {
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if p.live == nil {
 			continue // its replicas are reported as down
 		}
@@ -181,7 +181,7 @@ func (ps *planState) runningWorkload(p *pool) *manifest.Workload {
 func RunningConfigMaps(in Input) map[string][]string {
 	in.ConfigMaps = nil
 	ps, out := newPlanState(in), map[string][]string{}
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if w := ps.runningWorkload(p); w != nil {
 			out[p.cluster.name] = lists.SortedUnique(append(out[p.cluster.name], w.MissingConfigMaps()...))
 		}

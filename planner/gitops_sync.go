@@ -163,7 +163,7 @@ func refuseRollbackOfSyncedFields(ps *planState, b *planBuilder, s *targetCluste
 
 // rollsOutSyncedChange reports whether the change that the plan rolls out comes from a controller's sync.
 func (ps *planState) rollsOutSyncedChange() bool {
-	return ps.ExpectsSync || slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+	return ps.ExpectsSync || slices.ContainsFunc(ps.everyPool(), func(p *pool) bool {
 		return !p.templateChanged && len(p.outdatedOrdinals()) > 0 &&
 			slices.ContainsFunc(conflictManagers(p.live.TemplateWriters), isGitOpsManager)
 	})

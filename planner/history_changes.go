@@ -106,7 +106,7 @@ func (c *changeCollector) addTemplateChanges() {
 }
 
 func (c *changeCollector) addVolumeChanges() {
-	for _, p := range c.allPools() {
+	for _, p := range c.everyPool() {
 		if !c.plan.ResizesVolumesIn(p.cluster.name) {
 			continue
 		}
@@ -194,6 +194,7 @@ func (c *changeCollector) addReplicaCountChanges() {
 		for _, p := range s.pools {
 			before += p.replicaCountBefore(steps)
 		}
+		before += len(lists.Filter(steps, Step.removesReadReplica))
 		for _, step := range steps {
 			delta += step.replicaDelta()
 		}
@@ -228,7 +229,7 @@ func (s Step) replicaDelta() int {
 	switch t := s.Traits(); {
 	case t.Replicas == EffectAdds && !s.Payload.Replaces:
 		return max(1, len(s.Payload.Targets))
-	case t.Replicas == EffectStops && t.Removes:
+	case t.Replicas == EffectStops && t.Removes, s.removesReadReplica():
 		return -1
 	}
 	return 0
@@ -237,7 +238,7 @@ func (s Step) replicaDelta() int {
 // replicaCountBefore returns a pool's replica count before these steps, the first of which an earlier run may have partly done.
 func (p *pool) replicaCountBefore(steps []Step) int {
 	at := slices.IndexFunc(steps, func(s Step) bool { return s.Payload.Pool == p.name })
-	if at < 0 || !steps[at].Traits().Counts && !steps[at].Traits().Removes {
+	if at < 0 || !steps[at].Traits().Counts && !steps[at].Traits().Removes { // removed read replicas are not among the live ones
 		return p.liveReplicas()
 	}
 	return *steps[at].Payload.Replicas - steps[at].replicaDelta()

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -26,7 +27,7 @@ func installDatabase(ps *planState, b *planBuilder) {
 		if slices.ContainsFunc(region, (*targetCluster).isUnavailable) {
 			return
 		}
-		startRegion(b, region)
+		startRegion(ps, b, region)
 	}
 	completeInstallation(ps, b)
 }
@@ -83,23 +84,27 @@ func groupByRegion(clusters []*targetCluster) [][]*targetCluster {
 
 // startRegion starts a region's clusters in parallel, once the previous region runs and has DNS records. Later steps wait for all of
 // them.
-func startRegion(b *planBuilder, region []*targetCluster) {
+func startRegion(ps *planState, b *planBuilder, region []*targetCluster) {
 	before := b.chainDependencies()
 	var named []string
 	for _, s := range region {
-		named = append(named, startCluster(b, s, before))
+		if !s.spec.HasOnlyReadReplicas() {
+			named = append(named, startCluster(ps, b, s, before))
+		}
 	}
-	b.chainTail = named
+	if len(named) > 0 {
+		b.chainTail = named
+	}
 }
 
 // startCluster scales up the cluster's pools, and returns the step after which all replicas run and have DNS records.
-func startCluster(b *planBuilder, s *targetCluster, before []string) string {
-	for _, p := range s.pools {
+func startCluster(ps *planState, b *planBuilder, s *targetCluster, before []string) string {
+	for _, p := range ps.poolsIn(s) {
 		if p.liveReplicas() < p.want {
 			before = []string{b.addStep(startPoolStep(b, p), before...)}
 		}
 	}
-	targets := s.desiredReplicas()
+	targets := lists.Filter(s.desiredReplicas(), func(id regions.ReplicaID) bool { return id.Pool != b.readPool })
 	running := b.addStep(Step{
 		ID: s.name + "/running", Kind: KindWait, Cluster: s.name, Region: s.region,
 		Summary: "Wait for the pods in " + s.name + " to be running",

@@ -143,7 +143,7 @@ func refuseMissingPeerPorts(ps *planState, b *planBuilder) {
 
 func refuseAdvertisedBypass(ps *planState, b *planBuilder) {
 	t := ps.Topology
-	for _, id := range ps.desiredReplicas() {
+	for _, id := range ps.inScope(everyPool).desiredReplicas() {
 		if host := Hostname(t, id); !strings.EqualFold(host+".", dns.ReplicaName(t, id)) {
 			b.addRefusal(Refusal{
 				Code: "load-balancer-advertised", Cluster: id.Cluster, Message: fmt.Sprintf("%s advertises %s (spec.advertised), but "+
@@ -159,7 +159,7 @@ func refuseAdvertisedBypass(ps *planState, b *planBuilder) {
 // refusePeerAddressCheck refuses members that reject a peer whose source address does not match its certificate. Before a switch, the
 // running pods count too, because the switch precedes their update.
 func refusePeerAddressCheck(ps *planState, b *planBuilder) {
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		flag := ""
 		verifies := func(template map[string]any) bool {
 			_, start, found := parseTLSStartup(p.cluster.spec, template)
@@ -188,7 +188,7 @@ func refuseUnsafeSwitch(ps *planState, b *planBuilder) {
 		return
 	}
 	inHostNetwork := func(template map[string]any) bool { return specOf(template)["hostNetwork"] == true }
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		s := p.cluster
 		switch {
 		case p.live != nil && p.anyPodRunsTemplate(inHostNetwork) && !inHostNetwork(podTemplate(s.desiredStatefulSet(p.name))):
@@ -322,7 +322,7 @@ func (b *planBuilder) refuseOrNote(refuse bool, r Refusal) {
 
 // isRepairing reports whether a member is down or lacks a working load balancer.
 func (ps *planState) isRepairing() bool {
-	return slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+	return slices.ContainsFunc(ps.everyPool(), func(p *pool) bool {
 		return slices.ContainsFunc(p.firstReplicas(p.members), func(id regions.ReplicaID) bool {
 			return !p.isReady(id.Ordinal) || !loadbalancer.IsServing(p.cluster.state.LoadBalancerOf(id))
 		})

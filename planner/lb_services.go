@@ -67,7 +67,9 @@ func (ps *planState) remainingAvailableClusters() []*targetCluster {
 // replicasWithPods excludes terminating pods, and those of StatefulSets that the topology does not have.
 func (s *targetCluster) replicasWithPods() []regions.ReplicaID {
 	return podReplicaIDs(lists.Filter(s.state.Pods, func(pod regions.PodState) bool {
-		return !pod.Terminating && slices.ContainsFunc(s.pools, func(p *pool) bool { return p.name == pod.ID.Pool })
+		return !pod.Terminating && slices.ContainsFunc(s.pools, func(p *pool) bool {
+			return p.name == pod.ID.Pool && (!p.isRead || pod.ID.Ordinal < p.want)
+		})
 	}))
 }
 
@@ -241,7 +243,7 @@ func (ps *planState) isGoneAfterPlan(b *planBuilder, s *targetCluster, id region
 	switch {
 	case p != nil && id.Ordinal < p.want:
 		return false
-	case slices.Contains(b.plan.RemovedReplicas(), id):
+	case slices.Contains(b.plan.RemovedReplicas(), id), s.state.IsReadReplica(id):
 		return true
 	}
 	return FindPod(s.state, id) == nil && (p == nil || id.Ordinal >= p.members && !slices.Contains(p.removals, id.Ordinal))

@@ -147,7 +147,7 @@ func (ps *planState) desiredObjects(s *targetCluster) []map[string]any {
 func ConfigMapsToRead(in Input) map[string][]string {
 	in.ConfigMaps = nil
 	ps, out := newPlanState(in), map[string][]string{}
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		s := p.cluster
 		if s.isUnavailable() || s.beingRemoved {
 			continue

@@ -12,7 +12,7 @@ func pruneObjects(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
 		noteUnownedInventory(b, s, s.objectsDroppedFromOverlay())
 		refs := slices.DeleteFunc(s.ownedObjects(s.objectsDroppedFromOverlay()), func(ref regions.ObjectRef) bool {
-			return mayHoldData(ref) || ps.keepsIdentityConfigMap(b, s, ref)
+			return mayHoldData(ref) && !ps.isReadStatefulSet(ref) || ps.keepsIdentityConfigMap(b, s, ref)
 		})
 		if len(refs) == 0 {
 			continue

@@ -178,7 +178,7 @@ func (p *pool) isReplacementUnstarted(ps *planState, m regions.MembershipChange)
 		return c == nil || c.Terminating
 	}
 	return p.isReady(m.Replica.Ordinal) && len(m.Disks) > 0 && !slices.ContainsFunc(m.Disks, isDeleted) &&
-		(ps.Profile.Members.List == nil || ps.databaseMembers() != nil && !ps.isMemberRemoved(m))
+		(ps.Profile.Members.List == nil || p.isRead || ps.databaseMembers() != nil && !ps.isMemberRemoved(m))
 }
 
 // countAwaitingReplacement counts the replicas above spec.replicas that the plan does not start.

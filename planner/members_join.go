@@ -64,7 +64,7 @@ func joinStep(r replica, why string) Step {
 // refuseRetainedPVCReuse refuses to add a replica that would mount the retained PVC of a removed member.
 func refuseRetainedPVCReuse(ps *planState, b *planBuilder, s *targetCluster) {
 	for _, retained := range s.state.Kept {
-		if !retained.Left {
+		if !retained.Left || s.state.IsReadReplica(retained.Replica) {
 			continue
 		}
 		pvc := regions.SafeValue(retained.Claim)

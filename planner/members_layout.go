@@ -9,7 +9,8 @@ import (
 // refuseInstallationDuringMove limits the additional region that a profile's layout allows to a database that already runs.
 func refuseInstallationDuringMove(ps *planState, b *planBuilder) {
 	want := ps.Topology.ProfileFacts().Layout
-	if n := len(regions.WithoutRemovedClusters(ps.Topology).Spec.Regions); want.Regions > 0 && n > want.Regions && !ps.initialised {
+	voting := regions.WithoutClusters(regions.WithoutRemovedClusters(ps.Topology), ps.Topology.ReadOnlyClusters())
+	if n := len(voting.Spec.Regions); want.Regions > 0 && n > want.Regions && !ps.initialised {
 		b.addRefusal(Refusal{
 			Code: regions.CodeUnsupportedLayout, Hint: fmt.Sprintf("list %d regions in the topology", want.Regions),
 			Message: fmt.Sprintf("the database cannot be installed in %d regions: %s", n, regions.SafeLine(want.Reason)),

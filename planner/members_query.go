@@ -101,12 +101,12 @@ func MemberQueryReplicas(cfg kustomize.Members, state regions.ClusterState, all 
 	if id, found := replicas.FirstUp(state, replicas.WithPods(state)); found {
 		return []regions.ReplicaID{id}
 	}
-	hasReady := func(s regions.ClusterState) bool { return slices.ContainsFunc(s.Pods, regions.PodState.IsUp) }
+	hasReady := func(s regions.ClusterState) bool { return slices.ContainsFunc(s.MemberPods(), regions.PodState.IsUp) }
 	if cfg.Recovery == nil && (cfg.List == nil || cfg.List.Container == "") || slices.ContainsFunc(all, hasReady) {
 		return nil
 	}
 	var out []regions.ReplicaID
-	for _, pod := range state.Pods {
+	for _, pod := range state.MemberPods() {
 		if pod.Running() {
 			out = append(out, pod.ID)
 		}

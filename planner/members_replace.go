@@ -71,6 +71,8 @@ func (r replacement) addSteps(b *planBuilder) {
 		r.markForReplacement(b)
 	}
 	switch {
+	case r.pool.isRead:
+		r.addDisruptingStep(b, r.replaceVolumeStep(ConditionReady))
 	case r.Profile.Members.ReplacesVolumeOfVoter():
 		r.replaceVolumeThenRejoin(b)
 	case r.Topology.HasDynamicMembership():
@@ -116,7 +118,7 @@ func (r replacement) disruptsReplica() bool {
 func (r replacement) isOldVolumeInUse() bool {
 	return slices.ContainsFunc(r.recorded.Disks,
 		func(volume regions.RetainedVolumeRef) bool { return volume.FindPVC(r.clusterState()) != nil }) &&
-		(r.databaseMembers() == nil || !r.isMemberRemoved(*r.recorded))
+		(r.databaseMembers() == nil || r.pool.isRead || !r.isMemberRemoved(*r.recorded))
 }
 
 func (r replacement) newStep(kind Kind, name, summary string, until Condition) Step {
@@ -133,7 +135,7 @@ func (r replacement) markForReplacement(b *planBuilder) {
 	if c := r.planState.findCorruption(); c != nil {
 		step.Why = c.Summary()
 	}
-	if r.Profile.Members.KeepsMemberOnReplace() {
+	if r.Profile.Members.KeepsMemberOnReplace() || r.pool.isRead {
 		step.Summary = "Mark the volume of " + r.id().String() + " for replacement"
 	}
 	switch {
@@ -260,7 +262,7 @@ func (r replacement) verifyRecovery(b *planBuilder) {
 			"; see `quorate status`")
 		return
 	}
-	if r.hasUnavailableCluster() { // the database may have dropped the addresses of the members there
+	if len(r.unavailableMemberClusters()) > 0 { // the database may have dropped the addresses of the members there
 		b.addNote("the database will still be degraded after this run, because " + b.plan.describeUnavailable() + "; see `quorate status`")
 		return
 	}

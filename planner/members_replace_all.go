@@ -77,7 +77,7 @@ func (ps *planState) orderedReplacements() []replacement {
 
 // countAlreadyReplaced counts the replicas that an interrupted run has replaced.
 func (ps *planState) countAlreadyReplaced() int {
-	return len(slices.DeleteFunc(ps.desiredReplicas(), func(id regions.ReplicaID) bool {
+	return len(slices.DeleteFunc(ps.inScope(everyPool).desiredReplicas(), func(id regions.ReplicaID) bool {
 		earlier := replacementOf(ps, id).recorded
 		return earlier == nil || !earlier.Ended
 	}))
@@ -85,7 +85,7 @@ func (ps *planState) countAlreadyReplaced() int {
 
 // refuseOutdatedPVCTemplates refuses while a new PVC would be the same as the old one.
 func refuseOutdatedPVCTemplates(ps *planState, b *planBuilder, _ []replacement) {
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if p.want > 0 && (p.pvcTemplatesDiffer() || FindStatefulSet(p.cluster.state, p.name) == nil) {
 			hint := "recreate the StatefulSet first: quorate apply"
 			if p.pvcTemplatesDiffer() { // a missing StatefulSet gets the topology's volumes anyway

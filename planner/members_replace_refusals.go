@@ -27,7 +27,7 @@ func newReplacement(ps *planState, b *planBuilder, id regions.ReplicaID) (replac
 func checkReplacePreconditions(ps *planState, b *planBuilder, cluster string) bool {
 	switch {
 	case len(b.plan.Refusals) > 0:
-	case ps.hasUnavailableCluster():
+	case len(ps.unavailableMemberClusters()) > 0, slices.Contains(ps.unavailableClusters(), cluster):
 		b.refuseUnavailable(ps.unavailableClusters(), "", "replacing a replica requires all clusters to be available, but "+
 			b.plan.describeUnavailable())
 		if hint := ps.lostRegionsHint(b); hint != "" {
@@ -52,6 +52,9 @@ func replacementOf(ps *planState, id regions.ReplicaID) replacement {
 }
 
 func (r replacement) safetyChecks() []func(*planBuilder) {
+	if r.pool.isRead {
+		return []func(*planBuilder){r.refuseIfPodCannotStart, r.refuseWithoutPVPermission}
+	}
 	return []func(*planBuilder){
 		r.refuseUnsupportedReplacement, r.refuseStaticMembership, r.refuseIfPodCannotStart, r.refuseOtherMembershipChange,
 		r.refuseWithoutPVPermission, r.refuseWithoutIntactQuorum, r.refuseWithoutQuorum, r.refuseUnidentifiedMember,
@@ -119,7 +122,7 @@ func (r replacement) refuseIfPodCannotStart(b *planBuilder) {
 			Hint: "recreate the StatefulSet first: quorate apply",
 		})
 	case id.Ordinal < sts.Replicas:
-	case !r.Topology.HasDynamicMembership(), r.pool.created > sts.Replicas:
+	case !r.Topology.HasDynamicMembership(), r.pool.isRead, r.pool.created > sts.Replicas:
 		b.addRefusal(Refusal{
 			Code: "replicas-down", Cluster: id.Cluster, Hint: "recover the missing replicas first: quorate apply",
 			Message: fmt.Sprintf("%s: StatefulSet %s is scaled to %s, but the database expects %d", id.Cluster, id.Pool,
@@ -162,7 +165,7 @@ func (r replacement) refuseWithoutPVPermission(b *planBuilder) {
 		return
 	}
 	refusal := pvPermissionRefusal(id.Cluster, []regions.ReplicaID{id})
-	if r.Topology.HasDynamicMembership() && (r.recorded != nil || !r.pool.isReady(r.ordinal)) {
+	if r.Topology.HasDynamicMembership() && !r.pool.isRead && (r.recorded != nil || !r.pool.isReady(r.ordinal)) {
 		if r.LeaveClaims {
 			return
 		}

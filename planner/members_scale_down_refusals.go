@@ -11,7 +11,7 @@ const restoreReplicaCountsHint = "restore the previous replica counts"
 
 // refuseUnsafeScaleDown checks the preconditions of a removal. A removal that an earlier run started is exempt from most of them.
 func refuseUnsafeScaleDown(ps *planState, b *planBuilder, removed []replica) {
-	if unavailable := ps.unavailableClusters(); len(unavailable) > 0 {
+	if unavailable := ps.unavailableMemberClusters(); len(unavailable) > 0 {
 		b.refuseUnavailable(unavailable, "", "scaling down requires all clusters to be available, but "+b.plan.describeUnavailable())
 		return
 	}

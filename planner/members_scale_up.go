@@ -59,7 +59,7 @@ func replicasToAdd(ps *planState, b *planBuilder, evenly bool) iter.Seq[replica]
 // replicasBetween returns a cluster's replicas between two counts per pool, in start order.
 func (ps *planState) replicasBetween(s *targetCluster, from, to func(*pool) int) []replica {
 	var out []replica
-	for _, p := range s.pools {
+	for _, p := range ps.poolsIn(s) {
 		for ordinal := from(p); ordinal < to(p); ordinal++ {
 			out = append(out, replica{p, ordinal})
 		}

@@ -44,6 +44,8 @@ type planBuilder struct {
 	// evaluatedChecks names the safety checks that have run. heldBack has, by step ID, why they defer a step.
 	evaluatedChecks []string
 	heldBack        map[string]DeferredStep
+	// readPool is the name of the read replicas' pool, if the profile has one.
+	readPool string
 	// running is set if the engine checks a step. The builder then has only the plan and the observed members.
 	running *StepCheck
 }
@@ -53,7 +55,7 @@ func (ps *planState) newPlanBuilder() *planBuilder {
 	b := &planBuilder{
 		applied: map[string]string{}, lowered: map[*pool]bool{}, pinned: map[*pool]bool{}, blocked: map[regions.ReplicaID]bool{},
 		memberListSteps: map[*targetCluster]string{}, afterBarrier: map[string]bool{}, scalesUp: ps.addsReplicas(),
-		membersBefore: map[string]regions.Membership{}, heldBack: map[string]DeferredStep{},
+		membersBefore: map[string]regions.Membership{}, heldBack: map[string]DeferredStep{}, readPool: t.ReadPool(),
 		plan: &Plan{
 			FormatVersion: FormatVersion, Deployment: t.Metadata.Name,
 			Steps: []Step{}, Objects: []ObjectChange{},
@@ -84,6 +86,7 @@ func (b *planBuilder) addStep(s Step, needs ...string) string {
 		}
 	}
 	slices.Sort(s.Needs)
+	s.Payload.ReadReplica = s.Payload.isLimitedTo(b.readPool)
 	if s.Disruptive() || removesMember(s) {
 		b.membersBefore[s.ID] = regions.Membership{Layout: b.members.Layout, Down: maps.Clone(b.members.Down)}
 	}
@@ -154,5 +157,5 @@ func (b *planBuilder) toleranceBetweenDisruptions() *regions.FaultTolerance {
 // downReplicas returns the members that are down at this point of the plan, sorted.
 func (b *planBuilder) downReplicas() []regions.ReplicaID {
 	return lists.Filter(slices.SortedFunc(maps.Keys(b.members.Down), regions.ReplicaID.Compare),
-		func(id regions.ReplicaID) bool { return b.members.Down[id] })
+		func(id regions.ReplicaID) bool { return b.members.Down[id] && id.Pool != b.readPool })
 }

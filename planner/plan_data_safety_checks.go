@@ -12,10 +12,10 @@ import (
 // refuseUnsupportedScaleDown refuses a topology with fewer replicas than exist, counting leftover PVCs, if the plan cannot remove them:
 // they were added manually, or quorate cannot decommission members of this database.
 func refuseUnsupportedScaleDown(ps *planState, b *planBuilder, s *targetCluster) {
-	for _, p := range s.pools {
+	for _, p := range ps.poolsIn(s) {
 		switch {
 		case p.want >= p.members, len(p.removals) > 0 && ps.expandingRegions, isPreExpansionTopology(ps, b):
-		case p.liveReplicas() == p.members && p.wasScaledManually() && (len(s.pools) == 1 || len(s.spec.Pools) > 0):
+		case p.liveReplicas() == p.members && p.wasScaledManually() && (len(ps.poolsIn(s)) == 1 || len(s.spec.Pools) > 0):
 			b.addRefusal(Refusal{
 				Code: "scale-in", Cluster: s.name,
 				Message: fmt.Sprintf("%s: StatefulSet %s was scaled to %d replicas outside quorate%s, but the topology specifies %d",

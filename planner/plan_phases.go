@@ -28,9 +28,10 @@ func buildApplyRequest(in Input, request applyRequest, appliesDatabaseSettings b
 	}
 	ps.approvesProfile, ps.appliesDatabaseSettings, ps.restoreSource = true, appliesDatabaseSettings, request.Restore
 	first := []planningPass{
-		postponeProxies, refuseRestoreOverData, repairLoadBalancers, ensureMemberListsFirst, checkUpdatedImages, removeClusters,
+		postponeProxies, refuseRestoreOverData, repairLoadBalancers, ensureMemberListsFirst, checkUpdatedImages, removeReadReplicas,
+		removeClusters,
 	}
-	last := []planningPass{takeFirstBackup, listDNSChanges}
+	last := slices.Concat([]planningPass{takeFirstBackup}, forRemainingClusters(finishReadReplicas), []planningPass{listDNSChanges})
 	return runPlanningPasses(ps.withMembershipChanges(), request,
 		slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
 		summariseRemoval, requireRemovalApproval, recordScaleInState, noteLostRegions, noteStaleConfig, notePendingPodRestarts)
@@ -99,7 +100,7 @@ func updatePhase() []planningPass {
 		verifyRepairedLoadBalancers, changeLoadBalancers,
 		checkNow(checkUserSecrets), reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
 		raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization, suggestDynamicMembership,
-		restartForConfiguration, updateReplicas,
+		restartForConfiguration, updateReadyReadReplicas, updateReplicas,
 		refusePartialHostnameChange, pinPartitions, disarmQuotaAlarmAfterUpdate, distributeCertificatesAfterRestart,
 	}
 }

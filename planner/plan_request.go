@@ -143,7 +143,9 @@ func ReplicasToDryRun(in Input, plan *Plan) []regions.ReplicaID {
 	if plan == nil || !isRequest[replaceRequest](plan) {
 		return nil
 	}
-	if id := plan.Request.(replaceRequest).Replica; id != (regions.ReplicaID{}) {
+	if id := plan.Request.(replaceRequest).Replica; in.Topology.IsReadPool(id.Pool) {
+		return nil
+	} else if id != (regions.ReplicaID{}) {
 		return []regions.ReplicaID{id}
 	}
 	all := newPlanState(in).desiredReplicas()
@@ -158,5 +160,5 @@ func ClustersRetainingVolumes(in Input, plan *Plan) []string {
 	case plan.Request == Request(replaceRequest{}):
 		return regions.ClusterNames(in.Topology)
 	}
-	return ClustersOfReplicas(ReplicasToDryRun(in, plan))
+	return []string{plan.Request.(replaceRequest).Replica.Cluster}
 }

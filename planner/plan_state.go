@@ -37,6 +37,8 @@ type planState struct {
 	restoreSource *archive.Source
 	// keepsBootstrapOpen is set in a recovery whose survivors bootstrap.
 	keepsBootstrapOpen bool
+	// scope selects the pools that an operation sees.
+	scope poolScope
 	// allowsTombstoned is set if the operations themselves handle a topology file that lists tombstoned clusters.
 	allowsTombstoned bool
 }
@@ -62,13 +64,12 @@ func SeedReplicas(in Input) []regions.ReplicaID {
 
 func (ps *planState) hasUnavailableCluster() bool { return len(ps.unavailableClusters()) > 0 }
 
-func (ps *planState) allPools() []*pool {
-	return lists.FlatMap(ps.clusters, func(s *targetCluster) []*pool { return s.pools })
-}
+// allPools returns the pools that are in scope. By default, those are the members'.
+func (ps *planState) allPools() []*pool { return lists.FlatMap(ps.clusters, ps.poolsIn) }
 
 // findPool returns a replica's pool, or nil if the topology has none.
 func (ps *planState) findPool(id regions.ReplicaID) *pool {
-	pools := ps.allPools()
+	pools := ps.everyPool()
 	if at := slices.IndexFunc(pools, func(p *pool) bool { return p.cluster.name == id.Cluster && p.name == id.Pool }); at >= 0 {
 		return pools[at]
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -29,12 +30,12 @@ func summarisePlan(ps *planState, b *planBuilder) {
 			sum.Disruptive += len(s.restartedReplicas())
 		}
 	}
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if !p.cluster.isUnavailable() && !b.plan.Destroys && !b.plan.Discards && len(b.plan.EvacuatedReplicas()) == 0 {
 			sum.Added += max(0, p.want-p.liveReplicas()-p.countAwaitingReplacement())
 		}
 	}
-	sum.Removed = len(ps.replicasToRemove()) + len(ps.membersToForceRemoveIn(b.plan))
+	sum.Removed = len(ps.replicasToRemove()) + len(ps.membersToForceRemoveIn(b.plan)) + len(lists.Filter(b.plan.Steps, Step.removesReadReplica))
 	if ps.ChangesTombstones() || len(ps.ListedTombstones()) > 0 {
 		sum.Added, sum.Removed = 0, 0 // the topology is not applied
 	}

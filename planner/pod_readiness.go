@@ -163,11 +163,16 @@ func ExpectedReplicas(state regions.ClusterState) []regions.ReplicaID {
 	return out
 }
 
-// DownReplicas returns the expected replicas that are not ready, for any reason.
+// ExpectedMembers is ExpectedReplicas without the read replicas.
+func ExpectedMembers(state regions.ClusterState) []regions.ReplicaID {
+	return slices.DeleteFunc(ExpectedReplicas(state), state.IsReadReplica)
+}
+
+// DownReplicas returns the expected members that are not ready, for any reason.
 func DownReplicas(states []regions.ClusterState) map[regions.ReplicaID]bool {
 	down := map[regions.ReplicaID]bool{}
 	for _, state := range states {
-		for _, id := range ExpectedReplicas(state) {
+		for _, id := range ExpectedMembers(state) {
 			if pod := FindPod(state, id); pod == nil || !pod.IsUp() {
 				down[id] = true
 			}

@@ -11,7 +11,7 @@ import (
 func NeedsPrecheck(in Input) bool {
 	ps := newPlanState(in).withMembershipChanges()
 	return len(ps.replicasToRemove())+len(ps.removedClusters) > 0 || in.RestartToGrow || in.LoseDisk != regions.ReplicaID{} ||
-		slices.ContainsFunc(ps.allPools(), (*pool).pvcTemplatesDiffer)
+		slices.ContainsFunc(ps.everyPool(), (*pool).pvcTemplatesDiffer)
 }
 
 // WritesToPrecheck returns, by cluster, the writes that must pass admission before a destructive plan starts. The caller dry-runs them,

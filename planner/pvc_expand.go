@@ -49,9 +49,11 @@ func (ps *planState) volumesToExpand() []regions.Volume {
 			continue
 		}
 		for _, v := range s.volumesWithMismatch(regions.VolumeTooSmall) {
-			if HasMountedVolumes(s.state, v.Replica) {
+			switch {
+			case !ps.scope.includes(s.state.IsReadReplica(v.Replica)):
+			case HasMountedVolumes(s.state, v.Replica):
 				mounted = append(mounted, v)
-			} else {
+			default:
 				others = append(others, v)
 			}
 		}

@@ -15,7 +15,7 @@ func refuseFractionalSizes(ps *planState, b *planBuilder) {
 		return
 	}
 	var reported []string
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		for _, v := range p.desiredPVCTemplates() {
 			problem, hint := regions.ExplainFractionalSize(v.Size)
 			if problem == "" || p.cluster.isUnavailable() || slices.Contains(reported,
@@ -37,7 +37,7 @@ func refuseFractionalSizes(ps *planState, b *planBuilder) {
 
 // usesVolumeSize reports whether a StatefulSet or a PVC of the deployment already requests this size.
 func (ps *planState) usesVolumeSize(bytes int64) bool {
-	return slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+	return slices.ContainsFunc(ps.everyPool(), func(p *pool) bool {
 		pvcs := regions.PoolVolumes(p.cluster.state, p.name, p.created, p.desiredPVCTemplates())
 		return slices.ContainsFunc(p.livePVCTemplates(),
 			func(v regions.VolumeTemplate) bool { return regions.QuantityBytes(v.Size) == bytes }) ||
@@ -47,7 +47,7 @@ func (ps *planState) usesVolumeSize(bytes int64) bool {
 
 // introducesDataQuota reports whether the plan installs the database with this quota, or changes to it before any StatefulSet has it.
 func (ps *planState) introducesDataQuota(bytes int64) bool {
-	applied := slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+	applied := slices.ContainsFunc(ps.everyPool(), func(p *pool) bool {
 		sts := findStatefulSetObject(p.cluster.objects, p.name)
 		return sts != nil && configuredQuota(ps.Topology, ps.Profile, podTemplate(sts.Live)) == bytes
 	})

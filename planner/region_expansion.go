@@ -21,7 +21,7 @@ func (ps *planState) replicasWithLocalHostnames() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range ps.clusterStates {
 		hosts := CurrentHostnames(ps.Topology, state)
-		for _, id := range ExpectedReplicas(state) {
+		for _, id := range ExpectedMembers(state) {
 			if hosts[id] != Hostname(ps.Topology, id) {
 				out = append(out, id)
 			}

@@ -18,7 +18,7 @@ func (ps *planState) clustersToForceRemove() []string {
 	}
 	return removedClusterNames(slices.DeleteFunc(slices.Clone(ps.removedClusters), func(l removedCluster) bool {
 		if s := ps.findCluster(l.Name); s != nil { // its members are decommissioned normally while the database can identify them
-			return !l.evacuated || len(s.state.Pods)+len(ExpectedReplicas(s.state)) > 0 ||
+			return !l.evacuated || len(s.state.MemberPods())+len(ExpectedMembers(s.state)) > 0 ||
 				len(MembersToForceRemove(ps.databaseMembers(), nil)) == 0
 		}
 		return ps.databaseMembers() != nil && len(MembersToForceRemove(ps.databaseMembers(), []string{l.Name})) == 0

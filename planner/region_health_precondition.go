@@ -3,6 +3,8 @@ package planner
 import (
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // healthPrecondition is the precondition for a drill or an evacuation: all replicas are ready, and no other operation is in progress.
@@ -31,7 +33,15 @@ func refuseUnlessSteadyState(ps *planState, b *planBuilder) {
 }
 
 func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
-	if unavailable := ps.unavailableClusters(); len(unavailable) > 0 {
+	unavailable := ps.unavailableClusters()
+	if c.exemptRegion != "" { // an evacuation may be urgent, and needs only its own region's read replicas
+		unavailable = lists.Filter(unavailable, func(name string) bool {
+			return !ps.findCluster(name).spec.HasOnlyReadReplicas() || ps.Topology.RegionOf(name) == c.exemptRegion
+		})
+	} else if ps.initialised {
+		refuseDownReadReplicas(ps, b, c.action)
+	}
+	if len(unavailable) > 0 {
 		b.refuseUnavailable(unavailable, "", c.action+" requires a fully healthy deployment, but "+b.plan.describeUnavailable())
 		return
 	}
@@ -42,7 +52,7 @@ func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
 		})
 		return
 	}
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if p.live == nil {
 			continue // its replicas are reported as down below
 		}
@@ -56,7 +66,7 @@ func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
 		}
 		// by a run that crashed before the controller observed it
 		scaledToZero := p.cluster.region == c.exemptRegion && p.liveReplicas() == 0
-		if reason := p.poolPendingUpdateReason(); reason != "" && !scaledToZero {
+		if reason := p.poolPendingUpdateReason(); reason != "" && !scaledToZero && (!p.isRead || c.exemptRegion == "") {
 			b.addRefusal(Refusal{
 				Code: "update-pending", Cluster: p.cluster.name, Message: p.cluster.name + ": " + reason,
 				Hint: "finish the update first: quorate apply",
@@ -74,8 +84,8 @@ func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
 
 func (c healthPrecondition) downReplicas(ps *planState, b *planBuilder) []string {
 	var out []string
-	for id, down := range b.members.Down {
-		if down && (c.exemptRegion == "" || ps.Topology.RegionOf(id.Cluster) != c.exemptRegion) {
+	for _, id := range b.downReplicas() {
+		if c.exemptRegion == "" || ps.Topology.RegionOf(id.Cluster) != c.exemptRegion {
 			out = append(out, id.String())
 		}
 	}

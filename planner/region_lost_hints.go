@@ -82,9 +82,11 @@ func noteLostRegions(ps *planState, b *planBuilder) {
 // members of a lost cluster.
 func (ps *planState) canReplaceDuringOutage(id regions.ReplicaID) bool {
 	p := ps.findPool(id)
-	if p == nil || p.cluster.isUnavailable() || !ps.initialised || ps.Topology.UsesMemberList() || !ps.canRemoveMembers() ||
-		len(ps.unreachableRegions()) == 0 {
+	if p == nil || p.cluster.isUnavailable() || !ps.initialised {
 		return false
+	}
+	if p.isRead || ps.Topology.UsesMemberList() || !ps.canRemoveMembers() || len(ps.unreachableRegions()) == 0 {
+		return p.isRead
 	}
 	needsAttention := func(s *targetCluster) bool {
 		return s.unavailable != ReasonUnreachable && (s.isUnavailable() || s.beingRemoved)

@@ -122,7 +122,7 @@ func (p *Plan) RollsOutTemplates() bool {
 
 // deferIfClusterUnavailable defers a step that affects every cluster, and reports whether it did.
 func deferIfClusterUnavailable(ps *planState, b *planBuilder, s Step) bool {
-	if len(ps.unavailableClusters()) == 0 {
+	if len(ps.unavailableMemberClusters()) == 0 {
 		return false
 	}
 	b.deferStep(s, "this step needs all clusters, so it is deferred until "+b.plan.DeferredUntil())

@@ -81,7 +81,7 @@ func refuseRemovalWhileUnavailable(ps *planState, b *planBuilder) {
 					addBackToTopologyHint(s.name),
 					s.region),
 			})
-		case s.isUnavailable():
+		case s.isUnavailable() && !s.spec.HasOnlyReadReplicas():
 			b.refuseUnavailable([]string{s.name}, "", "removing a cluster requires all other clusters to be available, but "+
 				b.plan.describeUnavailable())
 			return

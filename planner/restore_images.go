@@ -38,7 +38,7 @@ func knownImages(images ...string) []string { return lists.Difference(images, []
 // replicas tells nothing, because every new template becomes its current revision at once.
 func (ps *planState) imageOfCurrentVolumes(state regions.ClusterState) string {
 	var images []string
-	for _, id := range ExpectedReplicas(state) {
+	for _, id := range ExpectedMembers(state) {
 		sts, pod := FindStatefulSet(state, id.Pool), FindPod(state, id)
 		if sts == nil {
 			images = append(images, pod.Image) // an orphaned pod

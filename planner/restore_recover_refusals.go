@@ -93,7 +93,7 @@ func mayBeSameGroup(a, b regions.ReplicaReport) bool {
 // refuseReadyLostReplicas refuses if a lost cluster has a ready replica that could not be queried, because that side may have the quorum.
 func (r *recoveryPlanner) refuseReadyLostReplicas(ps *planState, b *planBuilder) {
 	for _, l := range r.lost {
-		for _, pod := range l.State.Pods {
+		for _, pod := range l.State.MemberPods() {
 			at := slices.IndexFunc(ps.Reports, func(report regions.ReplicaReport) bool { return report.Replica == pod.ID })
 			switch {
 			case !pod.IsUp() || quorum.IsOnFailedNode(l.State, pod):

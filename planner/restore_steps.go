@@ -229,7 +229,7 @@ func (op *restoreOperation) addStopSteps(b *planBuilder) {
 	var stops, detaches []Step
 	for _, s := range op.clusters {
 		switches := op.switchesIn(s) && !op.keepsVolumesIn(s)
-		if !switches && (op.undoes || !slices.ContainsFunc(s.pools, (*pool).hasOutdatedPods)) {
+		if !switches && (op.undoes || !slices.ContainsFunc(op.poolsIn(s), (*pool).hasOutdatedPods)) {
 			continue
 		}
 		op.stopped[s] = true
@@ -372,6 +372,7 @@ func (op *restoreOperation) addFinishStep(b *planBuilder) {
 	b.chainStep(Step{
 		ID: "restore/done", Kind: KindRecordRestore, Summary: "Allow other runs again", Payload: Payload{Phase: regions.RestoreDone},
 	})
+	op.restartReadReplicas(b)
 }
 
 // ReplicaVolumes returns the volumes that have a replica's PVC name, including those that were retained under it.
@@ -391,14 +392,14 @@ func ReplicaVolumes(state regions.ClusterState, now time.Time) []regions.Retaine
 }
 
 // PreviousVolumes returns the volumes from before a restore that begins now: those that an unfinished one has recorded, or else the
-// replicas' current ones that hold data.
+// members' current ones that hold data.
 func PreviousVolumes(state regions.ClusterState, now time.Time) []regions.RetainedVolumeRef {
 	if record := state.Record.Restore; record.IsUnfinished() {
 		return OwnVolumes(state, record.Previous)
 	}
 	return lists.Filter(ReplicaVolumes(state, now), func(v regions.RetainedVolumeRef) bool {
 		pvc := v.FindPVC(state)
-		return pvc != nil && v.Volume != "" && !pvc.IsLost()
+		return pvc != nil && v.Volume != "" && !pvc.IsLost() && !state.IsReadReplica(v.Replica)
 	})
 }
 

@@ -130,6 +130,8 @@ type Payload struct {
 	LowersRetention bool `json:"lowersRetention,omitempty"`
 	// Provisional is set if the plan's settings come from scripts that an earlier step replaces (hook HookConfigure).
 	Provisional bool `json:"provisional,omitempty"`
+	// ReadReplica is set if the step affects only read replicas, so that it needs neither a quorum nor a healthy database.
+	ReadReplica bool `json:"readReplica,omitempty"`
 	// MayBeFull lets the step proceed if the database's only problem is an exhausted data quota.
 	MayBeFull bool `json:"mayBeFull,omitempty"`
 	// Claim is the PVC to expand, and Size is its new request (grow).

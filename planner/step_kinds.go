@@ -310,6 +310,10 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		News: regions.ChangeRemovalCancelled,
 	},
 	{
+		Kind: KindScaleDown, matches: func(p Payload) bool { return p.ReadReplica }, Replicas: EffectStops, Undo: undoTopologyChange,
+		requirements: []payloadRequirement{requirePool, requireReplicas, requireOneTarget},
+	},
+	{
 		Kind: KindScaleDown, requirements: []payloadRequirement{requirePool, requireReplicas, requireOneTarget}, Replicas: EffectStops,
 		Removes: true, KeepsDisks: true,
 	},

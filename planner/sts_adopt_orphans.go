@@ -73,7 +73,7 @@ func originFromRevisions(state regions.ClusterState, pods []regions.PodState) po
 // ControllerRevision has the template of its running pods.
 func NeedsPreviousTemplates(in Input) bool {
 	ps := newPlanState(in)
-	return ps.initialised && slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+	return ps.initialised && slices.ContainsFunc(ps.everyPool(), func(p *pool) bool {
 		state := p.cluster.state
 		if p.cluster.isUnavailable() || FindStatefulSet(state, p.name) != nil || p.members == 0 {
 			return false

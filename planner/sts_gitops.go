@@ -45,7 +45,7 @@ func checkGitOps(ps *planState, b *planBuilder, p *pool, step Step) bool {
 			controller, name))
 	case !ps.isScaleInProtected():
 		addNoteOnce(b, danger+"; "+suspendGitOpsHint(controller))
-	case len(ps.Returns) > 0 || slices.ContainsFunc(ps.allPools(), isStatefulSetMissing):
+	case len(ps.Returns) > 0 || slices.ContainsFunc(ps.everyPool(), isStatefulSetMissing):
 		b.deferStepUntil(step, controller+" manages this StatefulSet. If it reconciles while quorate recreates the StatefulSet, replicas "+
 			"could be terminated",
 			"you have suspended GitOps reconciliation (then run `quorate apply --gitops-suspended`)")

@@ -6,7 +6,7 @@ import "slices"
 // desired one. It skips unavailable clusters.
 func StatefulSetsOutOfSync(in Input) []string {
 	var out []string
-	for _, p := range newPlanState(in).allPools() {
+	for _, p := range newPlanState(in).everyPool() {
 		if !p.cluster.isUnavailable() && (p.live == nil || p.templateChanged) {
 			out = append(out, p.cluster.name+"/"+p.name)
 		}

@@ -20,6 +20,8 @@ type pool struct {
 	// cluster it is the topology's count. With static membership it is at least the topology's count, because a replica that was never
 	// created is a member too.
 	members int
+	// isRead is set for the read replicas' pool, in which created and members count the live replicas that stay.
+	isRead bool
 	// staysReleased is set if the partition is released and the plan does not change the pool.
 	staysReleased bool
 	// templateChanged is set if the apply changes the live pod template.
@@ -32,13 +34,17 @@ type pool struct {
 
 func newPool(ps *planState, s *targetCluster, size regions.PoolSize) *pool {
 	p := &pool{cluster: s, name: size.Name, want: size.Replicas, live: FindStatefulSet(s.state, size.Name)}
+	p.isRead = ps.Topology.IsReadPool(p.name)
 	if p.live == nil {
 		p.live = p.adoptingStatefulSet(ps)
 	}
-	if p.live == nil {
+	if p.live == nil && !p.isRead {
 		p.live = p.statefulSetWithPreviousTemplate(ps)
 	}
-	p.compareTemplates(ps)
+	if p.compareTemplates(ps); p.isRead {
+		p.countReadReplicas()
+		return p
+	}
 	p.created = max(p.liveReplicas(), countReplicasWithPVCs(s.state, size.Name, ps.Topology.Pools(s.spec)))
 	p.members = max(p.created, s.state.Record.ReplicasBeingRestored(size))
 	switch {

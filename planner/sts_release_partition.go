@@ -17,7 +17,7 @@ func BuildRelease(in Input, clusters []string, undo bool) *Plan {
 	}
 	return runPlanningPasses(newPlanState(in), releaseRequest{clusters, undo}, []planningPass{
 		checkPreconditions(effectReleasesPartition), ensureMemberListsFirst, func(ps *planState, b *planBuilder) {
-			for _, p := range ps.allPools() {
+			for _, p := range ps.everyPool() {
 				if !p.cluster.isUnavailable() && slices.Contains(clusters, p.cluster.name) {
 					change(ps, b, p)
 				}

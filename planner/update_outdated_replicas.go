@@ -49,7 +49,7 @@ func (ps *planState) outdatedReplicas() pendingUpdates {
 	var all pendingUpdates
 	crashing := ps.crashingWithoutQuorum()
 	for _, s := range ps.clusters {
-		here := lists.FlatMap(s.pools, func(p *pool) []stuckReplica { return ps.replicasToRepair(p, crashing) })
+		here := lists.FlatMap(ps.poolsIn(s), func(p *pool) []stuckReplica { return ps.replicasToRepair(p, crashing) })
 		sortInUpdateOrder(ps, s, here, func(r stuckReplica) replica { return r.replica })
 		all.stuck = append(all.stuck, here...)
 	}
@@ -64,7 +64,7 @@ func (ps *planState) outdatedReplicas() pendingUpdates {
 	}
 	for _, s := range ps.clusters {
 		var here []replica
-		for _, p := range s.pools {
+		for _, p := range ps.poolsIn(s) {
 			outdated := lists.Map(p.outdatedOrdinals(), func(ordinal int) replica { return replica{p, ordinal} })
 			here = append(here, lists.Filter(outdated, func(r replica) bool { return !updated[r] })...)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -56,7 +57,8 @@ type restartProgress struct {
 	unrecorded        []*targetCluster // clusters that have not recorded the restart yet
 	done              int              // replicas that are already restarted
 	down, up          []replica
-	incomplete        bool // this plan cannot restart every replica
+	downReaders       []replica // restarted last, so that no member waits for them
+	incomplete        bool      // this plan cannot restart every replica
 }
 
 func (r Restart) addSteps(ps *planState, b *planBuilder) {
@@ -70,7 +72,12 @@ func (r Restart) addSteps(ps *planState, b *planBuilder) {
 		b.chainStep(progress.recordStartStep())
 	}
 	progress.restartDownReplicas(ps, b)
-	for _, target := range progress.up {
+	isRead := func(r replica) bool { return r.pool.isRead }
+	readers, done := lists.Filter(progress.up, isRead), progress.done
+	for i, target := range slices.Concat(readers, slices.DeleteFunc(progress.up, isRead), progress.downReaders) {
+		if i == len(readers) {
+			progress.done = done // the members have canaries of their own
+		}
 		step := ps.restartStep(target)
 		if progress.addRestartStep(b, target, step) {
 			addHealthCheck(ps, b, step.ID)
@@ -118,8 +125,10 @@ func (progress *restartProgress) classifyReplicas(ps *planState, s *targetCluste
 		case !unrecorded && (pod == nil || !s.state.Record.Restart.NeedsRestart(*pod)):
 			progress.done++ // or is restarting now
 		case pod == nil || pod.Terminating:
-		case pod.IsUp() && !ps.isSick(id):
+		case pod.IsUp() && (r.pool.isRead || !ps.isSick(id)):
 			progress.up = append(progress.up, r)
+		case r.pool.isRead:
+			progress.downReaders = append(progress.downReaders, r)
 		default:
 			down = append(down, r)
 		}
@@ -129,7 +138,7 @@ func (progress *restartProgress) classifyReplicas(ps *planState, s *targetCluste
 }
 
 func (progress *restartProgress) noteResumption(b *planBuilder) {
-	switch what, remaining := restartCommand(progress.Scope()), len(progress.down)+len(progress.up); {
+	switch what, remaining := restartCommand(progress.Scope()), len(progress.down)+len(progress.up)+len(progress.downReaders); {
 	case progress.finished, progress.started && remaining == 0 && !progress.incomplete:
 		b.addNote("no replica will be restarted: an earlier `" + what + "` restarted all of them, but was not recorded as complete. This " +
 			"run only records its completion. For another rolling restart, run the command again once this run has finished")

@@ -108,13 +108,13 @@ func refuseIncompletePool(b *planBuilder, p *pool) {
 
 // refusePendingUpdate refuses if a pod would restart with a different template, or if its controller is about to restart pods itself.
 func (progress *restartProgress) refusePendingUpdate(ps *planState, b *planBuilder) {
-	for _, p := range ps.allPools() {
+	for _, p := range ps.everyPool() {
 		if p.live == nil || p.cluster.isUnavailable() {
 			continue
 		}
 		for _, id := range p.firstReplicas(p.liveReplicas()) {
 			reason := RevisionChangeOnRestart(p.cluster.state, id)
-			if reason == "" || !progress.Includes(id) && id.Ordinal < p.live.Partition {
+			if reason == "" || !progress.Includes(id) && (p.isRead || id.Ordinal < p.live.Partition) {
 				continue
 			}
 			hint := "finish the update first: quorate apply"

@@ -37,6 +37,9 @@ func (c rolloutValidator) validateLeaderRegions() {
 		case !slices.Contains(known, name):
 			c.errorf(indexPath(field, i), codeInvalidLeaderRegion, didYouMeanHint(name, known),
 				"preferredLeaderRegions lists region %q, which is not in the topology", truncateForMessage(name))
+		case c.t.Spec.Regions[slices.Index(known, name)].hasOnlyReadReplicas():
+			c.errorf(indexPath(field, i), codeInvalidLeaderRegion, "remove the region from the list",
+				"preferredLeaderRegions lists region %q, which has only read replicas", truncateForMessage(name))
 		case slices.Index(preferred, name) < i:
 			c.errorf(indexPath(field, i), codeInvalidLeaderRegion, "list each region once", "preferredLeaderRegions lists region %q twice",
 				truncateForMessage(name))

@@ -28,7 +28,7 @@ type LockQuorum struct {
 }
 
 // DeclaredLockVoters returns the sorted clusters that should be in the lock quorum: the first cluster of each region, so that a region
-// outage costs only one vote. Clusters that are being removed have no vote.
+// outage costs only one vote. Clusters that are being removed, or have only read replicas, have no vote.
 func DeclaredLockVoters(t *Topology) []string {
 	return WithoutRemovedClusters(t).firstClusterPerRegion(func(string) bool { return true })
 }
@@ -37,7 +37,7 @@ func DeclaredLockVoters(t *Topology) []string {
 func (t *Topology) firstClusterPerRegion(counts func(cluster string) bool) []string {
 	var out []string
 	for _, region := range t.Spec.Regions {
-		if i := slices.IndexFunc(region.Clusters, func(c Cluster) bool { return counts(c.Name) }); i >= 0 {
+		if i := slices.IndexFunc(region.Clusters, func(c Cluster) bool { return !c.HasOnlyReadReplicas() && counts(c.Name) }); i >= 0 {
 			out = append(out, region.Clusters[i].Name)
 		}
 	}

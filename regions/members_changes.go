@@ -57,7 +57,7 @@ func PendingMembershipChanges(states ...ClusterState) []MembershipChange {
 	var out []MembershipChange
 	for _, s := range states {
 		for _, m := range s.Record.Moves {
-			if !m.Ended && m.Replica.Cluster == s.Cluster {
+			if !m.Ended && m.Replica.Cluster == s.Cluster && !s.IsReadReplica(m.Replica) {
 				out = append(out, m)
 			}
 		}

@@ -19,6 +19,8 @@ type ClusterState struct {
 	Pods                 []PodState         // by pool, then ordinal
 	// Pools are the names of the StatefulSets that were looked for, whether or not they exist.
 	Pools []string
+	// ReadPool is the one of them that holds the read replicas, or empty if the profile has none.
+	ReadPool string
 	// Ending lists the names of the terminating StatefulSets, sorted.
 	Ending []string
 	// LooseRevisions are the pools' orphaned ControllerRevisions, oldest first. They remain when a StatefulSet is deleted with

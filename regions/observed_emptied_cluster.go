@@ -8,14 +8,14 @@ func DatabaseHasData(t *Topology, states []ClusterState) bool {
 		if s.Record.Database.ClusterID != "" || s.Record.Database.Installed != "" {
 			return true
 		}
-		for _, pod := range s.Pods {
+		for _, pod := range s.MemberPods() {
 			if pod.IsUp() {
 				ready++
 			}
 		}
 	}
 	if t.UsesMemberList() {
-		return ready > len(t.Replicas())/2
+		return ready > len(t.MemberReplicas())/2
 	}
 	return ready > 0
 }

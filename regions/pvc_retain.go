@@ -81,7 +81,7 @@ type RetainedVolume struct {
 // MarkRetainedInPlace moves the PVCs that were retained under their original names from Claims to Kept, because their replicas are no
 // longer members. Call it after reading the state ConfigMap.
 func (s *ClusterState) MarkRetainedInPlace() {
-	for _, disk := range s.Record.Left {
+	for _, disk := range slices.Concat(s.Record.Left, s.unusedReadVolumes()) {
 		c := disk.FindPVC(*s)
 		if c == nil {
 			continue

@@ -26,6 +26,9 @@ type RemovedCluster struct {
 func ClustersMissingFromTopology(t *Topology, states []ClusterState) map[string]string {
 	records, uidsByName := 0, map[string][]string{}
 	for _, s := range states {
+		if c, _ := t.ClusterByName(s.Cluster); c.HasOnlyReadReplicas() { // it may have missed a removal
+			continue
+		}
 		if len(s.Record.Clusters) > 0 {
 			records++
 		}

@@ -13,6 +13,9 @@ func ReplicaCounts(t *Topology) map[string]int {
 			if len(c.Pools) == 0 {
 				out[c.Name] = c.Replicas
 			}
+			if c.ReadReplicas > 0 {
+				out[c.Name+"/"+t.ReadPool()] = c.ReadReplicas
+			}
 			for pool, replicas := range c.Pools {
 				out[c.Name+"/"+pool] = replicas
 			}

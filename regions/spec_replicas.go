@@ -16,8 +16,15 @@ type PoolSize struct {
 }
 
 // Pools returns the StatefulSets of a cluster, sorted by name. A cluster with only a replica count has one pool named after the
-// deployment, or, with HasStatefulSetPerZone, one per availability zone in the declared order.
+// deployment, or, with HasStatefulSetPerZone, one per availability zone in the declared order. Its read replicas come last.
 func (t *Topology) Pools(c Cluster) []PoolSize {
+	if c.ReadReplicas > 0 && t.ReadPool() != "" {
+		return append(t.memberPools(c), PoolSize{Name: t.ReadPool(), Replicas: c.ReadReplicas})
+	}
+	return t.memberPools(c)
+}
+
+func (t *Topology) memberPools(c Cluster) []PoolSize {
 	if t.HasStatefulSetPerZone() && len(c.Zones) > 0 {
 		return t.poolsPerZone(c)
 	}

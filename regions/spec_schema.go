@@ -39,6 +39,7 @@ type schemaNode struct {
 	PropertyNames   *schemaNode            `json:"propertyNames,omitempty"`
 	AdditionalProps any                    `json:"additionalProperties,omitempty"`
 	OneOf           []*schemaNode          `json:"oneOf,omitempty"`
+	AnyOf           []*schemaNode          `json:"anyOf,omitempty"`
 	AllOf           []*schemaNode          `json:"allOf,omitempty"`
 	Not             *schemaNode            `json:"not,omitempty"`
 	If              *schemaNode            `json:"if,omitempty"`

@@ -80,17 +80,20 @@ func workloadRules() map[string]func(*schemaNode) {
 		"spec.storage.className":    func(s *schemaNode) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName },
 		"spec.resources.requests.*": quantityRule,
 		"spec.resources.limits.*":   quantityRule,
-		"spec.tls.mode":             enumRule("", tlsModes()),
-		"spec.tls.certificates":     enumRule("", certificateRequirements()),
-		"spec.tls.handOn":           enumRule(CertDistributionDisabled, certDistributionModes()),
-		"spec.tls.services[]":       dnsLabelRule,
-		"spec.tls.files":            func(s *schemaNode) { s.Required = []string{"ca", "cert", "key"} },
-		"spec.locality.zone":        enumRule(defaultLocalityZoneMode, localityZoneModes()),
-		"spec.dataChecks":           enumRule(DataChecksDisabled, dataCheckModes()),
-		"spec.scaleInProtection":    enumRule("", scaleInProtectionModes()),
-		"spec.spread":               enumRule(RegionExpansionDisabled, regionExpansionModes()),
-		"spec.membership":           enumRule(MembershipStatic, membershipModes()),
-		"spec.podSecurity":          enumRule("", podSecurityModes()),
+
+		"spec.readReplicaResources.requests.*": quantityRule,
+		"spec.readReplicaResources.limits.*":   quantityRule,
+		"spec.tls.mode":                        enumRule("", tlsModes()),
+		"spec.tls.certificates":                enumRule("", certificateRequirements()),
+		"spec.tls.handOn":                      enumRule(CertDistributionDisabled, certDistributionModes()),
+		"spec.tls.services[]":                  dnsLabelRule,
+		"spec.tls.files":                       func(s *schemaNode) { s.Required = []string{"ca", "cert", "key"} },
+		"spec.locality.zone":                   enumRule(defaultLocalityZoneMode, localityZoneModes()),
+		"spec.dataChecks":                      enumRule(DataChecksDisabled, dataCheckModes()),
+		"spec.scaleInProtection":               enumRule("", scaleInProtectionModes()),
+		"spec.spread":                          enumRule(RegionExpansionDisabled, regionExpansionModes()),
+		"spec.membership":                      enumRule(MembershipStatic, membershipModes()),
+		"spec.podSecurity":                     enumRule("", podSecurityModes()),
 
 		"spec.networkPolicy.clients[]":              networkPeerRule,
 		"spec.networkPolicy.clients[].namespace":    dnsLabelRule,
@@ -241,7 +244,8 @@ func regionRules() map[string]func(*schemaNode) {
 		"spec.regions[].clusters": func(s *schemaNode) { s.MinItems = 1 },
 		cluster: func(s *schemaNode) {
 			s.Required = []string{"name"}
-			s.OneOf = []*schemaNode{{Required: []string{"replicas"}}, {Required: []string{"pools"}}}
+			members := []*schemaNode{{Required: []string{"replicas"}}, {Required: []string{"pools"}}}
+			s.AnyOf = []*schemaNode{{OneOf: members}, {Required: []string{"readReplicas"}}}
 		},
 		cluster + ".name":      dnsLabelRule,
 		cluster + ".namespace": dnsLabelRule,
@@ -250,6 +254,7 @@ func regionRules() map[string]func(*schemaNode) {
 			s.MinProperties, s.PropertyNames = 1, &schemaNode{Pattern: patternRFC1123Label, MaxLength: maxStatefulSetName}
 		},
 		cluster + ".pools.*":      integerRule(0, maxPoolReplicas),
+		cluster + ".readReplicas": integerRule(0, maxPoolReplicas),
 		cluster + ".zones":        func(s *schemaNode) { s.UniqueItems = true },
 		cluster + ".zones[]":      func(s *schemaNode) { s.Pattern, s.MaxLength = patternLabelValue, 63 },
 		cluster + ".domain":       func(s *schemaNode) { s.Pattern, s.MaxLength, s.Default = patternDNSName, maxDNSName, ClusterDomain },

@@ -51,6 +51,8 @@ type Spec struct {
 	Namespace string    `yaml:"namespace,omitempty" json:"namespace,omitempty"`
 	Storage   Storage   `yaml:"storage,omitempty" json:"storage,omitzero"`
 	Resources Resources `yaml:"resources,omitempty" json:"resources,omitzero"`
+	// ReadReplicaResources overrides individual quantities of a cluster's resources for its read replicas. Changing it restarts only them.
+	ReadReplicaResources Resources `yaml:"readReplicaResources,omitempty" json:"readReplicaResources,omitzero"`
 	// ProfileRevision selects a later set of the profile's defaults and manifests. Only for profiles that have revisions. Default: 1.
 	// Changing it triggers a rolling restart.
 	ProfileRevision int `yaml:"profileRevision,omitempty" json:"profileRevision,omitempty"`
@@ -293,6 +295,9 @@ type Cluster struct {
 	Context   string `yaml:"context,omitempty" json:"context,omitempty"`     // the kubeconfig context; default: the cluster's name
 	Namespace string `yaml:"namespace,omitempty" json:"namespace,omitempty"` // the namespace in this cluster; default: spec.namespace
 	Replicas  int    `yaml:"replicas,omitempty" json:"replicas,omitempty"`   // the number of replicas in this cluster
+	// ReadReplicas is the number of further replicas that only serve reads, in the non-voting pool NAME-read. A cluster that has them needs
+	// no other replicas. Only for profiles that have read replicas. Default: 0. docs/guides/postgres-read-replicas.md describes them.
+	ReadReplicas int `yaml:"readReplicas,omitempty" json:"readReplicas,omitempty"`
 	// Pools maps each StatefulSet to its replica count. Use it instead of Replicas if there are several StatefulSets.
 	Pools map[string]int `yaml:"pools,omitempty" json:"pools,omitempty"`
 	// ReplicaIDBase is the numeric ID of the cluster's first replica, with spec.identity. A replica's ID is the base plus its ordinal. It

@@ -16,7 +16,7 @@ const minRegionsForRegionVotes = 3
 // NewStateQuorum returns the topology's voting clusters, without those that the user has temporarily excluded. With three or more regions
 // they are the lock's voters.
 func NewStateQuorum(t *Topology, excluded []string) StateQuorum {
-	t = WithoutRemovedClusters(t)
+	t = WithoutClusters(WithoutRemovedClusters(t), t.ReadOnlyClusters())
 	clusters := DeclaredLockVoters(t)
 	if len(t.Spec.Regions) < minRegionsForRegionVotes {
 		clusters = nil

@@ -56,7 +56,7 @@ func (t *Topology) IsOtherLocalityPool(name string) bool {
 	if t.HasStatefulSetPerZone() {
 		return name == t.Metadata.Name
 	}
-	return strings.HasPrefix(name, t.Metadata.Name+"-")
+	return strings.HasPrefix(name, t.Metadata.Name+"-") && !t.IsReadPool(name)
 }
 
 // CompareUpdateOrder orders two replicas of a cluster for an update: by pool, highest ordinal first. With a StatefulSet per zone it

@@ -9,7 +9,7 @@ import (
 // fault tolerance from it.
 type Membership struct {
 	Layout Layout
-	Down   map[ReplicaID]bool // includes the replicas of non-voting pools, which are not in Layout
+	Down   map[ReplicaID]bool // includes the replicas of non-voting pools, which are not in Layout, but no read replica
 }
 
 // SurplusReplicaPolicy controls how to count replicas that no StatefulSet includes any more, but whose pod or PVC still exists.
@@ -48,7 +48,7 @@ func ObservedMembership(t *Topology, states []ClusterState, surplus SurplusRepli
 		maps.DeleteFunc(up, func(id ReplicaID, _ bool) bool { return !desired[id] })
 	}
 	for _, m := range membership.Layout.Members {
-		if !up[m.ID] {
+		if !up[m.ID] && !t.IsReadPool(m.ID.Pool) {
 			membership.Down[m.ID] = true
 		}
 	}

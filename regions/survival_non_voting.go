@@ -6,9 +6,9 @@ import (
 	"quorate.dev/quorate/internal/lists"
 )
 
-// IsVotingPool reports whether the replicas of a pool vote, which they do unless spec.nonVotingPools lists it.
+// IsVotingPool reports whether the replicas of a pool vote, which they do unless spec.nonVotingPools lists it, or they are read replicas.
 func (t *Topology) IsVotingPool(pool string) bool {
-	return !slices.Contains(t.Spec.NonVotingPools, pool)
+	return !slices.Contains(t.Spec.NonVotingPools, pool) && !t.IsReadPool(pool)
 }
 
 // VotingReplicas returns the declared replicas of the voting pools, in the order of Replicas.
@@ -50,7 +50,7 @@ func PoolsWithChangedVoting(t *Topology, state ClusterState) []string {
 	var out []string
 	c, _ := t.ClusterByName(state.Cluster)
 	for _, r := range t.createdReplicas(state.Region, c, state, t.PoolNames()) {
-		if pool := r.ID.Pool; t.IsVotingPool(pool) == slices.Contains(state.Record.NonVoting, pool) {
+		if pool := r.ID.Pool; !t.IsReadPool(pool) && t.IsVotingPool(pool) == slices.Contains(state.Record.NonVoting, pool) {
 			out = append(out, pool)
 		}
 	}

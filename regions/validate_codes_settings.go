@@ -80,7 +80,7 @@ func rolloutCodeDocs() []CodeDoc {
 		{codeLocalTimeZone, SeverityWarning, "a rollout.windows entry uses the time zone \"Local\", which depends on the machine that " +
 			"runs quorate"},
 		{codeInvalidCommand, SeverityError, "rollout.backupCommand does not specify a program"},
-		{codeInvalidLeaderRegion, SeverityError, "preferredLeaderRegions lists a region twice, or one that is not in the topology"},
+		{codeInvalidLeaderRegion, SeverityError, "preferredLeaderRegions lists a region twice, or one that has no member"},
 		{codeOrderUnknownRegion, SeverityError, "rollout.order or rollout.approve lists a region that is not in the topology"},
 		{codeOrderRepeatsRegion, SeverityError, "rollout.order lists a region twice"},
 		{codeOrderMissesRegion, SeverityError, "rollout.order omits a region"},

@@ -61,6 +61,7 @@ func (c databaseValidator) validate() {
 	c.validateCommonNames()
 	c.validateArchive()
 	c.validateEndpoints()
+	c.validateReadReplicas()
 }
 
 func (c databaseValidator) validateRevision() {
@@ -215,7 +216,7 @@ func (c databaseValidator) validateRequiredLayout() {
 	if c.hasCode(codeNoRegions, codeNoClusters, codeInvalidReplicas, codeMissingReplicas) || c.hasUndecodableUnder("spec.regions") {
 		return
 	}
-	switch n := len(c.t.Spec.Regions); {
+	switch n := len(c.t.Spec.Regions) - len(lists.Filter(c.t.Spec.Regions, Region.hasOnlyReadReplicas)); {
 	case want.Regions == 0, n == want.Regions:
 	case n == want.Regions+1:
 		c.warnf("spec.regions", codeRegionMove, "once the new region has joined, remove the old one and apply again",
@@ -226,12 +227,19 @@ func (c databaseValidator) validateRequiredLayout() {
 	}
 	for i, r := range c.t.Spec.Regions {
 		n := 0
-		for _, pool := range lists.FlatMap(r.Clusters, c.t.Pools) {
+		for _, pool := range lists.FlatMap(r.Clusters, c.t.memberPools) {
 			n += pool.Replicas
 		}
-		if want.ReplicasPerRegion > 0 && n != want.ReplicasPerRegion {
-			c.errorf(indexPath("spec.regions", i), CodeUnsupportedLayout, "change the replica counts. To move to another cluster of the "+
-				"region, replace the cluster's entry, and set `survive: {failure: none}` for that run",
+		hint := "change the replica counts. To move to another cluster of the region, replace the cluster's entry, and set " +
+			"`survive: {failure: none}` for that run"
+		if pool := c.t.ReadPool(); pool != "" && n > want.ReplicasPerRegion {
+			hint = "for more read capacity, set readReplicas, or run `quorate scale CLUSTER/" + truncateForMessage(pool) + "=N`. " +
+				"Otherwise, " + hint
+		} else if pool != "" {
+			hint = "if you are removing the region's last read replica, delete the region from the topology. Otherwise, " + hint
+		}
+		if want.ReplicasPerRegion > 0 && n != want.ReplicasPerRegion && !r.hasOnlyReadReplicas() {
+			c.errorf(indexPath("spec.regions", i), CodeUnsupportedLayout, hint,
 				"region %q has %d replicas, but profile %q requires %d: %s", truncateForMessage(r.Name), n, profile, want.ReplicasPerRegion,
 				SafeLine(want.Reason))
 		}

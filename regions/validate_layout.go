@@ -41,13 +41,14 @@ func (c layoutValidator) validateReplicaCounts(cl Cluster, _ Region, path string
 		c.errorf(path+".pools", codeReplicasAndPools, "if spec.base has several StatefulSets, remove \"replicas\". Otherwise, remove "+
 			"\"pools\"",
 			"cluster %q sets both \"replicas\" and \"pools\"; only one of these fields is allowed", truncateForMessage(cl.Name))
-	case !hasReplicas && (!hasPools || len(cl.Pools) == 0):
+	case !hasReplicas && (!hasPools || len(cl.Pools) == 0) && !c.isSet(path+".readReplicas"):
 		c.errorf(path+".replicas", codeMissingReplicas, "set the field \"replicas\" for this cluster",
 			"cluster %q has no replica count", truncateForMessage(cl.Name))
 	}
 	if hasReplicas {
 		c.validatePoolSize(path+".replicas", cl.Replicas)
 	}
+	c.validatePoolSize(path+".readReplicas", cl.ReadReplicas)
 	for _, name := range slices.Sorted(maps.Keys(cl.Pools)) {
 		c.validatePoolSize(fieldPath(path+".pools", name), cl.Pools[name])
 	}

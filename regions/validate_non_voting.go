@@ -21,7 +21,11 @@ func (c survivalValidator) validateNonVotingPools() {
 		return
 	}
 	if !c.t.supportsNonVotingPools() {
-		c.errorf(nonVotingPoolsPath, codeNotForProfile, "remove "+nonVotingPoolsPath,
+		hint := "remove " + nonVotingPoolsPath
+		if c.t.ProfileFacts().ReadReplicas {
+			hint += ". For replicas without a vote, set a cluster's readReplicas"
+		}
+		c.errorf(nonVotingPoolsPath, codeNotForProfile, hint,
 			"profile %q does not support %s, because every replica joins as a voter", truncateForMessage(c.t.Spec.Profile),
 			nonVotingPoolsPath)
 		return

@@ -43,11 +43,14 @@ func ExplainWrongUnit(name, value string) (problem, hint string) {
 }
 
 func (c workloadValidator) validateUnits() {
-	c.validateUnitsAt("spec", c.t.Spec.Storage, c.t.Spec.Resources)
-	c.forEachCluster(func(cl Cluster, _ Region, path string) { c.validateUnitsAt(path, cl.Storage, cl.Resources) })
+	c.validateUnitsAt("spec", "spec.resources", c.t.Spec.Storage, c.t.Spec.Resources)
+	c.validateUnitsAt("spec", "spec.readReplicaResources", Storage{}, c.t.Spec.ReadReplicaResources)
+	c.forEachCluster(func(cl Cluster, _ Region, path string) {
+		c.validateUnitsAt(path, path+".resources", cl.Storage, cl.Resources)
+	})
 }
 
-func (c workloadValidator) validateUnitsAt(owner string, storage Storage, r Resources) {
+func (c workloadValidator) validateUnitsAt(owner, resources string, storage Storage, r Resources) {
 	check := func(path, name, value string) {
 		if problem, hint := ExplainWrongUnit(name, value); problem != "" {
 			c.errorf(path, codeInvalidQuantity, hint, "%s", problem)
@@ -58,7 +61,7 @@ func (c workloadValidator) validateUnitsAt(owner string, storage Storage, r Reso
 	for _, list := range []struct {
 		path   string
 		values map[string]string
-	}{{owner + ".resources.limits", r.Limits}, {owner + ".resources.requests", r.Requests}} {
+	}{{resources + ".limits", r.Limits}, {resources + ".requests", r.Requests}} {
 		for _, name := range slices.Sorted(maps.Keys(list.values)) {
 			check(fieldPath(list.path, name), name, list.values[name])
 		}

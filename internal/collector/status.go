@@ -116,13 +116,15 @@ func (c Collector) collectStatusLeadership(ctx context.Context, in planner.Input
 		return in
 	}
 	status := c.Database.Leadership(ctx, how, lists.FlatMap(StatesToReport(in), func(state regions.ClusterState) []dbclient.Pod {
+		readers := c.Database.ReadReplicaPods(state, regions.PodState.IsUp)
 		if len(in.Reports) == 0 {
-			return c.Database.ReadyPods(state)
+			return append(c.Database.ReadyPods(state), readers...)
 		}
 		responding := lists.Filter(in.Reports, func(r regions.ReplicaReport) bool {
 			return r.Replica.Cluster == state.Cluster && r.Responded()
 		})
-		return lists.Map(responding, func(r regions.ReplicaReport) dbclient.Pod { return c.Database.PodOf(state, r.Replica) })
+		members := lists.Map(responding, func(r regions.ReplicaReport) dbclient.Pod { return c.Database.PodOf(state, r.Replica) })
+		return append(members, readers...)
 	}))
 	if result := c.classify(leadershipError(status)).Status; result == evidence.Known || result == evidence.Failed {
 		in.Leadership.Status = status

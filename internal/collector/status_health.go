@@ -103,7 +103,7 @@ func expectedHealth(t *regions.Topology, healthCheck kustomize.Gate, states []re
 	}
 	for _, state := range states {
 		for id, host := range planner.CurrentHostnames(t, state) {
-			if !slices.ContainsFunc(changes, func(m regions.MembershipChange) bool { return m.Replica == id }) {
+			if !state.IsReadReplica(id) && !slices.ContainsFunc(changes, func(m regions.MembershipChange) bool { return m.Replica == id }) {
 				hosts = append(hosts, host)
 			}
 		}

@@ -68,7 +68,7 @@ func (c Client) PodOf(state regions.ClusterState, id regions.ReplicaID) Pod {
 	return Pod{id, planner.CurrentHostname(c.Topology, state, id)}
 }
 
-// ReadyPod returns the cluster's first pod that is up.
+// ReadyPod returns the cluster's first member that is up.
 func (c Client) ReadyPod(state regions.ClusterState) (Pod, bool) {
 	id, found := replicas.FirstUp(state, replicas.WithPods(state))
 	if !found {
@@ -77,11 +77,11 @@ func (c Client) ReadyPod(state regions.ClusterState) (Pod, bool) {
 	return c.PodOf(state, id), true
 }
 
-// ReadyPods returns the cluster's pods that are up.
+// ReadyPods returns the cluster's members that are up.
 func (c Client) ReadyPods(state regions.ClusterState) []Pod {
 	var pods []Pod
 	hosts := planner.CurrentHostnames(c.Topology, state)
-	for _, pod := range state.Pods {
+	for _, pod := range state.MemberPods() {
 		if pod.IsUp() {
 			pods = append(pods, Pod{pod.ID, cmp.Or(hosts[pod.ID], planner.Hostname(c.Topology, pod.ID))})
 		}

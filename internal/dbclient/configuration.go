@@ -10,21 +10,35 @@ import (
 	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/internal/scripts"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
-// CompareConfiguration runs configuration.compare in every running replica. It fails if a ready replica does not respond, or if none does,
-// and then still returns the other reports. states must be in rollout order.
+// CompareConfiguration runs configuration.compare in every running member and ready read replica. It fails if a ready member does not
+// respond, or if none does, and then still returns the other reports. states must be in rollout order.
 func (c Client) CompareConfiguration(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) (dbconfig.Reports, error) {
-	return queryRunning(ctx, c, states, dbconfig.WithDesired(p.Configuration.Compare, c.Topology), dbconfig.ParseReport)
+	hook := dbconfig.WithDesired(p.Configuration.Compare, c.Topology)
+	readers, members, err := queryWithReadReplicas(ctx, c, states, regions.PodState.IsUp, hook, dbconfig.ParseReport)
+	if len(members) == 0 {
+		return nil, err
+	}
+	return append(lists.Map(readers, func(r dbconfig.Report) dbconfig.Report {
+		return dbconfig.Report{Replica: r.Replica, IsReadReplica: true, Loaded: r.Loaded, Restarts: r.Restarts}
+	}), members...), err
 }
 
 // Diagnose runs hooks.diagnosis in every running replica, and returns the reports of those that responded.
 func (c Client) Diagnose(ctx context.Context, hook kustomize.Hook, states []regions.ClusterState) (diagnosis.Reports, error) {
-	return queryRunning(ctx, c, states, hook, diagnosis.ParseReport)
+	readers, members, err := queryWithReadReplicas(ctx, c, states, isRunning, hook, diagnosis.ParseReport)
+	for _, r := range readers { // only a member knows whether the database accepts writes
+		own := diagnosis.Report{Replica: r.Replica, FormatVersion: r.FormatVersion, Volume: r.Volume, Findings: r.Findings}
+		members = append(members, own)
+	}
+	return members, err
 }
 
 // ScriptChecksums returns the output of scripts.checksums.
@@ -44,14 +58,41 @@ func (c Client) OutdatedScripts(ctx context.Context, in planner.Input, states []
 	return slices.Concat(found...), err
 }
 
-// RunningPods returns the cluster's pods whose database container runs, even if it is not ready.
-func (c Client) RunningPods(state regions.ClusterState) (pods []Pod) {
+// RunningPods returns the cluster's members whose database container runs, even if it is not ready.
+func (c Client) RunningPods(state regions.ClusterState) []Pod {
+	return lists.Map(lists.Filter(state.MemberPods(), isRunning), func(pod regions.PodState) Pod { return c.PodOf(state, pod.ID) })
+}
+
+func isRunning(pod regions.PodState) bool {
+	return pod.Container == regions.ContainerRunning && !pod.Terminating || pod.Running()
+}
+
+// ReadReplicaPods returns the cluster's read replicas that match, unless their node has failed.
+func (c Client) ReadReplicaPods(state regions.ClusterState, matches func(regions.PodState) bool) (pods []Pod) {
 	for _, pod := range state.Pods {
-		if pod.Container == regions.ContainerRunning && !pod.Terminating || pod.Running() {
+		if state.IsReadReplica(pod.ID) && matches(pod) && !quorum.IsOnFailedNode(state, pod) {
 			pods = append(pods, c.PodOf(state, pod.ID))
 		}
 	}
 	return pods
+}
+
+// queryWithReadReplicas is queryRunning, and also queries the matching read replicas. It omits those that fail.
+func queryWithReadReplicas[R any](ctx context.Context, c Client, states []regions.ClusterState, matches func(regions.PodState) bool,
+	hook kustomize.Hook, parse func(regions.ReplicaID, string) (R, error),
+) (readers, members []R, err error) {
+	pods := lists.FlatMap(states, func(state regions.ClusterState) []Pod { return c.ReadReplicaPods(state, matches) })
+	found := make([][]R, len(pods))
+	c.RunConcurrently(len(pods)+1, 0, func(i int) {
+		if i == len(pods) {
+			members, err = queryRunning(ctx, c, states, hook, parse)
+		} else if stdout, failed := c.query(ctx, pods[i], hook); failed == nil {
+			if report, invalid := parse(pods[i].ID, stdout); invalid == nil {
+				found[i] = []R{report}
+			}
+		}
+	})
+	return slices.Concat(found...), members, err
 }
 
 func queryRunning[R any](ctx context.Context, c Client, states []regions.ClusterState, hook kustomize.Hook,

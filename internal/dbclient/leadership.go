@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -106,7 +105,11 @@ func (c Client) checkHealthOf(ctx context.Context, p kustomize.Profile, states [
 	})
 	hosts, all := lists.Map(pods, func(pod Pod) string { return pod.Host }), planner.UnavailableHostnames(c.Topology, states)
 	for _, state := range states {
-		all = slices.AppendSeq(all, maps.Values(planner.CurrentHostnames(c.Topology, state)))
+		for id, host := range planner.CurrentHostnames(c.Topology, state) {
+			if !state.IsReadReplica(id) {
+				all = append(all, host)
+			}
+		}
 	}
 	others := lists.Difference(lists.SortedUnique(all), hosts)
 	return cmp.Or(answers.EvaluateHealthExcluding(check, c.Port, slices.Concat(responses...), hosts, others)...)

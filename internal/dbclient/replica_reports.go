@@ -82,7 +82,7 @@ func hasSeveralIDs(ids []string) bool {
 }
 
 func servingPods(state regions.ClusterState) []regions.PodState {
-	return lists.Filter(state.Pods, func(pod regions.PodState) bool { return pod.IsUp() && !quorum.IsOnFailedNode(state, pod) })
+	return lists.Filter(state.MemberPods(), func(pod regions.PodState) bool { return pod.IsUp() && !quorum.IsOnFailedNode(state, pod) })
 }
 
 // findReport returns the zero report if the replica has none.

@@ -26,7 +26,7 @@ type Desired struct {
 	FormatVersion        string            `json:"format_version"`
 	Parameters           map[string]string `json:"parameters"`
 	ClientAuthentication []string          `json:"clientAuthentication"`
-	// Replicas is the number of replicas in all clusters.
+	// Replicas is the number of members in all clusters.
 	Replicas int `json:"replicas"`
 	// StorageBytes is the size of the smallest data volume, or 0 with spec.base.
 	StorageBytes int64 `json:"storageBytes"`
@@ -38,6 +38,8 @@ type Desired struct {
 	// FailoverTimeoutSeconds and SynchronousStandbys are the topology's fields, if they are set.
 	FailoverTimeoutSeconds int `json:"failoverTimeoutSeconds,omitempty"`
 	SynchronousStandbys    int `json:"synchronousStandbys,omitempty"`
+	// ReadReplicas are the names of the read replicas, as POD.CLUSTER, sorted.
+	ReadReplicas []string `json:"readReplicas,omitempty"`
 }
 
 // placeholderStart matches a brace that can only be inside a JSON string, where it might be taken for a placeholder.
@@ -59,7 +61,7 @@ func DesiredOf(t *regions.Topology) Desired {
 	t = regions.WithoutRemovedClusters(t)
 	timeout, _ := time.ParseDuration(t.Spec.FailoverTimeout) // it is valid or unset
 	d := Desired{
-		FormatVersion: FormatVersion, Parameters: t.Spec.Parameters, Replicas: len(t.Replicas()), Archive: t.Spec.Archive,
+		FormatVersion: FormatVersion, Parameters: t.Spec.Parameters, Replicas: len(t.MemberReplicas()), Archive: t.Spec.Archive,
 		ClientAuthentication: append([]string{}, t.Spec.ClientAuthentication...), ProfileRevision: t.Spec.ProfileRevision,
 		FailoverTimeoutSeconds: int(timeout / time.Second), SynchronousStandbys: t.Spec.SynchronousStandbys,
 	}
@@ -68,6 +70,9 @@ func DesiredOf(t *regions.Topology) Desired {
 	}
 	if d.FailoverTimeoutSeconds != 0 || d.SynchronousStandbys != 0 {
 		d.FormatVersion = "1.2"
+	}
+	if d.ReadReplicas = readReplicaNames(t); len(d.ReadReplicas) > 0 {
+		d.FormatVersion = "1.3"
 	}
 	if d.Parameters == nil {
 		d.Parameters = map[string]string{}
@@ -83,9 +88,16 @@ func DesiredOf(t *regions.Topology) Desired {
 	return d
 }
 
+func readReplicaNames(t *regions.Topology) []string {
+	readers := lists.Filter(t.Replicas(), func(r regions.Replica) bool { return t.IsReadPool(r.ID.Pool) })
+	return lists.SortedUnique(lists.Map(readers, func(r regions.Replica) string { return regions.MemberName(r.ID) }))
+}
+
 // Report is the output of configuration.compare in one replica.
 type Report struct {
 	Replica regions.ReplicaID `json:"-"`
+	// IsReadReplica is set for a read replica, whose report has only Loaded and Restarts.
+	IsReadReplica bool `json:"-"`
 	// Changes are the differences between the stored and the desired configuration.
 	Changes []Change `json:"changes"`
 	// Problems say why the desired configuration is invalid.
@@ -160,9 +172,10 @@ func ParseReport(id regions.ReplicaID, stdout string) (Report, error) {
 // Reports has one report for each replica that responded, in rollout order.
 type Reports []Report
 
-// Replicas returns the replicas that responded.
+// Replicas returns the members that responded.
 func (rs Reports) Replicas() []regions.ReplicaID {
-	return lists.Map(rs, func(r Report) regions.ReplicaID { return r.Replica })
+	members := lists.Filter(rs, func(r Report) bool { return !r.IsReadReplica })
+	return lists.Map(members, func(r Report) regions.ReplicaID { return r.Replica })
 }
 
 // Overruling drops the changes and problems that some replicas report, unless no other has responded. Their scripts are outdated, so they

@@ -64,3 +64,15 @@ func TestDesiredWithReplicationSettings(t *testing.T) {
 			`"failoverTimeoutSeconds":60,"synchronousStandbys":2}`,
 	})
 }
+
+func TestDesiredWithReadReplicas(t *testing.T) {
+	t.Parallel()
+	clusters := []regions.Cluster{{Name: "usw1", Replicas: 1, ReadReplicas: 1}, {Name: "ase1", ReadReplicas: 1}}
+	topology := &regions.Topology{
+		Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{Profile: "postgres", Regions: []regions.Region{{Clusters: clusters}}},
+	}
+	assert.DeepEqual(t, WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}}, topology).Argv, []string{
+		`{"format_version":"1.3","parameters":{},"clientAuthentication":[],"replicas":1,"storageBytes":0,"memoryLimitBytes":0,` +
+			`"readReplicas":["bank-read-0.ase1","bank-read-0.usw1"]}`,
+	})
+}

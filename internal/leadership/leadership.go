@@ -186,7 +186,7 @@ func (s Status) Select(groups [][]regions.ReplicaID, checkHealth func(regions.Re
 
 // Candidates returns the replicas of each region.
 func Candidates(t *regions.Topology, names ...string) [][]regions.ReplicaID {
-	all := lists.Map(t.Replicas(), func(r regions.Replica) regions.ReplicaID { return r.ID })
+	all := lists.Map(t.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID })
 	return lists.Map(names, func(region string) []regions.ReplicaID {
 		return lists.Filter(all, func(id regions.ReplicaID) bool { return t.RegionOf(id.Cluster) == region })
 	})

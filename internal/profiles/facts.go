@@ -61,6 +61,8 @@ type Facts struct {
 	DNSZoneOptional bool `yaml:"-"`
 	// BringsManifests is true if the profile has built-in manifests. A profile from a directory never has any.
 	BringsManifests bool `yaml:"-"`
+	// ReadReplicas is true if those manifests include read replicas.
+	ReadReplicas bool `yaml:"-" json:"-"`
 	// VerifiesMembership is true if a command of the profile shows that the replicas form one database.
 	VerifiesMembership bool `yaml:"-" json:"-"`
 	// DataPaths lists, by container name, the paths that must be on a PVC.
@@ -283,7 +285,10 @@ func readFacts(name string) (Facts, error) {
 		return Facts{}, err
 	}
 	_, err = fs.Stat(profileFS, name+"/base")
-	return factsOf(d, err == nil), nil
+	facts := factsOf(d, err == nil)
+	_, err = fs.Stat(profileFS, name+"/"+ReadReplicasDir)
+	facts.ReadReplicas = err == nil
+	return facts, nil
 }
 
 // decodeFacts returns the facts of a profile from a directory, which has no manifests.

@@ -4,6 +4,7 @@
 //	base/         templates shared by all clusters; absent if the user provides the base
 //	overlay/      templates of one cluster's overlay
 //	endpoints/    templates of the proxies that spec.endpoints adds to an overlay
+//	readreplicas/ templates of the StatefulSet that a cluster's readReplicas adds to its overlay
 //	own/          templates that an overlay adds to a user base (spec.spread)
 //	example/      placeholder manifests for `quorate init --example`, if there is no base/
 //
@@ -18,6 +19,9 @@ import (
 	"embed"
 	"io/fs"
 )
+
+// ReadReplicasDir is the read replicas' kustomize directory, in a profile and in an overlay.
+const ReadReplicasDir = "readreplicas"
 
 //go:embed cockroachdb etcd generic postgres
 var profileFS embed.FS

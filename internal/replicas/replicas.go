@@ -38,10 +38,10 @@ func FirstUp(state regions.ClusterState, candidates []regions.ReplicaID) (region
 	return regions.ReplicaID{}, false
 }
 
-// WithPods returns the replicas that have a pod, in the order in which the pods are listed, without the excluded ones.
+// WithPods returns the members that have a pod, in the order in which the pods are listed, without the excluded ones.
 func WithPods(state regions.ClusterState, excluded ...regions.ReplicaID) []regions.ReplicaID {
 	ids := make([]regions.ReplicaID, 0, len(state.Pods))
-	for _, pod := range state.Pods {
+	for _, pod := range state.MemberPods() {
 		if !slices.Contains(excluded, pod.ID) {
 			ids = append(ids, pod.ID)
 		}

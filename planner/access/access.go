@@ -65,6 +65,8 @@ type TargetCluster struct {
 	Objects []map[string]any
 	// Owned are the objects in the recorded inventory, which a run may have to delete.
 	Owned []regions.ObjectRef
+	// ReadPool is the name of the read replicas' StatefulSet, if the profile has one.
+	ReadPool string
 	// Proxies is true with spec.endpoints.
 	Proxies bool
 	// Inside is true if the DNS server runs inside the clusters. Others names the other clusters.

@@ -197,7 +197,7 @@ func (b *requirementsBuilder) addOverlayWrites(deletes bool) {
 		switch {
 		case p.kind == "Namespace" && !b.cluster.CreatesNamespace:
 			return []string{"patch"}
-		case deletes && !isNeverPruned(p.kind):
+		case deletes && b.mayPrune(p):
 			return []string{"create", "patch", "delete"}
 		}
 		return []string{"create", "patch"}
@@ -209,7 +209,7 @@ func (b *requirementsBuilder) addOverlayWrites(deletes bool) {
 		return
 	}
 	for _, ref := range b.cluster.Owned {
-		if p := apiResourceOf(ref); !isNeverPruned(p.kind) {
+		if p := apiResourceOf(ref); b.mayPrune(p) {
 			b.addVerbs("to delete an object that is no longer in the overlay", false, p.group, p.resource, p.namespace, ref.Name, "get",
 				"delete")
 		}
@@ -264,6 +264,10 @@ func toStringSlice(list any) []string {
 		}
 	}
 	return out
+}
+
+func (b *requirementsBuilder) mayPrune(p apiResource) bool {
+	return !isNeverPruned(p.kind) || p.kind == "StatefulSet" && p.name == b.cluster.ReadPool
 }
 
 func isNeverPruned(kind string) bool {

@@ -29,7 +29,7 @@ func checkedOperations() []commandCase {
 	old, next := withRollbackWindow(fiveNodeCockroachAt(cockroachV25Image)), withRollbackWindow(fiveNodeCockroachAt(cockroachV26Image))
 	upgraded := func(f *testSimulator) { f.mustApply(old, "install"); f.mustApply(next, "upgrade") }
 	etcd := restorable(threeMemberEtcd())
-	return append(append(out, postgresCases()...),
+	return append(slices.Concat(out, postgresCases(), readReplicaCases()),
 		commandCase{
 			name: "evacuate-three-nodes", target: cockroachTopology(imageV1), setup: func(f *testSimulator) { installCockroach(f) },
 			newRun: func(f *testSimulator, id string) *preparedRun {

@@ -53,6 +53,8 @@ func sicknessTrials() (out []sicknessTrial) {
 	for _, patient := range []sicknessTrial{
 		{file: postgresTopology(), patient: west0},
 		{file: postgresTopology(), patient: east0},
+		{file: postgresTopology().withReaders(1, 1), patient: west0},
+		{file: postgresTopology().withReaders(2, 1), patient: readerIn("west", 1)},
 		{file: threeMemberEtcd(), patient: west0},
 		{file: withoutUpdateSurvivalGoal(fiveMemberEtcd()), patient: east0},
 		{file: fiveNodeCockroach(), patient: east0},

@@ -67,6 +67,7 @@ func reloadedSettings(d dbconfig.Desired) map[string]string {
 			settings[name] = fmt.Sprint(value)
 		}
 	}
+	settings["replication slots"] = strings.Join(d.ReadReplicas, ", ")
 	if a == nil {
 		return settings
 	}

@@ -66,6 +66,9 @@ func (f *Simulator) databaseOf(id regions.ReplicaID) fakeDatabase {
 	if p := f.clusters[id.Cluster].pods[id.Pod()]; p != nil && p.dataVolume != nil && p.dataVolume.database != nil {
 		return p.dataVolume.database
 	}
+	if f.topology.IsReadPool(id.Pool) {
+		return fakeReadReplica{f.declaredDatabase()}
+	}
 	return f.fakeDB
 }
 

@@ -115,7 +115,7 @@ func (d *databaseState) initialiseDatabase(id regions.ReplicaID) {
 	if d.initCount > 1 {
 		d.sim.reportViolation("the database was initialised %d times", d.initCount)
 	}
-	for _, r := range d.sim.topology.Replicas() {
+	for _, r := range d.sim.topology.MemberReplicas() {
 		c := d.sim.clusters[r.ID.Cluster]
 		p := c.pods[r.ID.Pod()]
 		if p != nil && p.terminating && d.sim.since(p.manuallyDeletedAt) <= 3*maxRequestLatency {

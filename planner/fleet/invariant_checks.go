@@ -24,6 +24,10 @@ type invariantChecker struct {
 	maxDown            int // the most replicas that were down at once
 	hasHealthCheck     bool
 	skipsHealthCheck   map[string]bool // by run: the user has confirmed that no replica can pass it
+	restartingReader   struct {        // the read replica that a run took down last
+		id  regions.ReplicaID
+		run string
+	}
 }
 
 // externalWriter is the lastWriter of a StatefulSet that was not written by a run.
@@ -79,6 +83,10 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	}
 	if cause == "hand" {
 		i.lastExternalChange = i.sim.now()
+	}
+	if p.isReadReplica() {
+		i.checkReadReplicaTakedown(p, cause)
+		return
 	}
 	if i.downBy[p.id] == "" && p.isUp() {
 		i.downBy[p.id] = cause
@@ -191,7 +199,7 @@ func (r *simulatedRun) checkLockAndIntent(cluster, op string) {
 // checkDisruptionDecision checks a disruptive write against the reads that it was based on. They must be fresh, cover every cluster, and
 // leave room within maxUnavailable.
 func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []regions.ReplicaID) {
-	if !r.sim.database.initialised || len(targets) == 0 {
+	if !r.sim.database.initialised || len(targets) == 0 || r.sim.topology.IsReadPool(targets[0].Pool) {
 		return
 	}
 	if len(targets) > 1 {
@@ -273,7 +281,7 @@ func (r *simulatedRun) checkScaleUpDecision(cluster, op string) {
 	intent, found := r.lastIntent(cluster)
 	step := r.steps[intent.Step]
 	if !r.sim.database.initialised || !found || r.isInstallation || r.mayStartManyReplicas(intent) || step.Payload.Missing ||
-		step.Payload.Replaces {
+		step.Payload.Replaces || r.sim.topology.IsReadPool(step.Payload.Pool) {
 		return
 	}
 	for _, name := range r.activeClusters() {

@@ -29,6 +29,9 @@ func (i *invariantChecker) checkPeersResolve(id regions.ReplicaID, host string) 
 func (r *simulatedRun) checkReplicaCountChange(s *fakeStatefulSet, replicas int) {
 	intent, _ := r.lastIntent(s.fakeCluster.name)
 	step := r.steps[intent.Step]
+	if r.sim.topology.IsReadPool(s.setName) {
+		return
+	}
 	for i := s.spec.replicas; i < replicas; i++ {
 		r.checkScaleUpVolume(s.replicaID(i))
 	}

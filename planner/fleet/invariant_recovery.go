@@ -67,7 +67,7 @@ func (r *simulatedRun) checkRecoveryReplicaCount(s *fakeStatefulSet, replicas in
 	if replicas < s.spec.replicas && r.snapshotFile != nil {
 		r.checkStagedBeforeStop(s)
 	}
-	for i := s.spec.replicas; i < replicas; i++ {
+	for i := s.spec.replicas; i < replicas && !r.sim.topology.IsReadPool(s.setName); i++ {
 		v := r.sim.dataVolumeOf(s.replicaID(i))
 		if !r.undo && (!v.isIntact() || v.member == nil && r.sim.declaredDatabase() == nil) {
 			r.sim.reportViolation("%s was started without restored data", s.replicaID(i))

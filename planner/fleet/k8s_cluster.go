@@ -105,11 +105,12 @@ func (c *fakeCluster) recordChange() int {
 	return c.version
 }
 
+// downReplicas omits the read replicas.
 func (c *fakeCluster) downReplicas() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range c.sortedStatefulSets() {
 		for i := range s.spec.replicas {
-			if p := c.pods[s.podName(i)]; p == nil || !p.isUp() {
+			if p := c.pods[s.podName(i)]; (p == nil || !p.isUp()) && !c.sim.topology.IsReadPool(s.setName) {
 				out = append(out, s.replicaID(i))
 			}
 		}
@@ -221,8 +222,11 @@ func (c *fakeCluster) buildState() regions.ClusterState {
 	state := regions.ClusterState{
 		Cluster: c.name, Region: c.region, ServerVersion: "v1.37.2", UID: c.uid, Sandbox: true, Nodes: c.nodeStates(),
 		Namespace: c.clusterSpec().Namespace, NamespaceExists: c.namespaceExists, NamespaceTerminating: c.namespaceTerminating,
-		Pools: c.sim.topology.PoolNames(),
-		Seen:  map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(maps.Keys(c.terminatingSets)),
+		Pools: c.sim.topology.PoolNames(), ReadPool: c.sim.topology.ReadPool(),
+		Seen: map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(maps.Keys(c.terminatingSets)),
+	}
+	if state.ReadPool != "" && !slices.Contains(state.Pools, state.ReadPool) {
+		state.Pools = append(state.Pools, state.ReadPool)
 	}
 	for _, s := range c.sortedStatefulSets() {
 		state.StatefulSets = append(state.StatefulSets, s.observedState())

@@ -87,10 +87,14 @@ func (p *fakePod) observedState() regions.PodState {
 // originalNode returns the index of the node that the pod first ran on. Pods are spread round-robin over the zones, each on its own node.
 func (p *fakePod) originalNode() int {
 	declared := p.clusterSpec()
+	declared.ReadReplicas = 0 // adding some moves no member
 	pools, zones := p.sim.topology.Pools(declared), max(1, len(declared.Zones))
 	at := max(0, slices.IndexFunc(pools, func(pool regions.PoolSize) bool { return pool.Name == p.id.Pool }))
 	if zone := pools[at].Zone; zone != "" {
 		return zones*p.id.Ordinal + slices.Index(declared.Zones, zone)
+	}
+	if p.isReadReplica() {
+		return declared.Replicas + p.id.Ordinal
 	}
 	round, zone := p.id.Ordinal/zones, p.id.Ordinal%zones
 	return zones*(len(pools)*round+at) + zone
@@ -214,7 +218,7 @@ const causeReplicaRemoved = "retired"
 
 // scaleDownCause returns whether a run or a manual change scaled the pod's StatefulSet down.
 func (p *fakePod) scaleDownCause() string {
-	if disk := p.sim.dataVolumeOf(p.id); disk == nil || disk.replicaRemoved || disk.stoppedForRemoval {
+	if disk := p.sim.dataVolumeOf(p.id); disk == nil || disk.replicaRemoved || disk.stoppedForRemoval || p.isReadReplica() {
 		return causeReplicaRemoved
 	}
 	return "hand"

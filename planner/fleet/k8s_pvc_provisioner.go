@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/regions"
 )
@@ -50,6 +51,9 @@ type fakePV struct {
 	data         keyspace
 	restoredFrom *keyspace // the snapshot, if its data directory was restored
 	copied       *volumeCopy
+
+	copyOf   string    // the ID of the database that a read replica has copied onto it
+	copiedAt time.Time // when that copy is complete
 }
 
 // reclaimPolicyDelete is the policy of the simulated StorageClass.

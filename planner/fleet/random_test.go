@@ -94,6 +94,9 @@ func runRandomHistory(t *testing.T, seed uint64, faults int) {
 	case seed%10 == 2:
 		one := postgresTopology()
 		commands = []testTopology{one, one.withParameter("200"), withCure(one)}
+	case seed%10 == 3:
+		one := postgresTopology()
+		commands = []testTopology{one.withReaders(1, 0), one.withReaders(2, 1), withCure(one).withReaders(1, 1)}
 	}
 	opts.withPVCTemplates = seed%7 < 3 && commands[0].database != "postgres"    // its manifests have their own
 	for i := 1 + int(seed%2); opts.withPVCTemplates && i < len(commands); i++ { // the second or the last command expands the volumes

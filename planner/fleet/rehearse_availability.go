@@ -80,7 +80,7 @@ func (f *Simulator) faultToleranceUpTo(limit regions.Failure) regions.FaultToler
 
 // startTrackingAvailability does nothing while the database is being installed and lacks members or a quorum.
 func (f *Simulator) startTrackingAvailability() {
-	if d := f.database; d.hasData || d.initialised && f.hasQuorum() && len(d.members) >= len(f.topology.Replicas()) {
+	if d := f.database; d.hasData || d.initialised && f.hasQuorum() && len(d.members) >= len(f.topology.MemberReplicas()) {
 		f.availability = &availabilityTracker{worstTolerance: f.actualFaultTolerance()}
 		f.updateAvailability()
 	}

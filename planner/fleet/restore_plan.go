@@ -21,7 +21,8 @@ func PlanRecovery(ctx context.Context, f *Simulator, in planner.Input, file *reg
 	in = f.observeClusters(in)
 	run := recoveryRun{
 		file: file, undo: request.Operation == planner.OperationUndo, remaining: regions.ClusterNames(in.Topology), lost: request.Lost,
-		unfenced: request.Unfenced, members: lists.Map(in.Topology.Replicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
+		unfenced: request.Unfenced,
+		members:  lists.Map(in.Topology.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
 	}
 	if request.Snapshot != "" {
 		run.snapshotFile = new(f.recovery.snapshots[request.Snapshot])

@@ -32,7 +32,7 @@ func InputBeforePlan(saved *planner.SavedPlan, in planner.Input) (planner.Input,
 			if !slices.ContainsFunc(objects, func(o map[string]any) bool { return !regions.IsKind(o, "Namespace") }) {
 				continue
 			}
-			replicas += restoreReplicaCounts(&c, saved.Basis)
+			replicas += restoreReplicaCounts(&c, topology.ReadPool(), saved.Basis)
 			clusters, desired[c.Name] = append(clusters, c), objects
 		}
 		topology.Spec.Regions[i].Clusters = clusters
@@ -42,13 +42,18 @@ func InputBeforePlan(saved *planner.SavedPlan, in planner.Input) (planner.Input,
 }
 
 // restoreReplicaCounts sets a cluster's replica counts to those in the basis, and returns their sum.
-func restoreReplicaCounts(c *regions.Cluster, basis planner.Baseline) int {
+func restoreReplicaCounts(c *regions.Cluster, readPool string, basis planner.Baseline) int {
 	at := slices.IndexFunc(basis.Clusters, func(b planner.ClusterBaseline) bool { return b.Name == c.Name })
 	if at < 0 {
 		return 0
 	}
 	sum, pools := 0, map[string]int{}
+	c.ReadReplicas = 0
 	for _, p := range basis.Clusters[at].Pools {
+		if p.Name == readPool {
+			c.ReadReplicas = p.Replicas
+			continue
+		}
 		sum += p.Replicas
 		pools[p.Name] = p.Replicas
 	}

@@ -30,7 +30,7 @@ func WithRemovedClusters(saved *planner.SavedPlan, t *regions.Topology) *regions
 				c.Zones = append(c.Zones, strings.TrimPrefix(pool.Name, t.Metadata.Name+"-"))
 			}
 		}
-		restoreReplicaCounts(&c, saved.Basis)
+		restoreReplicaCounts(&c, t.ReadPool(), saved.Basis)
 		removed = append(removed, regions.RemovedCluster{Cluster: c, Region: l.Region})
 	}
 	return regions.WithRemovedClusters(t, removed)

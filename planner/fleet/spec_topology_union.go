@@ -33,6 +33,7 @@ func TopologyUnion(before, after *regions.Topology) *regions.Topology {
 // withMaxReplicas returns c with at least its previous replica count in each pool.
 func withMaxReplicas(c, previous regions.Cluster) regions.Cluster {
 	c.Replicas, c.Pools = max(c.Replicas, previous.Replicas), maps.Clone(c.Pools)
+	c.ReadReplicas = max(c.ReadReplicas, previous.ReadReplicas)
 	for pool, replicas := range c.Pools {
 		c.Pools[pool] = max(replicas, previous.Pools[pool])
 	}

@@ -103,7 +103,7 @@ func (d databaseClient) queryClusterID(ctx context.Context, id regions.ReplicaID
 }
 
 func firstReadyReplica(state regions.ClusterState) (regions.ReplicaID, bool) {
-	return replicas.FirstUp(state, planner.ExpectedReplicas(state))
+	return replicas.FirstUp(state, planner.ExpectedMembers(state))
 }
 
 // execInReplica runs argv in a replica's container, with its own timeout.

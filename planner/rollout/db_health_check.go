@@ -154,7 +154,7 @@ func (g healthChecker) optionalHosts(v clusterSnapshot) []string {
 		}
 	}
 	var out []string
-	for _, r := range g.run.Topology.Replicas() {
+	for _, r := range g.run.Topology.MemberReplicas() {
 		gone := slices.Contains(moving, r.ID) && !slices.Contains(planner.ExpectedReplicas(v.states[r.ID.Cluster]), r.ID)
 		if gone || slices.Contains(unavailable, r.ID.Cluster) {
 			out = append(out, g.databaseClient().declaredHost(r.ID))
@@ -190,7 +190,7 @@ func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id 
 func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterState) []answers.HealthResponse {
 	db, check, hosts := g.databaseClient(), *g.run.Profile.Hooks.Gate, planner.CurrentHostnames(g.run.Topology, state)
 	var required, optional []dbclient.Pod
-	for _, id := range planner.ExpectedReplicas(state) {
+	for _, id := range planner.ExpectedMembers(state) {
 		switch pod := planner.FindPod(state, id); {
 		case pod == nil || !pod.IsUp():
 		case !g.run.expectedDown.containsReplica(id):

@@ -65,7 +65,7 @@ func (n dnsChecker) findRecordMismatches(ctx context.Context, v clusterSnapshot,
 	group := n.run.Clock.Group()
 	group.SetLimit(maxParallelLookups)
 	for _, state := range v.sortedStates() {
-		for _, id := range planner.ExpectedReplicas(state) {
+		for _, id := range planner.ExpectedMembers(state) {
 			if unhealthy[id] != "" {
 				continue
 			}

@@ -133,7 +133,7 @@ func (c networkPartition) isStillConnected(ctx context.Context) (bool, error) {
 func (c networkPartition) canOpenConnection(ctx context.Context) (bool, error) {
 	seen, isolated := c.run.observeReachable(ctx, c.run.activeClusters()), planner.ClustersOfReplicas(c.step.Payload.Targets)
 	var others []regions.ReplicaID
-	for _, r := range c.run.Topology.Replicas() {
+	for _, r := range c.run.Topology.MemberReplicas() {
 		if !slices.Contains(isolated, r.ID.Cluster) {
 			others = append(others, r.ID)
 		}

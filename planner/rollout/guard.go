@@ -131,6 +131,9 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 
 // needsHealthCheck returns false if the database may need the action in order to become healthy.
 func (g disruptionGuard) needsHealthCheck(v clusterSnapshot, targets []regions.ReplicaID) bool {
+	if g.step.Payload.ReadReplica {
+		return false
+	}
 	if g.step.Traits().Calm { // a resumed evacuation may have caused the outage that the user accepted
 		running := countRequested(v, targets)
 		return g.healthChecker().isEnabled() && running > 0 && (running == len(targets) || !g.step.Payload.AcceptsOutage)
@@ -308,11 +311,14 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 	if !g.run.plan.Promise.InForce {
 		return check, nil // the survival goal applies only after initialisation
 	}
-	if unobserved := append(describeUnobservedSpecs(v), g.run.describeDeletedStatefulSets(v)...); len(unobserved) > 0 {
+	if unobserved := append(describeUnobservedSpecs(v, g.step), g.run.describeDeletedStatefulSets(v)...); len(unobserved) > 0 {
 		return check, unobserved
 	}
 	if g.isRecovery(v, targets) {
 		return repair, nil
+	}
+	if g.step.Payload.ReadReplica {
+		return repair, g.run.plan.NodeWaitConditions(g.step, v.sortedStates())
 	}
 	if g.repairsSickTargets(v, targets) {
 		return repair, append(g.describeUnverifiedStarts(v, targets), g.run.plan.NodeWaitConditions(g.step, v.sortedStates())...)
@@ -361,12 +367,13 @@ func (g disruptionGuard) plannedOutageBlockers(ctx context.Context, v clusterSna
 }
 
 // describeUnobservedSpecs lists the StatefulSets whose controller has not observed the latest generation, so that its next action is
-// unknown.
-func describeUnobservedSpecs(v clusterSnapshot) []string {
+// unknown. Those of read replicas matter only to their own steps.
+func describeUnobservedSpecs(v clusterSnapshot, step planner.Step) []string {
 	var out []string
 	for _, state := range v.sortedStates() {
 		for _, sts := range state.StatefulSets {
-			if sts.ObservedGeneration < sts.Generation {
+			matters := sts.Name != state.ReadPool || step.Payload.ReadReplica && step.Cluster == state.Cluster
+			if sts.ObservedGeneration < sts.Generation && matters {
 				out = append(out, fmt.Sprintf("the StatefulSet controller in %s to observe the latest generation of %s", state.Cluster,
 					sts.Name))
 			}
@@ -393,12 +400,13 @@ func joinReplicaIDs(ids []regions.ReplicaID) string {
 	return strings.Join(out, ", ")
 }
 
+// replicasInRolloutOrder returns the expected members.
 func replicasInRolloutOrder(t *regions.Topology, v clusterSnapshot) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, c := range t.OrderedClusters() {
 		state := v.states[c.Name]
 		state.Cluster = c.Name
-		ids := planner.ExpectedReplicas(state)
+		ids := planner.ExpectedMembers(state)
 		slices.SortStableFunc(ids, func(a, o regions.ReplicaID) int { return t.CompareUpdateOrder(c, a, o) })
 		out = append(out, ids...)
 	}

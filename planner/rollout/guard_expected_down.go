@@ -22,7 +22,7 @@ type expectedDown struct {
 func (e *expectedDown) initFromPlan(plan *planner.Plan) {
 	e.steps, e.deferred, e.removals = map[regions.ReplicaID][]string{}, map[regions.ReplicaID][]string{}, plannedRemovals(plan)
 	for _, s := range plan.Steps {
-		if t := s.Traits(); !t.Removes && !t.Counts && t.News != regions.ChangeReplaced {
+		if t := s.Traits(); !t.Removes && !t.Counts && t.News != regions.ChangeReplaced || s.Payload.ReadReplica {
 			continue
 		}
 		for _, id := range s.Payload.Targets {
@@ -103,9 +103,9 @@ func (e *expectedDown) filterProblems(problems map[regions.ReplicaID]string) map
 	return problems
 }
 
-// requiredReplicas returns a cluster's expected replicas that are not in the set.
+// requiredReplicas returns a cluster's expected members that are not in the set.
 func (e *expectedDown) requiredReplicas(state regions.ClusterState) []regions.ReplicaID {
-	return slices.DeleteFunc(planner.ExpectedReplicas(state), e.containsReplica)
+	return slices.DeleteFunc(planner.ExpectedMembers(state), e.containsReplica)
 }
 
 func (e *expectedDown) firstReadyRequired(state regions.ClusterState) (regions.ReplicaID, bool) {

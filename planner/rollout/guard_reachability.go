@@ -236,12 +236,13 @@ func (r reachabilityChecker) queryOwnIdentity(ctx context.Context, v clusterSnap
 func probeSources(v clusterSnapshot, except string) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range v.sortedStates() {
-		at := slices.IndexFunc(state.Pods, regions.PodState.IsUp)
+		pods := state.MemberPods()
+		at := slices.IndexFunc(pods, regions.PodState.IsUp)
 		if at < 0 {
-			at = slices.IndexFunc(state.Pods, regions.PodState.Running)
+			at = slices.IndexFunc(pods, regions.PodState.Running)
 		}
 		if at >= 0 && state.Cluster != except {
-			out = append(out, state.Pods[at].ID)
+			out = append(out, pods[at].ID)
 		}
 	}
 	return out

@@ -23,7 +23,7 @@ func areAllUnready(v clusterSnapshot, targets []regions.ReplicaID) bool {
 }
 
 func (g disruptionGuard) isRecovery(v clusterSnapshot, targets []regions.ReplicaID) bool {
-	return g.policy.recovery || g.policy.recoveryIfDown && areAllUnready(v, targets)
+	return g.policy.recovery || (g.policy.recoveryIfDown || g.step.Payload.ReadReplica) && areAllUnready(v, targets)
 }
 
 // repairsSickTargets reports whether the step was planned as a repair, and its target is still sick. A pod that OrderedReady would not
@@ -47,7 +47,7 @@ func (g disruptionGuard) describeUnverifiedStarts(v clusterSnapshot, targets []r
 		return nil
 	}
 	for _, state := range v.sortedStates() {
-		for _, pod := range state.Pods {
+		for _, pod := range state.MemberPods() {
 			changed := pod.DownSince
 			if pod.Ready {
 				changed = pod.ReadySince

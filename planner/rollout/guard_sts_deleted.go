@@ -19,7 +19,7 @@ func (x *planExecution) deletedStatefulSets(v clusterSnapshot) []string {
 	for _, key := range slices.Sorted(maps.Keys(x.maxReplicas)) {
 		cluster, pool, _ := strings.Cut(key, "/")
 		state, seen := v.states[cluster]
-		if seen && x.maxReplicas[key] > 0 && !x.recreating[key] && planner.FindStatefulSet(state, pool) == nil &&
+		if seen && x.maxReplicas[key] > 0 && !x.recreating[key] && planner.FindStatefulSet(state, pool) == nil && pool != state.ReadPool &&
 			!planRemovesReplicas(x.plan, cluster) {
 			out = append(out, fmt.Sprintf("StatefulSet %s/%s", cluster, pool))
 		}
@@ -39,8 +39,7 @@ func (x *planExecution) describeDeletedStatefulSets(v clusterSnapshot) []string 
 // planRemovesReplicas reports whether the plan itself terminates replicas in a cluster.
 func planRemovesReplicas(plan *planner.Plan, cluster string) bool {
 	return slices.ContainsFunc(plan.Steps, func(s planner.Step) bool {
-		return s.Traits().Replicas == planner.EffectStops &&
-			s.Cluster == cluster
+		return s.Traits().Replicas == planner.EffectStops && s.Cluster == cluster && !s.Payload.ReadReplica
 	})
 }
 

@@ -34,11 +34,13 @@ func downReplicaReasons(v clusterSnapshot) map[regions.ReplicaID]string {
 	return out
 }
 
-// replicasPendingUpdate returns the outdated replicas at or above their partition, which the controller replaces by itself.
+// replicasPendingUpdate returns the outdated members at or above their partition, which the controller replaces by itself.
 func replicasPendingUpdate(state regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, sts := range state.StatefulSets {
-		out = append(out, replicasPendingUpdateIn(state, sts)...)
+		if sts.Name != state.ReadPool {
+			out = append(out, replicasPendingUpdateIn(state, sts)...)
+		}
 	}
 	return out
 }

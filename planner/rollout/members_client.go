@@ -76,7 +76,7 @@ func (r memberClient) listMembers(ctx context.Context, seen clusterSnapshot) (re
 func (r memberClient) listMembersOutsideRegion(ctx context.Context, seen clusterSnapshot, region string) (regions.DatabaseMembers, error) {
 	inRegion := func(id regions.ReplicaID) bool { return r.run.Topology.RegionOf(id.Cluster) == region }
 	peers := r.readyPeers(seen)
-	if slices.ContainsFunc(r.run.Topology.Replicas(), func(other regions.Replica) bool { return !inRegion(other.ID) }) {
+	if slices.ContainsFunc(r.run.Topology.MemberReplicas(), func(other regions.Replica) bool { return !inRegion(other.ID) }) {
 		peers = slices.DeleteFunc(peers, inRegion)
 	}
 	return r.listMembersFrom(ctx, seen, peers)

@@ -64,7 +64,7 @@ func (s stepBase) managesMemberAddresses() bool {
 func updatedReplicas(seen clusterSnapshot) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range seen.sortedStates() {
-		for _, id := range planner.ExpectedReplicas(state) {
+		for _, id := range planner.ExpectedMembers(state) {
 			if describeRevisionMismatch(state, id) == "" {
 				out = append(out, id)
 			}

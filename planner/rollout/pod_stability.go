@@ -52,11 +52,11 @@ type podInstance struct {
 	readySince int64
 }
 
-// podInstances lists the pods of all expected replicas. Two results differ if a replica restarted in between, which a watch may miss.
+// podInstances lists the pods of all expected members. Two results differ if a replica restarted in between, which a watch may miss.
 func podInstances(v clusterSnapshot) []podInstance {
 	var out []podInstance
 	for _, state := range v.sortedStates() {
-		for _, id := range planner.ExpectedReplicas(state) {
+		for _, id := range planner.ExpectedMembers(state) {
 			if pod := planner.FindPod(state, id); pod != nil {
 				out = append(out, podInstance{id, pod.UID, pod.Restarts, pod.ReadySince.UnixNano()})
 			}

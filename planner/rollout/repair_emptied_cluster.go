@@ -38,5 +38,6 @@ func (b emptiedClusterRepair) clearRestoredPools(r *regions.StateConfigMap) {
 
 func (b emptiedClusterRepair) declaredPools() []regions.PoolSize {
 	declared, _ := b.Topology.ClusterByName(b.cluster)
+	declared.ReadReplicas = 0 // the database does not expect them
 	return b.Topology.Pools(declared)
 }

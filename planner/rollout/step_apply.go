@@ -121,7 +121,11 @@ func (r pruneStep) performStep(ctx context.Context) error {
 		return err
 	}
 	for _, ref := range r.step.Payload.Objects {
-		if err := r.deleteManagedObject(ctx, ref); err != nil && r.run.plan.Destroys {
+		remove := r.deleteManagedObject
+		if ref.IsBuiltinKind("StatefulSet") {
+			remove = r.deleteReadStatefulSet
+		}
+		if err := remove(ctx, ref); err != nil && r.run.plan.Destroys {
 			return withHintIfDenied(err, hintIfDestroyDenied)
 		} else if err != nil {
 			return withHintIfDenied(err, hintIfDeleteDenied)

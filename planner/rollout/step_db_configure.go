@@ -96,8 +96,8 @@ func (c configureStep) performStep(ctx context.Context) error {
 // storeThroughAny tries one replica after another, because the first may be the one that the run repairs.
 func (c configureStep) storeThroughAny(ctx context.Context, reports dbconfig.Reports) (first error) {
 	hook := dbconfig.WithDesired(c.run.Profile.Configuration.Apply, c.run.Topology)
-	for _, report := range reports {
-		result, err := c.databaseClient().runHook(ctx, report.Replica, hook)
+	for _, id := range reports.Replicas() {
+		result, err := c.databaseClient().runHook(ctx, id, hook)
 		if err == nil && result.Succeeded(hook) {
 			return c.journalWrite("database", "")
 		}
@@ -105,7 +105,7 @@ func (c configureStep) storeThroughAny(ctx context.Context, reports dbconfig.Rep
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, describeCommandFailure(result))
 		}
 		if first == nil {
-			first = fmt.Errorf("cannot store the configuration through %s: %w", report.Replica, err)
+			first = fmt.Errorf("cannot store the configuration through %s: %w", id, err)
 		}
 	}
 	return first

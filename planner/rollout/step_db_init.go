@@ -67,7 +67,7 @@ func (i initDatabaseStep) waitUntilSafeToInit(ctx context.Context) (clusterSnaps
 func (i initDatabaseStep) describeNotRunning(ctx context.Context, v clusterSnapshot) []string {
 	var missing []string
 	var running []regions.ReplicaID
-	for _, r := range i.run.Topology.Replicas() {
+	for _, r := range i.run.Topology.MemberReplicas() {
 		if blocker := planner.ReadinessBlocker(v.states[r.ID.Cluster], r.ID, planner.ConditionRunning); blocker != "" {
 			missing = append(missing, blocker)
 			continue

@@ -215,7 +215,7 @@ func errDrillAborted(down []regions.ReplicaID) error {
 func (f injectFaultStep) lostNonTargets(v clusterSnapshot) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range v.sortedStates() {
-		for _, id := range planner.ExpectedReplicas(state) {
+		for _, id := range planner.ExpectedMembers(state) {
 			pod := planner.FindPod(state, id)
 			if (pod == nil || pod.Terminating) && !slices.Contains(f.step.Payload.Targets, id) {
 				out = append(out, id)

@@ -66,7 +66,7 @@ func (g beginReplacementStep) performStep(ctx context.Context) error {
 
 // oldMemberIDs returns the members to remove. A successful listing also proves that the database has a quorum.
 func (g beginReplacementStep) oldMemberIDs(ctx context.Context, seen clusterSnapshot, id regions.ReplicaID) ([]string, error) {
-	if g.run.Profile.Members.List == nil {
+	if g.run.Profile.Members.List == nil || g.step.Payload.ReadReplica {
 		return nil, nil
 	}
 	members, err := g.memberClient().listMembers(ctx, seen)
@@ -99,7 +99,7 @@ func (n replaceVolumeStep) performStep(ctx context.Context) error {
 				"so quorate " +
 				"cannot identify the volume to replace")
 		}
-		if state.MemberList.Bootstraps() {
+		if state.MemberList.Bootstraps() && !n.step.Payload.ReadReplica {
 			return stalePlanError("the member list in " + state.Cluster + " is still in bootstrap mode, so a replica with an empty " +
 				"volume " +
 				"could bootstrap a second database")

@@ -30,7 +30,7 @@ func (b stepBase) requireQuorumToDiscard(seen clusterSnapshot, disks []regions.R
 
 // requireQuorumOfOthers returns a pendingError unless the other voters form a quorum, if the replica's volume is discarded while it votes.
 func (b stepBase) requireQuorumOfOthers(ctx context.Context, seen clusterSnapshot) error {
-	if !b.run.Profile.Members.ReplacesVolumeOfVoter() {
+	if !b.run.Profile.Members.ReplacesVolumeOfVoter() || b.step.Payload.ReadReplica {
 		return nil
 	}
 	id := b.step.Payload.Targets[0]

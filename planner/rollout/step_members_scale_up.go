@@ -41,7 +41,7 @@ func (s scaleUpStep) performStep(ctx context.Context) error {
 	if s.step.Payload.Together {
 		return s.statefulSetClient().retryOnFreshStatefulSet(ctx, s.step.Payload.Pool, s.scaleUpIfNeeded)
 	}
-	if !s.run.plan.Promise.InForce {
+	if !s.run.plan.Promise.InForce && !s.step.Payload.ReadReplica {
 		if err := s.databaseClient().requireNotInstalled(ctx); err != nil {
 			return err
 		}

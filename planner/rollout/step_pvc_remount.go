@@ -182,7 +182,7 @@ func (r restartForExpansionStep) expandDetached(ctx context.Context, before, see
 // findNewlyDownReplica returns a replica that was up in before and is down in now. It checks only the clusters in now.
 func findNewlyDownReplica(before, now clusterSnapshot, except ...regions.ReplicaID) (regions.ReplicaID, bool) {
 	for _, state := range now.sortedStates() {
-		for _, was := range before.states[state.Cluster].Pods {
+		for _, was := range before.states[state.Cluster].MemberPods() {
 			if pod := planner.FindPod(state, was.ID); was.IsUp() && (pod == nil || !pod.IsUp()) && !slices.Contains(except, was.ID) {
 				return was.ID, true
 			}

@@ -75,6 +75,9 @@ func (l evacuateRegionStep) transferLeadership(ctx context.Context, seen cluster
 		return nil
 	}
 	for _, id := range l.step.Payload.Targets {
+		if seen.states[id.Cluster].IsReadReplica(id) {
+			continue
+		}
 		if err := (leadershipTransfer{l.stepBase, id, l.step.Payload.Targets}).ensureNotLeader(ctx, seen); err != nil {
 			return err
 		}

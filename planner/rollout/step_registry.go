@@ -84,7 +84,7 @@ func stepHandlers() []stepHandler {
 		{planner.KindStopMember, "", requiresMemberList(func(b stepBase) stepAction { return stopMemberStep{b} })},
 		{planner.KindDecommission, "", requiresMemberList(func(b stepBase) stepAction { return removeMembersStep{stepBase: b} })},
 		{planner.KindCancelRemoval, "", func(b stepBase) stepAction { return cancelRemovalStep{b} }},
-		{planner.KindScaleDown, "", requiresMemberList(func(b stepBase) stepAction { return scaleDownStep{b} })},
+		{planner.KindScaleDown, "", newScaleDownAction},
 		{planner.KindMarkForReplacement, "", func(b stepBase) stepAction { return beginReplacementStep{b} }},
 		{planner.KindReplaceVolume, "", func(b stepBase) stepAction { return replaceVolumeStep{b} }},
 		{planner.KindExpandPVC, "", func(b stepBase) stepAction { return expandPVCStep{b} }},

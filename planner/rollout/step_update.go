@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -56,7 +57,7 @@ func (u updateReplicaStep) performStep(ctx context.Context) error {
 // preparationFunc returns the function that transfers leadership and updates member addresses before the target is taken down. It returns
 // nil if neither applies, or the database is not initialised.
 func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapshot) error {
-	if u.run.Profile.Hooks.Handover == nil && !u.managesMemberAddresses() || !u.run.plan.Promise.InForce {
+	if u.run.Profile.Hooks.Handover == nil && !u.managesMemberAddresses() || !u.run.plan.Promise.InForce || u.step.Payload.ReadReplica {
 		return nil
 	}
 	return func(ctx context.Context, seen clusterSnapshot) error {
@@ -83,6 +84,7 @@ func (u updateReplicaStep) partitionForTarget(state regions.ClusterState, sts *r
 		pod := planner.FindPod(state, id)
 		switch {
 		case pod == nil || pod.Revision == sts.UpdateRevision || id == target:
+		case ordinal > target.Ordinal && u.step.Payload.ReadReplica && !pod.IsUp(): // nothing is lost if its controller replaces it
 		case ordinal > target.Ordinal:
 			return 0, stalePlanError(fmt.Sprintf("cannot update only %s: pod %s has a higher ordinal and is also outdated, so the "+
 				"StatefulSet "+
@@ -123,7 +125,14 @@ func (u updateReplicaStep) isUpdateStuck(v clusterSnapshot) bool {
 	state := v.states[u.step.Cluster]
 	sts, pod := planner.FindStatefulSet(state, u.targetReplica().Pool), planner.FindPod(state, u.targetReplica())
 	return sts != nil && pod != nil && sts.ObservedGeneration >= sts.Generation && sts.Partition <= u.targetReplica().Ordinal &&
-		pod.Revision != sts.UpdateRevision && !pod.Terminating && (!pod.IsUp() || u.step.Payload.Repairs)
+		pod.Revision != sts.UpdateRevision && !pod.Terminating && (!pod.IsUp() || u.step.Payload.Repairs || u.awaitsOtherReadReplica(state))
+}
+
+func (u updateReplicaStep) awaitsOtherReadReplica(state regions.ClusterState) bool {
+	return u.step.Payload.ReadReplica && slices.ContainsFunc(planner.ExpectedReplicas(state), func(id regions.ReplicaID) bool {
+		pod := planner.FindPod(state, id)
+		return state.IsReadReplica(id) && (pod == nil || !pod.IsUp())
+	})
 }
 
 // deleteStuckPod decides on a fresh read. A watched state may predate the lower partition, without which the controller would recreate

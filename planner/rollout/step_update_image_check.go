@@ -91,7 +91,7 @@ func (c checkImageStep) queryCurrent(ctx context.Context, hook *hooks.Hook) (cur
 				return nil, err
 			}
 			for _, state := range seen.sortedStates() {
-				for _, pod := range state.Pods {
+				for _, pod := range state.MemberPods() {
 					if !pod.Running() {
 						continue
 					}

@@ -56,7 +56,7 @@ func (r restartReplicaStep) performStep(ctx context.Context) error {
 }
 
 func (r restartReplicaStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if r.run.Profile.Hooks.Handover == nil {
+	if r.run.Profile.Hooks.Handover == nil || r.step.Payload.ReadReplica {
 		return nil
 	}
 	return leadershipTransfer{stepBase: r.stepBase, target: r.targetReplica()}.ensureNotLeader(ctx, seen)

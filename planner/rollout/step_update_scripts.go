@@ -176,7 +176,7 @@ func (s updateScriptsStep) healthyReplicas(ctx context.Context, seen clusterSnap
 	if in.Health.FailsEverywhere || result.Status != evidence.Known && result.Status != evidence.Unsupported {
 		return nil, cmp.Or(in.Health.Problem, result.Cause), false
 	}
-	ready := lists.Filter(planner.ExpectedReplicas(seen.states[cluster]), func(id regions.ReplicaID) bool { return isReady(seen, id) })
+	ready := lists.Filter(planner.ExpectedMembers(seen.states[cluster]), func(id regions.ReplicaID) bool { return isReady(seen, id) })
 	return lists.Difference(ready, in.Health.Unhealthy), cmp.Or(in.Health.Problem, "its pod is not ready"), true
 }
 

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/planner"
@@ -62,12 +63,13 @@ func (s soakStep) verifyStep(ctx context.Context) error {
 			if err := s.stopIfPaused(v); err != nil {
 				return nil, err
 			}
-			if missing := append(v.describeUnreachable(s.run.activeClusters()),
-				sortedReasons(s.run.expectedDown.filterProblems(downReplicaReasons(v)))...); len(missing) > 0 {
+			targets, down := observeSoakTargets(v, s.step.Payload.Targets)
+			if missing := slices.Concat(v.describeUnreachable(s.run.activeClusters()), down,
+				sortedReasons(s.run.expectedDown.filterProblems(downReplicaReasons(v)))); len(missing) > 0 {
 				timer.resetTimer()
 				return missing, nil
 			}
-			if timer.observePods(s.run.Now(), s.run.expectedDown.requiredPodInstances(v)) < duration {
+			if timer.observePods(s.run.Now(), append(s.run.expectedDown.requiredPodInstances(v), targets...)) < duration {
 				return []string{"all replicas to stay ready for " + duration.String()}, nil
 			}
 			return nil, nil

@@ -22,13 +22,18 @@ type byteReplacement struct {
 	text       string
 }
 
+type insertedCount struct {
+	key    string
+	number int
+}
+
 type yamlEditor struct {
 	sourceText
 	root           *yaml.Node
 	aliased        map[*yaml.Node]bool // nodes that an alias refers to
 	replacements   []byteReplacement
 	newValues      map[*yaml.Node]int
-	insertedCounts map[*yaml.Node]int // mappings that get a replicas key
+	insertedCounts map[*yaml.Node][]insertedCount // the keys that each mapping gets, in order
 }
 
 // Apply applies the changes to a topology file and preserves its encoding. An alias is replaced with a literal number. A value inside an
@@ -49,7 +54,7 @@ func Apply(data []byte, changes []Change) ([]byte, error) {
 func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
 	e := &yamlEditor{
 		sourceText: newSourceText(data), aliased: map[*yaml.Node]bool{}, newValues: map[*yaml.Node]int{},
-		insertedCounts: map[*yaml.Node]int{},
+		insertedCounts: map[*yaml.Node][]insertedCount{},
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(regions.ToUTF8(data), &doc); err != nil || len(doc.Content) != 1 {
@@ -92,7 +97,9 @@ func (e *yamlEditor) planChange(c Change) error {
 		return err
 	}
 	holder, key := cluster, "replicas"
-	if c.Pool != "" {
+	if c.ReadReplicas {
+		key = "readReplicas"
+	} else if c.Pool != "" {
 		if _, holder, err = e.requireUnsharedField(cluster, "pools"); err != nil {
 			return err
 		}
@@ -102,8 +109,10 @@ func (e *yamlEditor) planChange(c Change) error {
 	switch {
 	case err != nil:
 		return err
-	case value == nil && c.Pool == "":
-		return e.insertReplicasKey(cluster, c.After)
+	case value == nil && c.ReadReplicas && c.After == 0:
+		return nil
+	case value == nil && holder == cluster:
+		return e.insertReplicasKey(cluster, key, c.After)
 	case value == nil:
 		return fmt.Errorf("this pool is not listed on line %d", holder.Line)
 	case value.Kind == yaml.ScalarNode && value.ShortTag() == "!!int" && decimalValue(value) == strconv.Itoa(c.After):
@@ -159,7 +168,7 @@ func (e *yamlEditor) sharedAnchorError(n *yaml.Node) error {
 }
 
 func (e *yamlEditor) applyReplacements() []byte {
-	slices.SortFunc(e.replacements, func(a, b byteReplacement) int { return cmp.Compare(a.start, b.start) })
+	slices.SortStableFunc(e.replacements, func(a, b byteReplacement) int { return cmp.Compare(a.start, b.start) })
 	var out []byte
 	done := 0
 	for _, s := range e.replacements {
@@ -175,9 +184,9 @@ func (e *yamlEditor) hasOnlyIntendedChanges(before, after *yaml.Node) bool {
 		return after.Kind == yaml.ScalarNode && after.ShortTag() == "!!int" && after.Value == strconv.Itoa(number)
 	}
 	content := after.Content
-	if number, added := e.insertedCounts[before]; added {
+	for _, added := range e.insertedCounts[before] {
 		at := nameKeyIndex(before) + 2
-		if len(content) < at+2 || content[at].Value != "replicas" || content[at+1].Value != strconv.Itoa(number) {
+		if len(content) < at+2 || content[at].Value != added.key || content[at+1].Value != strconv.Itoa(added.number) {
 			return false
 		}
 		content = slices.Delete(slices.Clone(content), at, at+2)

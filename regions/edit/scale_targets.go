@@ -15,10 +15,13 @@ import (
 // Change is a change to one replica count.
 type Change struct {
 	Cluster string `json:"cluster"`
-	// Pool is a key of the cluster's pools, or empty for its replicas field.
-	Pool   string `json:"pool,omitempty"`
-	Before int    `json:"before"` // 0 if unset
-	After  int    `json:"after"`
+	// Pool is a key of the cluster's pools, the pool of its read replicas, or empty for its replicas field.
+	Pool string `json:"pool,omitempty"`
+	// ReadReplicas is set if the change is to the cluster's readReplicas field.
+	ReadReplicas bool `json:"readReplicas,omitempty"`
+
+	Before int `json:"before"` // 0 if unset
+	After  int `json:"after"`
 }
 
 // String returns <cluster>[/<pool>]: <before> → <after>.
@@ -125,9 +128,13 @@ func clusterFileIndex(t *regions.Topology, cluster string) int {
 // that pool is named after the deployment.
 func currentReplicaCount(t *regions.Topology, c regions.Cluster, pool string) (Change, error) {
 	change := Change{Cluster: c.Name, Before: c.Replicas}
+	if t.IsReadPool(pool) {
+		return Change{Cluster: c.Name, Pool: pool, ReadReplicas: true, Before: c.ReadReplicas}, nil
+	}
 	if len(c.Pools) == 0 {
 		if own := t.Metadata.Name; pool != "" && pool != own {
-			return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, regions.SuggestName(pool, []string{own}))
+			known := lists.Difference([]string{own, t.ReadPool()}, []string{""})
+			return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, regions.SuggestName(pool, known))
 		}
 		return change, nil
 	}

@@ -99,7 +99,7 @@ func (e *yamlEditor) findMappingEntry(mapping *yaml.Node, key string) (name, fou
 }
 
 // insertReplicasKey adds the key after the cluster's name, matching its indentation in block style and its quoting in flow style.
-func (e *yamlEditor) insertReplicasKey(cluster *yaml.Node, number int) error {
+func (e *yamlEditor) insertReplicasKey(cluster *yaml.Node, field string, number int) error {
 	key, name, err := e.requireUnsharedField(cluster, "name")
 	if err != nil {
 		return err
@@ -108,13 +108,13 @@ func (e *yamlEditor) insertReplicasKey(cluster *yaml.Node, number int) error {
 	if !ok {
 		return errUnsafeEdit
 	}
-	e.insertedCounts[cluster] = number
+	e.insertedCounts[cluster] = append(e.insertedCounts[cluster], insertedCount{field, number})
 	if cluster.Style&yaml.FlowStyle != 0 {
 		quote := map[yaml.Style]string{yaml.DoubleQuotedStyle: `"`, yaml.SingleQuotedStyle: "'"}[key.Style]
-		e.replacements = append(e.replacements, byteReplacement{end, end, ", " + quote + "replicas" + quote + ": " + strconv.Itoa(number)})
+		e.replacements = append(e.replacements, byteReplacement{end, end, ", " + quote + field + quote + ": " + strconv.Itoa(number)})
 		return nil
 	}
-	line := strings.Repeat(" ", key.Column-1) + "replicas: " + strconv.Itoa(number)
+	line := strings.Repeat(" ", key.Column-1) + field + ": " + strconv.Itoa(number)
 	end, newline, hasBreak := e.lineEnd(end)
 	if hasBreak {
 		e.replacements = append(e.replacements, byteReplacement{end, end, line + newline})

@@ -19,7 +19,7 @@ func buildClusterState(cluster string, scope Scope, info clusterInfo, l workload
 	state := regions.ClusterState{
 		Cluster: cluster, Region: scope.Region, ServerVersion: info.version, UID: info.uid, Sandbox: info.sandbox,
 		Namespace: scope.Namespace, NamespaceExists: info.namespaceExists, NamespaceTerminating: info.namespaceTerminating,
-		Nodes: toNodeStates(info.nodes), Seen: l.resourceVersions, Pools: scope.Pools,
+		Nodes: toNodeStates(info.nodes), Seen: l.resourceVersions, Pools: scope.Pools, ReadPool: scope.ReadPool,
 	}
 	if info.nodesResourceVersion != "" {
 		state.Seen["nodes"] = info.nodesResourceVersion

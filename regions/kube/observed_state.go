@@ -23,6 +23,7 @@ type Scope struct {
 	Namespace  string
 	Region     string
 	Pools      []string // the StatefulSets' names
+	ReadPool   string   // the one of them that holds the read replicas, if any
 	// Container is the database container. It defaults to the pod's first container.
 	Container string
 	// AskZoneCopy checks whether the API server copies node zone labels to pods (ClusterState.ZoneCopy). That takes a pod dry run unless

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -138,7 +139,7 @@ func (e evictionBlocker) listCoveringPDBs(ctx context.Context, scope Scope) ([]c
 	var out []coveringPDB
 	for i := range list.Items {
 		b := coveringPDB{PodDisruptionBudget: &list.Items[i]}
-		b.selectReplicas(pods.Items, scope.Pools, e.name)
+		b.selectReplicas(pods.Items, lists.Difference(scope.Pools, []string{scope.ReadPool}), e.name)
 		if len(b.pods) > 0 {
 			out = append(out, b)
 		}

@@ -42,6 +42,7 @@ spec.archive.secret: {to: other-archive, with: *archived, later: restarts}
 spec.namespace: {to: databases, later: never}
 spec.storage.size: {to: 200Gi, later: free, but: but shrinking requires new volumes}
 spec.storage.className: {to: premium-ssd, later: never, but: except by moving the replicas to new volumes}
+spec.readReplicaResources: {to: {requests: {cpu: "2"}}, with: *postgres, later: free, but: but it restarts the read replicas}
 spec.resources.requests: {to: {cpu: "8", memory: 16Gi}, later: restarts}
 spec.resources.limits: {to: {memory: 32Gi}, later: restarts}
 spec.components: {to: [./components/metrics], later: restarts, but: if it changes a pod template}
@@ -114,6 +115,7 @@ spec.regions[].clusters[].context: {to: prod-us-east1, later: free}
 spec.regions[].clusters[].namespace: {to: databases, later: never}
 spec.regions[].clusters[].replicas:
   {to: 4, later: free, but: "up or down; etcd requires `membership: dynamic`, and profile generic can only scale up"}
+spec.regions[].clusters[].readReplicas: {to: 2, with: *postgres, later: free}
 spec.regions[].clusters[].pools: {later: free, but: but profile generic can only scale up}
 spec.regions[].clusters[].replicaIDBase: {to: 20, with: *identity, later: never}
 spec.regions[].clusters[].replicaIDBases: {later: never, but: except to add a pool}

@@ -135,7 +135,8 @@ func (c *backupScheduleCmd) completeOptions(t *regions.Topology) error {
 		return failure.InvalidInput(err)
 	}
 	if c.clusters = lists.SortedUnique(c.clusters); len(c.clusters) == 0 {
-		c.clusters = lists.Map(t.Spec.Regions[:min(2, len(t.Spec.Regions))], func(r regions.Region) string { return r.Clusters[0].Name })
+		voting := regions.WithoutClusters(t, t.ReadOnlyClusters()).Spec.Regions
+		c.clusters = lists.Map(voting[:min(2, len(voting))], func(r regions.Region) string { return r.Clusters[0].Name })
 	}
 	if covered := lists.SortedUnique(lists.Map(c.clusters, t.RegionOf)); len(covered) == 1 {
 		fmt.Fprintf(c.err, "note: backups stop if region %s is lost, unless another region has a schedule too\n", covered[0])

@@ -225,7 +225,7 @@ func (a drillCmd) resolveTarget(ctx context.Context, name string, o drillOptions
 // newWriteAuditor returns an auditor that writes through an unaffected replica or, in a full restart, the first one. It returns nil
 // without --write.
 func newWriteAuditor(w *session.Clusters, loss fleet.Failure, o drillOptions) *writeaudit.Auditor {
-	for _, r := range w.Topology.Replicas() {
+	for _, r := range w.Topology.MemberReplicas() {
 		if o.write && w.DrillDatabase().SupportsWriteAudit() && (o.fullRestart || !slices.Contains(loss.Replicas, r.ID)) {
 			auditor := w.DrillDatabase().NewWriteAuditor(r.ID)
 			auditor.RetryPreparation = o.fullRestart

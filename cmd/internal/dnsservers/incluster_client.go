@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -95,6 +96,9 @@ func (in *inClusterClient) lookupInAllClusters(ctx context.Context, name string)
 	errs := make([]error, len(in.clusters))
 	var group errgroup.Group
 	for i, cluster := range in.clusters {
+		if slices.Contains(in.topology.ReadOnlyClusters(), cluster) && !strings.Contains(name, "."+cluster+".") && len(in.clusters) > 1 {
+			continue // no member depends on its DNS server
+		}
 		group.Go(func() error {
 			all[i], errs[i] = in.lookupInCluster(ctx, cluster, name)
 			return nil

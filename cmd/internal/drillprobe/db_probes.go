@@ -104,7 +104,7 @@ func (d Database) perRegionExecProbes(
 ) []Probe {
 	var out []Probe
 	covered := map[string]bool{}
-	for _, r := range d.Topology.Replicas() {
+	for _, r := range d.Topology.MemberReplicas() {
 		if covered[r.Region] || slices.Contains(lost, r.ID) {
 			continue
 		}

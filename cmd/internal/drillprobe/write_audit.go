@@ -66,7 +66,7 @@ func (d Database) findLeader(ctx context.Context, suspect regions.ReplicaID) (re
 	}
 	id, err := client.FindLeader(ctx, dbclient.LeaderSearch{
 		Query: query, HostOf: d.advertisedHost, Suspect: suspect,
-		Replicas: lists.Map(d.Topology.Replicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
+		Replicas: lists.Map(d.Topology.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
 	})
 	if err != nil { // reports show this error on one line
 		return id, errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))

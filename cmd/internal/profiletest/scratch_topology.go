@@ -149,7 +149,9 @@ func (s scratchSpec) scratchCluster(extra int) regions.Cluster {
 func (s scratchSpec) productionSizes() map[string]int {
 	sizes := map[string]int{}
 	for _, pool := range s.production.Pools(s.cluster) {
-		sizes[pool.Name] = 0
+		if !s.production.IsReadPool(pool.Name) {
+			sizes[pool.Name] = 0
+		}
 	}
 	for _, r := range s.production.Replicas() {
 		if _, listed := sizes[r.ID.Pool]; listed {

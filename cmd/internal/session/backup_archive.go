@@ -136,6 +136,6 @@ func (s *Session) VerifyArchive(ctx context.Context, d *Deployment, cluster stri
 func (w *Clusters) QueryOrigin(ctx context.Context) *archive.Point {
 	client := w.archiveClient()
 	client.Timeout = backupQueryTimeout
-	return client.Origin(ctx, w.Profile, lists.Map(regions.WithoutRemovedClusters(w.Topology).Replicas(),
+	return client.Origin(ctx, w.Profile, lists.Map(regions.WithoutRemovedClusters(w.Topology).MemberReplicas(),
 		func(r regions.Replica) regions.ReplicaID { return r.ID }))
 }

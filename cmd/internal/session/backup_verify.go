@@ -75,7 +75,7 @@ func (w *Clusters) chooseVerifyReplica(ctx context.Context, observed []planner.O
 	if err != nil {
 		return regions.ReplicaID{}, err
 	}
-	replicas := w.Topology.Replicas()
+	replicas := w.Topology.MemberReplicas()
 	for _, o := range usable {
 		at := slices.IndexFunc(replicas, func(r regions.Replica) bool { return r.ID.Cluster == o.Cluster })
 		if _, evacuated := planner.EvacuationOf(o.Cluster, observed, w.Now()); at < 0 || evacuated && cluster == "" ||

@@ -161,6 +161,9 @@ func newClusterScope(d *Deployment, c regions.Cluster, readOnly bool) kube.Scope
 	}
 	// Also read StatefulSets created under a previous locality.zone, so that the plan can refuse to abandon them.
 	scope.Pools = append(scope.Pools, d.Topology.OtherLocalityPools(c)...)
+	if scope.ReadPool = d.Topology.ReadPool(); scope.ReadPool != "" && c.ReadReplicas == 0 { // the topology may have just dropped them
+		scope.Pools = append(scope.Pools, scope.ReadPool)
+	}
 	return scope
 }
 

@@ -71,7 +71,7 @@ func (w *Clusters) FindExecTarget(ctx context.Context, cluster string) (ExecTarg
 func (w *Clusters) FindLeaderExecTarget(ctx context.Context) (ExecTarget, error) {
 	id, err := w.database().FindLeader(ctx, dbclient.LeaderSearch{
 		Query: w.Profile.Hooks.Handover.Ask, HostOf: w.currentAdvertisedHost,
-		Replicas: lists.Map(w.Topology.Replicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
+		Replicas: lists.Map(w.Topology.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
 	})
 	switch {
 	case err == nil:

@@ -28,7 +28,7 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 	inClusterDNS := d.Topology.InClusterDNSServer() != nil
 	others := slices.DeleteFunc(d.ClusterNames(), func(name string) bool { return name == c.Name })
 	return access.TargetCluster{
-		HostNetwork: d.Topology.UsesHostNetwork(), ProbeLoadBalancer: d.Topology.UsesLoadBalancers(),
+		HostNetwork: d.Topology.UsesHostNetwork(), ProbeLoadBalancer: d.Topology.UsesLoadBalancers(), ReadPool: d.Topology.ReadPool(),
 		Deployment: d.Topology.Metadata.Name, Namespace: c.Namespace, Objects: d.Desired[c.Name],
 		AsksZoneCopy: d.Topology.Spec.Locality.Zone == "podLabel",
 		Secure:       d.Topology.MountsCertificates(), BringsCertificates: d.Topology.HasExternalCertificates(),

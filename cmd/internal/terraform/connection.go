@@ -52,7 +52,7 @@ func clientDNSNames(t *regions.Topology) (replicaNames, regionNames []string) {
 	}
 	var rounds [][]string // rounds[i] has replica i of each region
 	counts := map[string]int{}
-	for _, replica := range t.Replicas() {
+	for _, replica := range t.MemberReplicas() {
 		i := counts[replica.Region]
 		counts[replica.Region]++
 		if i == 0 {

@@ -151,7 +151,7 @@ func (s membersSection) replacementReason(state regions.ClusterState, id regions
 	if why := regions.LostVolumeReason(state, id); why != "" {
 		return reasonDiskLost, why
 	}
-	if !s.topology.HasDynamicMembership() || sts == nil || state.MemberList.IsMissing() {
+	if !s.topology.HasDynamicMembership() || state.IsReadReplica(id) || sts == nil || state.MemberList.IsMissing() {
 		return "", "" // `quorate apply` must run first
 	}
 	return joinFailureReason(state, id, *sts, pod)

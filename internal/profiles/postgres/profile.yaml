@@ -245,13 +245,13 @@ upgrade:
           [ "${1:-$major}" = "$major" ] || fail "it has PostgreSQL $major, but the data is from PostgreSQL $1, and major upgrades are not supported"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
           cd /dev/shm || exit
-          for name in fitness patches primary rewinds standbys waits; do printf %s "$3" > $name.py; shift; done
+          for name in fitness patches primary read_slots rewinds standbys waits; do printf %s "$3" > $name.py; shift; done
           python3 -Bc 'import patches; patches.check()'
         - check
         - "{target}"
         - "{configuration}"
       timeout: 1m
-    scripts: [fitness.py, patches.py, primary.py, rewinds.py, standbys.py, waits.py]
+    scripts: [fitness.py, patches.py, primary.py, read_slots.py, rewinds.py, standbys.py, waits.py]
 
 # These are the commands of the etcd profile, which explains them.
 members:
@@ -351,7 +351,7 @@ hooks:
           - >-
             --command=select application_name as name, state, pg_current_wal_flush_lsn() - coalesce(flush_lsn, '0/0') as lag,
             bool_or(sync_state = 'sync') over () as synchronous
-            from pg_stat_replication where application_name <> 'pg_basebackup'
+            from pg_stat_replication where application_name !~ '^(pg_basebackup$|read:)'
         timeout: 15s
         format: csv
         key: name
@@ -440,7 +440,7 @@ hooks:
       - >-
         select application_name || case when pg_current_wal_flush_lsn() - case current_setting('synchronous_commit')
         when 'remote_apply' then replay_lsn else flush_lsn end <= 67108864 then '' else ' lagging' end
-        from pg_stat_replication where state = 'streaming' and not pg_is_in_recovery()
+        from pg_stat_replication where state = 'streaming' and not pg_is_in_recovery() and application_name !~ '^read:'
     timeout: 10s
 
   connectivity:

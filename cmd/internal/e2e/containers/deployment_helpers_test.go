@@ -87,6 +87,7 @@ type clusterSettings struct {
 	Name, Region, DNSServer, PodCIDR, DNSServer6, PodCIDR6 string
 	Replicas                                               int
 	ExtraFields                                            string // in flow style
+	HasNoMember                                            bool   // for postgresTemplate
 }
 
 // The patches shorten the preStop sleep and the probe periods to one second.

@@ -70,7 +70,7 @@ spec:
   regions:
 {{- range .Clusters}}
     - name: {{.Region}}
-      clusters: [{name: {{.Name}}, replicas: 1, dnsServers: [{{.DNSServer}}], podCIDRs: ["{{.PodCIDR}}"]
+      clusters: [{name: {{.Name}}, {{if not .HasNoMember}}replicas: 1, {{end}}dnsServers: [{{.DNSServer}}], podCIDRs: ["{{.PodCIDR}}"]
 {{- with .ExtraFields}}, {{.}}{{end}}}]
 {{- end}}
 `

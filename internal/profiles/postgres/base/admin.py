@@ -33,6 +33,12 @@ COMMANDS = {
     "self-test": ("__main__", 55),
 }
 
+# The modules of a read replica's commands. It runs no other command.
+READER_MODULES = {
+    "start": "reader", **dict.fromkeys(("reload", "compare", "restart", "diagnose"), "reader_commands"),
+    **{name: COMMANDS[name][0] for name in ("identify", "progress", "database-id", "self-test")},
+}
+
 
 class Timeout(BaseException):
     """The command's deadline has passed. Code that tolerates a Failure does not catch it."""
@@ -48,13 +54,15 @@ def self_test() -> None:
     for name in sorted(os.listdir(directory)):
         if name.endswith(".py") and name != "admin.py":
             importlib.import_module(name.removesuffix(".py"))
-    for command, (module, _) in COMMANDS.items():
+    for command, module in [*((name, entry[0]) for name, entry in COMMANDS.items()), *READER_MODULES.items()]:
         getattr(sys.modules[module], command.replace("-", "_"))
     sys.modules["patches"].check()
 
 
 def main(command: str, *arguments: str) -> None:
     module, seconds = COMMANDS[command]
+    if os.environ.get("QUORATE_READ_REPLICA") and not (module := READER_MODULES.get(command, "")):
+        raise SystemExit(f"a read replica cannot run {command}; use a member")
     signal.signal(signal.SIGALRM, time_out)
     signal.alarm(seconds)
     try:

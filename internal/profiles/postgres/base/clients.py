@@ -86,6 +86,7 @@ if TYPE_CHECKING:
         pause: bool
         postgresql: ServerSettings
         quorate: StoredSettings
+        slots: dict[str, dict[str, str]]
 
     class SyncState(TypedDict, total=False):
         """Patroni's key /sync."""
@@ -102,10 +103,12 @@ if TYPE_CHECKING:
         pending_restart_reason: NotRequired[dict[str, object]]
         timeline: NotRequired[int]
         tags: NotRequired[Tags]
+        xlog: NotRequired[dict[str, int]]
 
     class Tags(TypedDict, total=False):
         """patches.py sets these."""
         launcher: int
+        generation: str
         nofailover: bool
 
     class EtcdEntry(TypedDict, total=False):
@@ -140,7 +143,7 @@ TLS = {"sslmode": "verify-full", "sslrootcert": CA, "sslcert": CERT, "sslkey": K
 SCOPE = "postgres"
 
 # The version of patches.py that Patroni should run. Without that file, it is 1.
-LAUNCHER = 3
+LAUNCHER = 4
 
 
 class Failure(Exception):
@@ -172,6 +175,12 @@ def replica_of(member: str) -> str:
     """Returns quorate's name for a member."""
     pod, _, cluster = member.partition(".")
     return f"{cluster}/{pod}"
+
+
+def slot_of(reader: str) -> str:
+    """Returns the name of a read replica's replication slot, which can have 63 characters."""
+    name = reader.replace("-", "_").replace(".", "_")
+    return name if len(name) < 64 else f"{name[:54]}_{hmac.new(b'', reader.encode(), 'sha256').hexdigest()[:8]}"
 
 
 def pending_pod_restart(status: PatroniStatus) -> str:

@@ -7,7 +7,7 @@ import os
 
 import repository_check
 import validation
-from clients import CA, CERT, DATA, KEY, Failure, Store, connect, patroni, pending_pod_restart, query, read_json, role, run
+from clients import CA, CERT, DATA, KEY, Failure, Store, connect, patroni, pending_pod_restart, query, read_json, role, run, slot_of
 from validation import MINIMUMS, ORIGINS, STANDBY_LIMITS, Verdict
 
 TYPE_CHECKING = False
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
         profileRevision: NotRequired[int]
         failoverTimeoutSeconds: NotRequired[int]
         synchronousStandbys: NotRequired[int]
+        readReplicas: NotRequired[list[str]]
 
     class Change(TypedDict):
         name: str
@@ -76,6 +77,10 @@ LOCAL_PARAMETERS = {
 
 # Backends need the rest of the memory limit. With cgroup v2, exceeding it kills the whole container.
 MAX_SHARED_PERCENT = 75
+
+# The first launcher that is safe with read replicas, and the WAL senders and slots that they must leave: during the move of a region,
+# for three standbys, of which one is being copied, for a second connection of the read replica that is being copied, and a spare one.
+READERS_LAUNCHER, RESERVED_SENDERS = 4, 6
 
 MEMORY_LIMIT = int(os.environ.get("QUORATE_MEMORY_LIMIT", 0))  # the init container has none
 
@@ -134,8 +139,11 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
     timing: Document = {}
     if ttl := desired.get("failoverTimeoutSeconds"):
         timing = {"ttl": ttl, "retry_timeout": (ttl - PATRONI["loop_wait"]) // 2}  # the longest that Patroni allows
+    slots: Document = {}
+    if readers := desired.get("readReplicas"):  # Patroni keeps these on every member, so that they survive a failover
+        slots = {"slots": {slot_of(name): {"type": "physical"} for name in readers}}
     return {
-        **PATRONI, **timing, **pause, "synchronous_mode_strict": single_copy != "accepted", "synchronous_node_count": count,
+        **PATRONI, **timing, **pause, **slots, "synchronous_mode_strict": single_copy != "accepted", "synchronous_node_count": count,
         "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters, "pg_hba": rules},
         "quorate": own,
     }
@@ -149,7 +157,9 @@ def limits_of(document: Document) -> dict[str, str]:
 def flatten(document: Document) -> dict[str, str]:
     """Returns a document's settings as text, under the names that a plan shows."""
     server = document.get("postgresql") or {}
-    others = {f"patroni.{name}": value for name, value in document.items() if name not in ("postgresql", "quorate")}
+    others = {f"patroni.{name}": value for name, value in document.items() if name not in ("postgresql", "quorate", "slots")}
+    if document.get("slots"):
+        others["replication slots"] = ", ".join(sorted(document["slots"]))
     archive: dict[str, Any] = dict(document.get("quorate", {}).get("archive", {}))
     others.update({f"archive.{name}": value for name, value in {**archive.pop("repository", {}), **archive}.items()})
     others.update({f"patroni.postgresql.{name}": value for name, value in server.items() if name not in ("parameters", "pg_hba")})
@@ -171,11 +181,25 @@ def judge(document: Document, desired: Desired, stored: Document) -> Verdict:
     archive, parameters = desired.get("archive"), document["postgresql"]["parameters"]
     if archive and (problem := repository_check.find_problem(archive, stored.get("quorate", {}).get("archive"))):
         return Verdict(problems=[problem])
+    needed = len(desired.get("readReplicas", [])) + RESERVED_SENDERS
+    for name in "max_wal_senders", "max_replication_slots":
+        if "slots" in document and (value := parameters.get(name, str(MINIMUMS[name]))).isdigit() and int(value) < needed:
+            return Verdict(problems=[f"with these read replicas, {name} must be at least {needed}, so that a member can still be repaired"])
     # Revision 1 keeps accepting the shared_buffers that it has.
     is_kept = parameters.get("shared_buffers") == parameters_of(stored).get("shared_buffers")
     percent = 100 if is_kept and desired.get("profileRevision", 1) == 1 else MAX_SHARED_PERCENT
     return validation.judge(parameters, document["postgresql"]["pg_hba"], parameters_of(stored), memory_limit(desired) >> 20, percent,
                             desired["storageBytes"] >> 20)
+
+
+def judge_new_readers(store: Store, document: Document) -> Verdict:
+    """With an earlier launcher, a read replica could acknowledge commits."""
+    try:
+        if set(document.get("slots", {})) - set(store.json("config").get("slots") or {}):
+            store.require_launcher(READERS_LAUNCHER, "adding a read replica")
+    except Failure as failure:
+        return Verdict(problems=[str(failure)])
+    return Verdict()
 
 
 def loaded_document() -> Document:
@@ -211,12 +235,13 @@ def plan_restarts(connection: Connection, status: PatroniStatus, parameters: dic
 
 def compare(text: str) -> None:
     desired: Desired = json.loads(text)
-    stored = Store().json("config")
+    store = Store()
+    stored = store.json("config")
     document = desired_document(desired, stored)
     before, after = flatten(stored), flatten(document)
     changed = differences(before, after)
     needs_check = changed or memory_limit(desired) < MEMORY_LIMIT
-    verdicts = [judge(document, desired, stored)] if needs_check else []
+    verdicts = [judge(document, desired, stored), judge_new_readers(store, document)] if needs_check else []
     report: Report = {"loaded": True, "restarts": []}
     needs_restart: set[str] = set()
     # A server that is down gets the configuration when it starts.
@@ -245,7 +270,7 @@ def configure(text: str) -> None:
     if not store.text("initialize"):
         raise Failure("the database is not initialised")
     document = desired_document(desired, store.json("config"))
-    if problems := judge(document, desired, store.json("config")).problems:
+    if problems := judge(document, desired, store.json("config")).problems + judge_new_readers(store, document).problems:
         raise Failure("; ".join(problems))
     store.put({"config": json.dumps(document)})
 

@@ -166,7 +166,8 @@ def no_quorum() -> None:
     except Failure:
         pass
     try:
-        if query(connect(), "select 1 from pg_stat_wal_receiver where status = 'streaming' union select 1 from pg_stat_replication"):
+        if query(connect(), "select 1 from pg_stat_wal_receiver where status = 'streaming' "
+                            "union select 1 from pg_stat_replication where application_name !~ '^read:'"):
             return
     except Failure:
         if not is_server_down():

@@ -19,8 +19,8 @@ configMapGenerator:
   - name: {{scalar (print .Name "-scripts")}}
     files:
       [admin.py, archive.py, clients.py, configuration.py, diagnosis.py, etcd_leader.py, fitness.py, health.py, jobs.py, leadership.py,
-       lifecycle.py, patches.py, primary.py, repository.py, repository_check.py, restore.py, rewinds.py, run_patroni.py, scratch.py,
-       standbys.py, validation.py, volume.py, waits.py, wal.py]
+       lifecycle.py, patches.py, primary.py, read_slots.py, reader.py, reader_commands.py, reader_server.py, repository.py,
+       repository_check.py, restore.py, rewinds.py, run_patroni.py, scratch.py, standbys.py, validation.py, volume.py, waits.py, wal.py]
     options:
       disableNameSuffixHash: true
       labels:

@@ -6,6 +6,8 @@ from __future__ import annotations
 import collections
 import contextlib
 import errno
+import functools
+import json
 import logging
 import os
 import signal
@@ -22,10 +24,12 @@ from patroni.postgresql import Postgresql, misc
 from patroni.postgresql.bootstrap import Bootstrap
 from patroni.postgresql.config import ConfigHandler
 from patroni.postgresql.rewind import Rewind
+from patroni.postgresql.slots import SlotsHandler
 from patroni.postgresql.sync import parse_sync_standby_names
 
 import fitness
 import primary
+import read_slots
 import rewinds
 import waits
 from primary import NO_STANDBY, is_strict, recorded_standbys
@@ -37,7 +41,7 @@ if TYPE_CHECKING:
     from typing import Any
 
 # Each member publishes this as the tag `launcher`. Raise it, and clients.LAUNCHER, for a fix that running pods need.
-LAUNCHER = 3
+LAUNCHER = 4
 
 # A query that fills the volume with temporary files fails, and frees them within this time.
 FULL_SECONDS = 10
@@ -123,11 +127,18 @@ def write_pgpass(original: Method, config: ConfigHandler, record: dict[str, Any]
     return {**original(config, record), "PGSERVICEFILE": SERVICE_FILE, "PGSERVICE": "copy"}
 
 
+@functools.cache
+def read_generation() -> str:
+    """A read replica follows only a primary of its own generation. The file does not change while Patroni runs."""
+    with open(f"{rewinds.VOLUME}/identity.json") as file:
+        return str(json.load(file)["generation"])
+
+
 def get_effective_tags(original: Method, ha: Ha) -> dict[str, object]:
     """With nofailover, the primary prefers another synchronous standby, and does not hand over to this one. If the primary is lost,
     this member may still take the leader key, because Patroni reads its own tags from its configuration."""
     is_unfit = not ha.is_leader() and (fitness.volume_problem(fitness.ROOMY) or fitness.is_crash_looping(watch.history))
-    return {**original(ha), "launcher": LAUNCHER, **({"nofailover": True} if is_unfit else {})}
+    return {**original(ha), "launcher": LAUNCHER, "generation": read_generation(), **({"nofailover": True} if is_unfit else {})}
 
 
 def is_healthiest_node(original: Method, ha: Ha) -> bool:
@@ -141,6 +152,7 @@ def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) 
     has_crashed, stopped = max(watch.history.get("crashes", []), default=0) > watch.recovered, threading.Event()
     watch.observe(stopping=watch.history.get("server", ""))
     threading.Thread(target=end_stalled_shutdown, args=(watch.history["stopping"], has_crashed, stopped), daemon=True).start()
+    threading.Thread(target=read_slots.end_senders, args=(stopped,), daemon=True).start()
     if options.get("on_shutdown"):
         options["on_shutdown"] = waits.after_wal_senders(options["on_shutdown"])
     try:
@@ -235,7 +247,7 @@ def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
     return message
 
 
-# Each wrapper, the method that it wraps, and a method from which Patroni calls that one.
+# Each wrapper, the method that it wraps, and a method of the same class from which Patroni calls that one, if any.
 WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (write_postgresql_conf, ConfigHandler, "write_postgresql_conf", "set_synchronous_standby_names"),
     (config_writer, ConfigHandler, "config_writer", "write_postgresql_conf"),
@@ -253,6 +265,7 @@ WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (handle_rewind_or_reinitialize, Ha, "_handle_rewind_or_reinitialize", "recover"),
     (rewinds.pg_rewind, Rewind, "pg_rewind", "execute"),
     (stop, Postgresql, "stop", "restart"),
+    (read_slots.sync_replication_slots, SlotsHandler, "sync_replication_slots", ""),
 ]
 
 
@@ -285,7 +298,9 @@ def check() -> None:
 
 def missing_internals() -> list[str]:
     """Returns the names that Patroni no longer uses where the wrappers rely on it."""
-    used = [(owner, caller, name) for _, owner, name, caller in WRAPPERS] + [
+    used = [(owner, caller, name) for _, owner, name, caller in WRAPPERS if caller] + [
+        (Ha, "_sync_replication_slots", "sync_replication_slots"), (SlotsHandler, "schedule", "_schedule_load_slots"),
+        (SlotsHandler, "sync_replication_slots", "_postgresql"),
         (Ha, "is_healthiest_node", "_released_leader_key_timestamp"), (Ha, "_handle_crash_recovery", CRASH_RECOVERY),
         (Ha, "handle_long_action_in_progress", "cancellable"), (Ha, "is_failover_possible", "failover_limitation"),
         (Ha, "_process_multisync_replication", "write_sync_state"), (Ha, "_process_multisync_replication", "voters"),

@@ -18,6 +18,9 @@ resources:
 {{- if .Proxy.Image}}
   - endpoints
 {{- end}}
+{{- if .Readers.Name}}
+  - readreplicas
+{{- end}}
 {{- if .PerZone}}
 {{- range .Pools}}
   - {{scalar .Dir}}

@@ -16,7 +16,12 @@ spec:
     matchLabels:
       app.kubernetes.io/name: postgres
       app.kubernetes.io/instance: {{scalar .Name}}
+{{- if .Readers.Name}}
+    matchExpressions:
+      - {key: app.kubernetes.io/component, operator: In, values: [database, read-replica]}
+{{- else}}
       app.kubernetes.io/component: database
+{{- end}}
   policyTypes:
     - Ingress
   ingress:
@@ -39,6 +44,20 @@ spec:
           port: {{.Ports.patroni}}
         - protocol: TCP
           port: {{.Ports.peer}}
+{{- if .Readers.Name}}
+    # This cluster's read replicas, which need no etcd.
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postgres
+              app.kubernetes.io/instance: {{scalar .Name}}
+              app.kubernetes.io/component: read-replica
+      ports:
+        - protocol: TCP
+          port: {{.Ports.client}}
+        - protocol: TCP
+          port: {{.Ports.patroni}}
+{{- end}}
 {{- if .Proxy.Image}}
     # This cluster's proxies. Those of other clusters are in the pod CIDRs above.
     - from:

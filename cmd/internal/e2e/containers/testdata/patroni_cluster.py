@@ -43,11 +43,14 @@ def configuration(**changes):
 
 
 class Member:
+    pod = "db-0"
+
     def __init__(self, directory, cluster, address):
-        self.cluster, self.address, self.name = cluster, address, f"db-0.{cluster}"
+        self.cluster, self.address, self.name = cluster, address, f"{self.pod}.{cluster}"
         self.host, self.directory, self.root = f"{self.name}.{ZONE}", f"{directory}/{cluster}", f"{directory}/{cluster}/root"
         self.container = self.sidecar = None
-        self.environment = ["env", "-i", "PATH=/usr/bin", "QUORATE_POD=db-0", f"QUORATE_CLUSTER={cluster}", f"QUORATE_DNS_ZONE={ZONE}",
+        self.environment = ["env", "-i", "PATH=/usr/bin", f"QUORATE_POD={self.pod}", f"QUORATE_CLUSTER={cluster}",
+                            f"QUORATE_DNS_ZONE={ZONE}",
                             "QUORATE_MEMBER_STATE=bootstrapping", "QUORATE_LISTEN=0.0.0.0", f"QUORATE_MEMORY_LIMIT={1 << 30}", "HOME=/tmp",
                             "QUORATE_API_SECRET=secret", "PGHOST=/tmp", "LANG=C.UTF-8", "PATRONICTL_CONFIG_FILE=/tmp/patroni.yaml"]
         sh(f"""mkdir {self.directory}; cd {self.directory}; mkdir upper work root
@@ -164,8 +167,9 @@ class TestCase(unittest.TestCase):
         self.addCleanup(sh, f"ip -all netns delete; for link in regions {' '.join(CLUSTERS)}; do ip link delete $link || true; done; "
                             f"umount --lazy {self.directory}/*/root")
         hosts = {f"192.0.2.{i}": f"db-0.{cluster}.{ZONE}" for i, cluster in enumerate(CLUSTERS, 1)}
-        names = ",".join(["IP:127.0.0.1", *(f"IP:{address},DNS:{host}" for address, host in hosts.items())])
-        pathlib.Path(f"{self.directory}/hosts").write_text("".join(f"{address} {host}\n" for address, host in hosts.items()))
+        names = ",".join(["IP:127.0.0.1", *(f"IP:{address},DNS:{host}" for address, host in hosts.items()), f"DNS:*.{ZONE}"])
+        pathlib.Path(f"{self.directory}/hosts").write_text("".join(f"{address} {host} join-{i}.{ZONE}\n"
+                                                                   for i, (address, host) in enumerate(hosts.items())))
         sh(f"""cd {self.directory}; mkdir -m 777 repository; mkdir certificates; cd certificates
             new='openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes'
             $new -subj /CN=ca -addext keyUsage=critical,keyCertSign -keyout ca.key -out ca.crt
@@ -192,10 +196,10 @@ class TestCase(unittest.TestCase):
         primary = self.wait_for_commit()
         self.assertEqual(set(self.acknowledged) - set(map(int, primary.query("select n from commits").split())), set())
 
-    def print_logs_if_failed(self):
+    def print_logs_if_failed(self, replicas=()):
         problems = self._outcome.result.failures + self._outcome.result.errors
         if "LOG_LINES" in os.environ or not self._outcome.success or any(test is self for test, _ in problems):
-            for member in self.members:
+            for member in replicas or self.members:
                 print(f"== {member.name}", *member.log().splitlines()[-int(os.environ.get("LOG_LINES", 60)):], sep="\n", file=sys.stderr)
 
     def expect_success(self, result):
