@@ -208,6 +208,7 @@ func safetyChecks() []safetyCheck {
 				{func(p *Plan, s Step) bool { return isRecovery(p, s) || isCleanUp(p, s) }, "every PV is retained before a pod stops"},
 				{keepsStatefulSetSize, "the retention policy applies only if the StatefulSet is scaled down or deleted"},
 				{removesReplica, "the step retains the PV first, or verifies the retention policy"},
+				{func(_ *Plan, s Step) bool { return s.removesReadReplica() }, "its volume holds nothing that the members lack"},
 			},
 		},
 		{

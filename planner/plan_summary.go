@@ -35,7 +35,8 @@ func summarisePlan(ps *planState, b *planBuilder) {
 			sum.Added += max(0, p.want-p.liveReplicas()-p.countAwaitingReplacement())
 		}
 	}
-	sum.Removed = len(ps.replicasToRemove()) + len(ps.membersToForceRemoveIn(b.plan)) + len(lists.Filter(b.plan.Steps, Step.removesReadReplica))
+	sum.Removed = len(ps.replicasToRemove()) + len(ps.membersToForceRemoveIn(b.plan)) +
+		len(lists.Filter(b.plan.Steps, Step.removesReadReplica))
 	if ps.ChangesTombstones() || len(ps.ListedTombstones()) > 0 {
 		sum.Added, sum.Removed = 0, 0 // the topology is not applied
 	}

@@ -228,8 +228,8 @@ func refuseDownReadReplicas(ps *planState, b *planBuilder, action string) {
 	})
 	if len(down) > 0 {
 		b.addRefusal(Refusal{
-			Code: "replicas-down", Message: action + " requires a fully healthy deployment, but these read replicas are down: " + joinIDs(down),
-			Hint: "recover or remove them first; see `quorate status`",
+			Code: "replicas-down", Hint: "recover or remove them first; see `quorate status`",
+			Message: action + " requires a fully healthy deployment, but these read replicas are down: " + joinIDs(down),
 		})
 	}
 }

@@ -84,7 +84,8 @@ func (ps *planState) unverifiedRun() string {
 
 // planChangesReplicas reports whether this plan takes a replica down or cuts it off, starts one, or completes an update.
 func (ps *planState) planChangesReplicas() bool {
-	return len(ps.replicasToRemount()) > 0 || ps.changesLoadBalancers() || ps.changesConfiguration() || len(ps.outdatedReadReplicas(true)) > 0 ||
+	return len(ps.replicasToRemount()) > 0 || ps.changesLoadBalancers() || ps.changesConfiguration() ||
+		len(ps.outdatedReadReplicas(true)) > 0 ||
 		slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
 			// An earlier update may have reached every replica, but stopped before verifying that.
 			unsettled := p.live != nil && !p.staysReleased && p.live.Replicas > 0 && p.live.CurrentRevision != p.targetRevision

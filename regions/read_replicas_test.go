@@ -32,7 +32,8 @@ func TestReadReplicasDoNotVote(t *testing.T) {
 	t.Parallel()
 	topology, problems := Parse([]byte(topologyWithReadReplicas), "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
-	assert.DeepEqual(t, []int{len(topology.Replicas()), len(topology.MemberReplicas()), len(DeclaredLayout(topology).Members)}, []int{9, 3, 3})
+	counts := []int{len(topology.Replicas()), len(topology.MemberReplicas()), len(DeclaredLayout(topology).Members)}
+	assert.DeepEqual(t, counts, []int{9, 3, 3})
 	assert.DeepEqual(t, DeclaredLockVoters(topology), []string{"east1", "north1", "west1"})
 	west, _ := topology.ClusterByName("west1")
 	assert.DeepEqual(t, topology.ReadReplicaResourcesOf(west).Requests, map[string]string{"cpu": "2", "memory": "1Gi"})

@@ -174,6 +174,9 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 	}
 	if w.database == "postgres" { // no apply replaces a lost volume
 		for _, lost := range h.prepareApply(w, id+"-lost").plan.ToReplace {
+			if h.clusters[lost.Cluster].statefulSets[lost.Pool] == nil {
+				_ = h.runApply(w, id+"-recreate") // as the refusal of `replace` says
+			}
 			h.mustRun(h.prepareReplace(w, lost, id+"-replace"))
 		}
 	}

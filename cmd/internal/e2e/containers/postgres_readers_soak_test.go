@@ -150,7 +150,9 @@ func TestPostgresReadReplicaOperations(t *testing.T) {
 	d.expectExit(0, "certs", "check")
 
 	assert.Equal(t, d.inReader("eu1", `echo '{"generation": "earlier"}' > /data/identity.json`).Code, 0)
-	d.waitForDiagnosis("it is reported", func(s diagnosedStatus) bool { return strings.Contains(s.text, "quorate replace eu1/tended-read-0") })
+	d.waitForDiagnosis("it is reported", func(s diagnosedStatus) bool {
+		return strings.Contains(s.text, "quorate replace eu1/tended-read-0")
+	})
 	d.runGuideCommand(readReplicasGuide, "quorate replace usw1/bank-read-0", "usw1/bank-read-0", "eu1/tended-read-0 --auto-approve")
 	d.waitUntilHealthy()
 
