@@ -49,6 +49,9 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 	for _, warning := range reports.Warnings() {
 		b.addNote(regions.SafeLine(warning) + " [doubtful-value]")
 	}
+	if reason := reports.Deferred(); reason != "" {
+		b.deferStep(Step{ID: "configure/rest", Summary: "Apply the rest of the database configuration"}, reason)
+	}
 	switch {
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
 		b.deferStepUntil(configuredStep(), "the configuration could not be compared with the topology: "+regions.SafeLine(result.Cause),

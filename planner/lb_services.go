@@ -97,7 +97,7 @@ func repairLoadBalancersWith(ps *planState, b *planBuilder, starting ...regions.
 		var steps []Step
 		for _, s := range ps.remainingAvailableClusters() {
 			own := lists.Filter(starting, func(id regions.ReplicaID) bool { return id.Cluster == s.name })
-			if ids := planned.toProvision(s, append(lists.Difference(s.replicasWithPods(), own), own...)); len(ids) > 0 {
+			if ids := planned.toProvision(s, append(lists.Difference(ps.filterScope(s.replicasWithPods()), own), own...)); len(ids) > 0 {
 				planned.repaired = append(planned.repaired, ids...)
 				steps = append(steps, planned.provisionStep(ps, s, "repair", ids, "other clusters cannot reach "+joinIDs(ids)))
 			}
@@ -120,9 +120,11 @@ func prepareLoadBalancers(ps *planState, b *planBuilder) {
 	case !b.plannedLoadBalancers(ps).required:
 	case !ps.initialised || ps.restoring:
 		deleteOutdatedLoadBalancers(ps, b)
-		provisionLoadBalancers(ps, b, "prepare", (*targetCluster).desiredReplicas)
+		provisionLoadBalancers(ps, b, "prepare", ps.desiredReplicasIn)
 	default:
-		provisionLoadBalancers(ps, b, "prepare", func(s *targetCluster) []regions.ReplicaID { return ps.replicasAfterRepair(b, s) })
+		provisionLoadBalancers(ps, b, "prepare", func(s *targetCluster) []regions.ReplicaID {
+			return ps.filterScope(ps.replicasAfterRepair(b, s))
+		})
 	}
 }
 
@@ -151,7 +153,7 @@ func (ps *planState) isRecreatedBeforeInit(lb *regions.LoadBalancerState) bool {
 // provisionForScaleUp comes late, so that a load balancer quota cannot hold up repairs and updates.
 func provisionForScaleUp(ps *planState, b *planBuilder) {
 	if ps.Topology.UsesLoadBalancers() && b.plannedLoadBalancers(ps).required {
-		provisionLoadBalancers(ps, b, "add", (*targetCluster).desiredReplicas)
+		provisionLoadBalancers(ps, b, "add", ps.desiredReplicasIn)
 	}
 }
 

@@ -86,7 +86,9 @@ func (ps *planState) countAlreadyReplaced() int {
 // refuseOutdatedPVCTemplates refuses while a new PVC would be the same as the old one.
 func refuseOutdatedPVCTemplates(ps *planState, b *planBuilder, _ []replacement) {
 	for _, p := range ps.everyPool() {
-		if p.want > 0 && (p.pvcTemplatesDiffer() || FindStatefulSet(p.cluster.state, p.name) == nil) {
+		if p.isRead && p.cluster.isUnavailable() {
+			b.addNote("the read replicas in " + p.cluster.name + " are left out, because that cluster is unavailable")
+		} else if p.want > 0 && (p.pvcTemplatesDiffer() || FindStatefulSet(p.cluster.state, p.name) == nil) {
 			hint := "recreate the StatefulSet first: quorate apply"
 			if p.pvcTemplatesDiffer() { // a missing StatefulSet gets the topology's volumes anyway
 				hint += " --new-volumes-only"

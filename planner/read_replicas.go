@@ -36,6 +36,14 @@ func (ps *planState) poolsIn(s *targetCluster) []*pool {
 	return lists.Filter(s.pools, func(p *pool) bool { return ps.scope.includes(p.isRead) })
 }
 
+func (ps *planState) filterScope(ids []regions.ReplicaID) []regions.ReplicaID {
+	return lists.Filter(ids, func(id regions.ReplicaID) bool { return ps.scope.includes(ps.Topology.IsReadPool(id.Pool)) })
+}
+
+func (ps *planState) desiredReplicasIn(s *targetCluster) []regions.ReplicaID {
+	return ps.filterScope(s.desiredReplicas())
+}
+
 func (ps *planState) everyPool() []*pool {
 	return lists.FlatMap(ps.clusters, func(s *targetCluster) []*pool { return s.pools })
 }
@@ -155,6 +163,7 @@ func finishReadReplicas(members *planState, b *planBuilder) {
 	if ps.initialised && ps.Topology.InClusterDNSServer() != nil {
 		awaitDNSServers(ps, b, slices.Concat(b.chainDependencies(), b.newDNSServerSteps(ps)))
 	}
+	provisionForReadReplicas(ps, b)
 	for _, r := range ps.outdatedReadReplicas(false) {
 		updateReadReplica(ps, b, r, -1)
 	}
@@ -163,6 +172,12 @@ func finishReadReplicas(members *planState, b *planBuilder) {
 	}
 	for _, pass := range slices.Concat([]planningPass{expandPVCs}, volumePhase(), []planningPass{addReadReplicas}) {
 		pass(ps, b)
+	}
+}
+
+func provisionForReadReplicas(ps *planState, b *planBuilder) {
+	if len(ps.allPools()) > 0 && ps.Topology.UsesLoadBalancers() && b.plannedLoadBalancers(ps).required {
+		provisionLoadBalancers(ps, b, "read-replicas", ps.desiredReplicasIn)
 	}
 }
 
@@ -194,6 +209,10 @@ func addReadReplicas(ps *planState, b *planBuilder) {
 		awaitReadReplicas(b, "resume", cloning, "an interrupted run may have added it")
 	}
 	for r := range replicasToAdd(ps, b, false) {
+		if reason := ps.configurationReports().Deferred(); reason != "" {
+			b.deferStep(Step{ID: r.id().Cluster + "/scale/" + r.id().Pod(), Cluster: r.id().Cluster, Summary: "Add " + r.id().String()}, reason)
+			continue
+		}
 		step := startReplica(b, r, "Add read replica", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)
 		if p := r.pool; p.hasUnfinishedUpdate() && p.staysDegraded(b) {
 			b.plan.Steps[len(b.plan.Steps)-1].Payload.Partition = new(p.members) // so that it starts with the desired template
@@ -212,6 +231,7 @@ func (p *pool) staysDegraded(b *planBuilder) bool {
 // restartReadReplicas follows a restore or a recovery, which has retained their volumes. It waits for nothing, so that they cannot fail
 // the operation. They take turns at copying the database.
 func (op *restoreOperation) restartReadReplicas(b *planBuilder) {
+	provisionForReadReplicas(op.inScope(readPools), b)
 	for _, p := range op.inScope(readPools).allPools() {
 		if op.stopped[p.cluster] || p.liveReplicas() < p.want {
 			step := p.parallelStartStep(0, p.want, "they copy the database again, after this run")

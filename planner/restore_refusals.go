@@ -52,10 +52,13 @@ func UnfinishedRestoreRefusal(cluster string, record regions.RestoreRecord) Refu
 func (r *recoveryPlanner) refuseUnusableClusters(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
 		if s.isUnavailable() {
+			hint := b.plan.availabilityHint() + ". Only if region " + s.region + " is permanently lost, add it to --lost"
+			if s.spec.HasOnlyReadReplicas() {
+				hint = "add " + s.name + " to --lost. It has only read replicas, and you can add it again afterwards"
+			}
 			b.addRefusal(Refusal{
-				Code: "silent-cluster", Cluster: s.name, Message: "every cluster must be available or declared lost, but " +
-					b.plan.describeUnavailable(),
-				Hint: b.plan.availabilityHint() + ". Only if region " + s.region + " is permanently lost, add it to --lost",
+				Code: "silent-cluster", Cluster: s.name, Hint: hint,
+				Message: "every cluster must be available or declared lost, but " + b.plan.describeUnavailable(),
 			})
 			return
 		}

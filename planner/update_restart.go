@@ -57,7 +57,7 @@ type restartProgress struct {
 	unrecorded        []*targetCluster // clusters that have not recorded the restart yet
 	done              int              // replicas that are already restarted
 	down, up          []replica
-	downReaders       []replica // restarted last, so that no member waits for them
+	omitted           []replica // read replicas that would keep a restart of the members from finishing
 	incomplete        bool      // this plan cannot restart every replica
 }
 
@@ -74,7 +74,10 @@ func (r Restart) addSteps(ps *planState, b *planBuilder) {
 	progress.restartDownReplicas(ps, b)
 	isRead := func(r replica) bool { return r.pool.isRead }
 	readers, done := lists.Filter(progress.up, isRead), progress.done
-	for i, target := range slices.Concat(readers, slices.DeleteFunc(progress.up, isRead), progress.downReaders) {
+	for _, r := range progress.omitted {
+		b.addNote(r.id().String() + " is left out, because it is down or its StatefulSet has an unfinished update")
+	}
+	for i, target := range slices.Concat(readers, slices.DeleteFunc(progress.up, isRead)) {
 		if i == len(readers) {
 			progress.done = done // the members have canaries of their own
 		}
@@ -100,7 +103,7 @@ func (r Restart) readProgress(ps *planState) restartProgress {
 		case r.Cluster != "" && r.Cluster != s.name:
 			continue
 		case s.isUnavailable(): // an evacuated region gets new pods when it is restored
-			progress.incomplete = progress.incomplete || s.unavailable != ReasonEvacuated
+			progress.incomplete = progress.incomplete || s.unavailable != ReasonEvacuated && !s.spec.HasOnlyReadReplicas()
 			continue
 		case !sameScope:
 			progress.unrecorded = append(progress.unrecorded, s)
@@ -125,10 +128,10 @@ func (progress *restartProgress) classifyReplicas(ps *planState, s *targetCluste
 		case !unrecorded && (pod == nil || !s.state.Record.Restart.NeedsRestart(*pod)):
 			progress.done++ // or is restarting now
 		case pod == nil || pod.Terminating:
-		case pod.IsUp() && (r.pool.isRead || !ps.isSick(id)):
+		case progress.omits(r, *pod):
+			progress.omitted = append(progress.omitted, r)
+		case r.pool.isRead, pod.IsUp() && !ps.isSick(id):
 			progress.up = append(progress.up, r)
-		case r.pool.isRead:
-			progress.downReaders = append(progress.downReaders, r)
 		default:
 			down = append(down, r)
 		}
@@ -137,8 +140,12 @@ func (progress *restartProgress) classifyReplicas(ps *planState, s *targetCluste
 	progress.down = append(progress.down, down...)
 }
 
+func (progress *restartProgress) omits(r replica, pod regions.PodState) bool {
+	return r.pool.isRead && progress.Replica != pod.ID && (!pod.IsUp() || RevisionChangeOnRestart(r.pool.cluster.state, pod.ID) != "")
+}
+
 func (progress *restartProgress) noteResumption(b *planBuilder) {
-	switch what, remaining := restartCommand(progress.Scope()), len(progress.down)+len(progress.up)+len(progress.downReaders); {
+	switch what, remaining := restartCommand(progress.Scope()), len(progress.down)+len(progress.up); {
 	case progress.finished, progress.started && remaining == 0 && !progress.incomplete:
 		b.addNote("no replica will be restarted: an earlier `" + what + "` restarted all of them, but was not recorded as complete. This " +
 			"run only records its completion. For another rolling restart, run the command again once this run has finished")

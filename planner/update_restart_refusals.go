@@ -114,7 +114,7 @@ func (progress *restartProgress) refusePendingUpdate(ps *planState, b *planBuild
 		}
 		for _, id := range p.firstReplicas(p.liveReplicas()) {
 			reason := RevisionChangeOnRestart(p.cluster.state, id)
-			if reason == "" || !progress.Includes(id) && (p.isRead || id.Ordinal < p.live.Partition) {
+			if reason == "" || progress.leavesAlone(p, id) {
 				continue
 			}
 			hint := "finish the update first: quorate apply"
@@ -126,6 +126,14 @@ func (progress *restartProgress) refusePendingUpdate(ps *planState, b *planBuild
 			break
 		}
 	}
+}
+
+// leavesAlone reports whether neither this restart nor the controller restarts a replica that the members could depend on.
+func (progress *restartProgress) leavesAlone(p *pool, id regions.ReplicaID) bool {
+	if p.isRead {
+		return !slices.ContainsFunc(progress.up, func(r replica) bool { return r.id() == id })
+	}
+	return !progress.Includes(id) && id.Ordinal < p.live.Partition
 }
 
 // RevisionChangeOnRestart explains how a replica would differ if its pod were deleted now, or returns "". The controller creates pods

@@ -28,7 +28,7 @@ type Desired struct {
 	ClientAuthentication []string          `json:"clientAuthentication"`
 	// Replicas is the number of members in all clusters.
 	Replicas int `json:"replicas"`
-	// StorageBytes is the size of the smallest data volume, or 0 with spec.base.
+	// StorageBytes is the size of the smallest data volume of a member, or 0 with spec.base.
 	StorageBytes int64 `json:"storageBytes"`
 	// MemoryLimitBytes is the smallest memory limit in spec.resources and the clusters' overrides, or 0 if there is none.
 	MemoryLimitBytes int64            `json:"memoryLimitBytes"`
@@ -77,7 +77,7 @@ func DesiredOf(t *regions.Topology) Desired {
 	if d.Parameters == nil {
 		d.Parameters = map[string]string{}
 	}
-	for i, c := range t.OrderedClusters() {
+	for i, c := range lists.Filter(t.OrderedClusters(), func(c regions.Cluster) bool { return !c.HasOnlyReadReplicas() }) {
 		if size := regions.QuantityBytes(t.StorageOf(c).Size); i == 0 || size < d.StorageBytes {
 			d.StorageBytes = size
 		}
@@ -104,6 +104,8 @@ type Report struct {
 	Problems []string `json:"problems"`
 	// Warnings are optional, and say what is doubtful in it.
 	Warnings []string `json:"warnings,omitempty"`
+	// Deferred is optional. It says why a part of the desired configuration has to wait, which then is not among the Changes.
+	Deferred string `json:"deferred,omitempty"`
 	// Ineffective is optional. It names the parameters that are stored and loaded, but with which the server does not run.
 	Ineffective []string `json:"ineffective,omitempty"`
 	// Loaded is false while the replica's server runs, but has not read the stored configuration yet.
@@ -186,7 +188,7 @@ func (rs Reports) Overruling(outdated []regions.ReplicaID) Reports {
 	}
 	return lists.Map(rs, func(r Report) Report {
 		if slices.Contains(outdated, r.Replica) {
-			r.Changes, r.Problems, r.Warnings = nil, nil, nil
+			r.Changes, r.Problems, r.Warnings, r.Deferred = nil, nil, nil, ""
 		}
 		return r
 	})
@@ -209,6 +211,11 @@ func (rs Reports) Changes() []Change {
 // Problems returns the distinct problems.
 func (rs Reports) Problems() []string {
 	return lists.SortedUnique(lists.FlatMap(rs, func(r Report) []string { return r.Problems }))
+}
+
+// Deferred returns the first reason for which a part of the configuration has to wait, or "".
+func (rs Reports) Deferred() string {
+	return regions.SafeLine(cmp.Or(lists.Map(rs, func(r Report) string { return r.Deferred })...))
 }
 
 // Warnings returns the distinct warnings, with one for each ineffective parameter.

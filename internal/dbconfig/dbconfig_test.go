@@ -76,3 +76,12 @@ func TestDesiredWithReadReplicas(t *testing.T) {
 			`"readReplicas":["bank-read-0.ase1","bank-read-0.usw1"]}`,
 	})
 }
+
+func TestAClusterWithoutMembersDoesNotSizeThem(t *testing.T) {
+	t.Parallel()
+	small := regions.Cluster{Name: "far", ReadReplicas: 1, Storage: regions.Storage{Size: "1Gi"}}
+	topology := &regions.Topology{Spec: regions.Spec{Storage: regions.Storage{Size: "8Gi"}, Regions: []regions.Region{
+		{Name: "a", Clusters: []regions.Cluster{small}}, {Name: "b", Clusters: []regions.Cluster{{Name: "near", Replicas: 1}}},
+	}}}
+	assert.Equal(t, DesiredOf(topology).StorageBytes, int64(8<<30))
+}

@@ -113,6 +113,9 @@ func placementGuaranteeOf(t *regions.Topology, c regions.Cluster, sts map[string
 }
 
 func (w *Workload) checkPlacement() []Finding {
+	if w.topology.IsReadPool(objectName(w.statefulSet)) { // fault tolerance does not depend on it
+		return nil
+	}
 	p := placementGuaranteeOf(w.topology, w.cluster, w.statefulSet)
 	var out []Finding
 	if !p.separatesNodes {

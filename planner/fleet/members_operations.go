@@ -55,7 +55,9 @@ func (f memberOperations) LoseDisk(ctx context.Context, id regions.ReplicaID) {
 func (f memberOperations) breakVolume(id regions.ReplicaID, damage func(*fakePV)) {
 	f.sim.logf("%s: its disk is spoilt", id)
 	damage(f.dataVolumeOf(id))
-	f.sim.database.replicaStatuses[id].dataLost = true
+	if status := f.sim.database.replicaStatuses[id]; status != nil { // a read replica has none
+		status.dataLost = true
+	}
 	if p := f.sim.clusters[id.Cluster].pods[id.Pod()]; p != nil {
 		p.terminatePod(p, "hand")
 	}

@@ -2,11 +2,13 @@ package fleet
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
 
 	"gotest.tools/v3/assert"
+	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
@@ -208,7 +210,74 @@ func TestMembersNeverWaitForReadReplicas(t *testing.T) {
 		f.assertTombstones("south")
 		f.assertConverged(postgresTopology())
 	}
+	maps.Copy(scenarios, strandedReadReplicaScenarios(w))
+	for failure, inject := range failures {
+		scenarios["restarts finish "+failure] = func(f *testSimulator) {
+			f.installWithLeader(w)
+			inject(f)
+			for i, scope := range []string{"", north0.String(), ""} {
+				c := f.prepareRestart(w, scope, fmt.Sprint("restart-", i))
+				assert.Assert(f.t, slices.Contains(disruptedBy(c.plan), north0), "%v", c.plan.Refusals)
+				f.mustRun(c)
+			}
+		}
+	}
 	runScenarios(t, scenarios)
+}
+
+func strandedReadReplicaScenarios(w testTopology) map[string]func(*testSimulator) {
+	strand := func(f *testSimulator) (revert func()) {
+		f.installWithLeader(w)
+		return (&disaster{testSimulator: f}).fail(Failure{Replicas: []regions.ReplicaID{readerIn("west", 1)}})
+	}
+	balanced := withLoadBalancers(w)
+	stall := func(f *testSimulator) {
+		f.installWithLeader(balanced)
+		f.configureLoadBalancers(func(o *loadBalancerOptions) {
+			o.stalls = func(id regions.ReplicaID, _ *corev1.Service) bool { return id == readerIn("south", 0) }
+		})
+		f.deleteServiceManually(readerIn("south", 0))
+		time.Sleep(3 * time.Minute)
+	}
+	return map[string]func(*testSimulator){
+		"a recovery leaves a failed node alone": func(f *testSimulator) {
+			strand(f)
+			d := &disaster{testSimulator: f, file: restorable(w)}
+			d.loseRegions("east", "north")
+			d.mustRecover(confirmUnfenced(recoverRequest("east", "north")), "recover")
+		},
+		"an evacuation leaves a failed node alone": func(f *testSimulator) {
+			strand(f)
+			f.mustRun(f.prepareEvacuate(w, "r-west", "evacuate"))
+		},
+		"a restart follows a deferred update": func(f *testSimulator) {
+			strand(f)
+			f.mustRun(f.prepareApply(withCure(w), "update"))
+			f.mustRun(f.prepareRestart(withCure(w), "", "restart"))
+		},
+		"a replacement ignores their load balancer": func(f *testSimulator) {
+			stall(f)
+			f.loseVolume(north0)
+			time.Sleep(time.Minute)
+			f.mustRun(f.prepareReplace(balanced, north0, "replace"))
+		},
+		"a repair precedes their load balancer": func(f *testSimulator) {
+			stall(f)
+			f.sickenUntilUpdated(balanced, sickReplicas{north0: crashLooping})
+			c := f.prepareApply(withCure(balanced), "repair")
+			assert.Check(f.t, c.executePlan() != nil)
+			assert.Check(f.t, slices.ContainsFunc(c.plan.Steps, func(s planner.Step) bool {
+				return slices.Contains(s.Disrupts, north0) && hasFinished(c, s.ID)
+			}))
+		},
+		"one loses its volume": func(f *testSimulator) {
+			f.installWithLeader(w)
+			f.loseVolume(readerIn("west", 0))
+			time.Sleep(time.Minute)
+			f.mustRun(f.prepareReplace(w, readerIn("west", 0), "replace"))
+			f.assertReaders(allReaders()...)
+		},
+	}
 }
 
 func hasFinished(c *preparedRun, step string) bool {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -57,6 +59,18 @@ func (r removeReadReplicaStep) verifyStep(ctx context.Context) error {
 			return nil, nil
 		},
 	})
+}
+
+// isStrandedReadReplica reports whether a read replica's pod cannot terminate, because its node has failed. No step waits for that. If
+// it returns after a recovery, it finds that its data is from another generation, and does not serve.
+func isStrandedReadReplica(state regions.ClusterState, id regions.ReplicaID) bool {
+	pod := planner.FindPod(state, id)
+	return pod != nil && state.IsReadReplica(id) && quorum.IsOnFailedNode(state, *pod)
+}
+
+// podsToAwait returns the pods whose termination a step waits for.
+func podsToAwait(state regions.ClusterState) []regions.PodState {
+	return lists.Filter(state.Pods, func(pod regions.PodState) bool { return !isStrandedReadReplica(state, pod.ID) })
 }
 
 // observeSoakTargets returns the pods of the read replicas that a soak watches besides the members, and why any of them is not ready.

@@ -112,7 +112,7 @@ func (l evacuateRegionStep) verifyStep(ctx context.Context) error {
 		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
 			missing := v.describeUnreachable(clusters)
 			for _, id := range l.step.Payload.Targets {
-				if planner.FindPod(v.states[id.Cluster], id) != nil {
+				if state := v.states[id.Cluster]; planner.FindPod(state, id) != nil && !isStrandedReadReplica(state, id) {
 					missing = append(missing, "pod "+id.String()+" to terminate")
 				}
 			}
@@ -178,6 +178,7 @@ func (l evacuateRegionStep) describeRemainingDNSRecords(ctx context.Context, v c
 	var out []string
 	for _, id := range l.step.Payload.Targets {
 		switch resolves, err := l.dnsChecker().resolvesToPodIP(ctx, v, id); {
+		case isStrandedReadReplica(v.states[id.Cluster], id):
 		case err != nil:
 			out = append(out, fmt.Sprintf("the DNS record of %s to be removed: %v", id, err))
 		case resolves:

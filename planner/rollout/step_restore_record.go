@@ -121,7 +121,9 @@ func (b stepBase) requireOnlyIncomingVolumes(seen clusterSnapshot, complete bool
 		if record.Phase != regions.RestoreSwitching {
 			continue
 		}
-		current := planner.ReplicaVolumes(state, b.run.Now())
+		current := slices.DeleteFunc(planner.ReplicaVolumes(state, b.run.Now()), func(v regions.RetainedVolumeRef) bool {
+			return state.IsReadReplica(v.Replica)
+		})
 		if at := slices.IndexFunc(current, isOutgoingIn(state)); at >= 0 && !(record.Undone && planner.HasOriginalPVCs(state)) {
 			return stalePlanError(fmt.Sprintf("PVC %s in %s does not belong to the restore. Another client may have scaled the "+
 				"StatefulSet up", regions.SafeValue(current[at].Claim), state.Cluster))

@@ -32,8 +32,12 @@ func (s stopReplicasStep) performStep(ctx context.Context) error {
 		if err := s.terminateAllPods(ctx, seen); err != nil || s.step.Payload.Unconfirmed {
 			return err
 		}
-		if len(state.Pods) > 0 {
-			return pendingError("pod " + state.Pods[0].ID.String() + " to terminate")
+		pods := podsToAwait(state)
+		if fences {
+			pods = state.Pods
+		}
+		if len(pods) > 0 {
+			return pendingError("pod " + pods[0].ID.String() + " to terminate")
 		}
 		if at := slices.IndexFunc(state.Nodes, func(n regions.NodeState) bool { return nodes[n.Name] && !n.Ready }); at >= 0 && fences {
 			return pendingError("node " + regions.SafeValue(state.Nodes[at].Name) + " to confirm that its replica has stopped")
@@ -120,7 +124,8 @@ func (s detachVolumesStep) performStep(ctx context.Context) error {
 	}
 	disks := lists.Filter(planner.OwnVolumes(state, state.UnaccountedRetainedPVs()), isOutgoingIn(state))
 	disks = slices.DeleteFunc(disks, func(disk regions.RetainedVolumeRef) bool {
-		return slices.ContainsFunc(state.Record.Discarded, func(v regions.RetainedVolumeRef) bool { return v.Volume == disk.Volume })
+		return isStrandedReadReplica(state, disk.Replica) ||
+			slices.ContainsFunc(state.Record.Discarded, func(v regions.RetainedVolumeRef) bool { return v.Volume == disk.Volume })
 	})
 	if len(disks) == 0 {
 		return nil
@@ -134,14 +139,16 @@ func (s detachVolumesStep) performStep(ctx context.Context) error {
 // deleteOutgoingPVCs returns a pendingError until only incoming volumes have a replica's PVC name.
 func (s detachVolumesStep) deleteOutgoingPVCs(ctx context.Context, seen clusterSnapshot) error {
 	state := seen.states[s.step.Cluster]
-	if len(planner.ExpectedReplicas(state))+len(state.Pods) > 0 {
+	if len(planner.ExpectedReplicas(state))+len(podsToAwait(state)) > 0 {
 		return stalePlanError("replicas have been started again in " + state.Cluster)
 	}
 	isTerminating := func(disk regions.RetainedVolumeRef) bool {
 		pvc := disk.FindPVC(state)
 		return pvc != nil && pvc.Terminating
 	}
-	all := planner.ReplicaVolumes(state, truncateToMillisUTC(s.run.Now()))
+	all := slices.DeleteFunc(planner.ReplicaVolumes(state, truncateToMillisUTC(s.run.Now())), func(disk regions.RetainedVolumeRef) bool {
+		return isStrandedReadReplica(state, disk.Replica)
+	})
 	if disks := slices.DeleteFunc(lists.Filter(all, isOutgoingIn(state)), isTerminating); len(disks) > 0 {
 		if err := s.retainVolumes(ctx, seen, disks); err != nil {
 			return err

@@ -133,7 +133,7 @@ func (r clearRestartsStep) performStep(ctx context.Context) error {
 		return fmt.Errorf("cannot verify that all pods were restarted: %w", err)
 	}
 	for _, state := range seen.sortedStates() {
-		for _, pod := range state.Pods {
+		for _, pod := range state.MemberPods() { // the plan may have left out a read replica
 			if state.Record.Restart.NeedsRestart(pod) {
 				return stalePlanError("pod " + pod.ID.String() + " appeared during this run and has not been restarted yet")
 			}

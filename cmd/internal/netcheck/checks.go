@@ -33,6 +33,19 @@ func (p *networkProber) databasePorts(cluster string) []int {
 	return DatabasePorts(p.Topology, c, p.Desired[cluster])
 }
 
+// portsOf omits the ports that only the members open, if the replica is a read replica.
+func (p *networkProber) portsOf(id regions.ReplicaID) []int {
+	ports := p.databasePorts(id.Cluster)
+	if !p.Topology.IsReadPool(id.Pool) {
+		return ports
+	}
+	own := preflight.Ports(lists.Filter(p.Desired[id.Cluster], func(object map[string]any) bool {
+		metadata, _ := object["metadata"].(map[string]any)
+		return metadata["name"] == id.Pool
+	}))
+	return lists.Difference(ports, lists.Difference(ports, own))
+}
+
 func isUnprivileged(port int) bool { return port >= 1024 }
 
 // probePorts returns the database's ports, except those below 1024, which an unprivileged pod cannot bind by default.
@@ -159,7 +172,7 @@ func (p *networkProber) checkFromReplicas(ctx context.Context) map[string]*prefl
 			if _, chosen := from[cluster]; !chosen {
 				from[cluster] = pod.ID
 			}
-			for _, target := range joinHostsAndPorts(p.replicaAddresses(pod), p.databasePorts(cluster)) {
+			for _, target := range joinHostsAndPorts(p.replicaAddresses(pod), p.portsOf(pod.ID)) {
 				connections = append(connections, preflight.ProbeQuery{Kind: preflight.QueryTCP, Target: target, To: cluster})
 			}
 			if p.Topology.Spec.Advertised == "" { // otherwise the replicas advertise other names

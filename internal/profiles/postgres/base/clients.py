@@ -298,15 +298,18 @@ class Store:
         """Returns the standbys that Patroni may promote."""
         return [name for name in (self.json("sync").get("sync_standby") or "").split(",") if name]
 
+    def launchers(self) -> dict[str, int]:
+        """Returns the version of patches.py that each voter's Patroni runs, or 0 if it is not running."""
+        voters = [voter["name"] for voter in etcd("cluster/member/list", {})["members"] if voter.get("name") and not voter.get("isLearner")]
+        records = {name: self.text(f"members/{name}") for name in voters}
+        return {name: json.loads(text).get("tags", {}).get("launcher", 1) if text else 0 for name, text in records.items()}
+
     def require_launcher(self, version: int, feature: str) -> None:
         """Refuses a feature unless the Patroni of every voter runs that version of patches.py."""
-        for voter in etcd("cluster/member/list", {})["members"]:
-            name = voter.get("name", "")
-            if not name or voter.get("isLearner"):
-                continue
-            if not self.text(f"members/{name}"):
+        for name, launcher in self.launchers().items():
+            if not launcher:
                 raise Failure(f"{feature} needs every replica, but {replica_of(name)} is not running. Run `quorate status`")
-            if json.loads(self.text(f"members/{name}")).get("tags", {}).get("launcher", 1) < version:
+            if launcher < version:
                 raise Failure(f"{feature} needs fixes that {replica_of(name)} gets at its next start. Run `quorate restart` first")
 
     def put(self, values: Mapping[str, str]) -> None:

@@ -7,7 +7,23 @@ import os
 
 import repository_check
 import validation
-from clients import CA, CERT, DATA, KEY, Failure, Store, connect, patroni, pending_pod_restart, query, read_json, role, run, slot_of
+from clients import (
+    CA,
+    CERT,
+    DATA,
+    KEY,
+    Failure,
+    Store,
+    connect,
+    patroni,
+    pending_pod_restart,
+    query,
+    read_json,
+    replica_of,
+    role,
+    run,
+    slot_of,
+)
 from validation import MINIMUMS, ORIGINS, STANDBY_LIMITS, Verdict
 
 TYPE_CHECKING = False
@@ -44,6 +60,7 @@ if TYPE_CHECKING:
     class Report(TypedDict, total=False):
         problems: list[str]
         warnings: list[str]
+        deferred: str
         ineffective: list[str]
         loaded: bool
         restarts: list[Restart]
@@ -192,14 +209,18 @@ def judge(document: Document, desired: Desired, stored: Document) -> Verdict:
                             desired["storageBytes"] >> 20)
 
 
-def judge_new_readers(store: Store, document: Document) -> Verdict:
-    """With an earlier launcher, a read replica could acknowledge commits."""
+def admit_replication_clients(store: Store, desired: Desired) -> tuple[Desired, Verdict, str]:
+    """With an earlier launcher, they could acknowledge commits. The launcher of a member that is down is unknown, so the first ones then
+    wait, and its repair can proceed. Returns what can be applied, and why the rest has to wait."""
+    if not desired.get("readReplicas") or store.json("config").get("slots"):
+        return desired, Verdict(), ""
+    if down := [replica_of(name) for name, version in store.launchers().items() if not version]:
+        return {**desired, "readReplicas": []}, Verdict(), f"the first read replica needs every member, but {down[0]} is not running"
     try:
-        if set(document.get("slots", {})) - set(store.json("config").get("slots") or {}):
-            store.require_launcher(READERS_LAUNCHER, "adding a read replica")
+        store.require_launcher(READERS_LAUNCHER, "adding a read replica")
     except Failure as failure:
-        return Verdict(problems=[str(failure)])
-    return Verdict()
+        return desired, Verdict(problems=[str(failure)]), ""
+    return desired, Verdict(), ""
 
 
 def loaded_document() -> Document:
@@ -234,15 +255,17 @@ def plan_restarts(connection: Connection, status: PatroniStatus, parameters: dic
 
 
 def compare(text: str) -> None:
-    desired: Desired = json.loads(text)
     store = Store()
     stored = store.json("config")
+    desired, admission, deferred = admit_replication_clients(store, json.loads(text))
     document = desired_document(desired, stored)
     before, after = flatten(stored), flatten(document)
     changed = differences(before, after)
     needs_check = changed or memory_limit(desired) < MEMORY_LIMIT
-    verdicts = [judge(document, desired, stored), judge_new_readers(store, document)] if needs_check else []
+    verdicts = [judge(document, desired, stored), admission] if needs_check else []
     report: Report = {"loaded": True, "restarts": []}
+    if deferred:
+        report["deferred"] = deferred
     needs_restart: set[str] = set()
     # A server that is down gets the configuration when it starts.
     if run("pg_isready", "--quiet", "--username=postgres").returncode not in (1, 2):
@@ -265,12 +288,12 @@ def compare(text: str) -> None:
 
 
 def configure(text: str) -> None:
-    desired: Desired = json.loads(text)
     store = Store()
     if not store.text("initialize"):
         raise Failure("the database is not initialised")
+    desired, admission, _ = admit_replication_clients(store, json.loads(text))
     document = desired_document(desired, store.json("config"))
-    if problems := judge(document, desired, store.json("config")).problems + judge_new_readers(store, document).problems:
+    if problems := judge(document, desired, store.json("config")).problems + admission.problems:
         raise Failure("; ".join(problems))
     store.put({"config": json.dumps(document)})
 

@@ -163,6 +163,19 @@ class Reconcile(pod.TestCase):
 
 
 class Replication(pod.TestCase):
+    def test_the_first_read_replica_needs_every_launcher(self):
+        self.etcd.members = [{"ID": "1", "name": name} for name in (pod.NAME, pod.STANDBY)]
+        wanted = desired(readReplicas=["db-read-0.eu1"])
+        for other, slots, expected in (
+            (4, {}, (True, False, False)), (3, {}, (True, True, False)), (0, {}, (False, False, True)), (0, {"a": {}}, (True, False, False)),
+        ):
+            with self.subTest(other=other, slots=slots):
+                self.etcd.entries.clear()
+                running = {name: version for name, version in ((pod.NAME, 4), (pod.STANDBY, other)) if version}
+                self.etcd.set(config={"slots": slots}, **{f"members/{name}": {"tags": {"launcher": n}} for name, n in running.items()})
+                admitted, verdict, deferred = configuration.admit_replication_clients(clients.Store(), wanted)
+                self.assertEqual((admitted == wanted, bool(verdict.problems), bool(deferred)), expected)
+
     def test_timing_changes_only_with_the_topology(self):
         keys = "ttl", "loop_wait", "retry_timeout", "synchronous_node_count"
         for changes, expected in ({}, [30, 2, 12, 1]), ({"failoverTimeoutSeconds": 20, "synchronousStandbys": 2}, [20, 2, 9, 2]):
