@@ -53,6 +53,8 @@ type Profile struct {
 	Configuration *hooks.Configuration `yaml:"configuration" json:",omitempty"`
 	// Archive backs up to and restores from the repository of spec.archive. It is nil if the profile has none.
 	Archive *hooks.Archive `yaml:"archive" json:",omitempty"`
+	// Import is the command of `quorate import`. It may be nil, and is not part of the digest.
+	Import *hooks.Import `yaml:"import" json:"-"`
 	// Scripts describes the ConfigMap with the files that the commands run. It may be nil, and is not part of the digest.
 	Scripts *hooks.Scripts `yaml:"scripts" json:"-"`
 	// Endpoints describes the proxies of spec.endpoints. It may be nil, and is not part of the digest.
@@ -213,5 +215,6 @@ func decodeProfile(data []byte, dir fs.FS, location string, opts hooks.Connectio
 		Certificates: definition.Certificates, Topology: definition.Topology, Running: definition.Running, manifests: dir,
 		Snapshots: definition.Snapshots, Sidecars: definition.Sidecars, GeneratedSecrets: definition.GeneratedSecrets,
 		Configuration: definition.Configuration, Archive: definition.Archive, Scripts: definition.Scripts, Endpoints: definition.Endpoints,
+		Import: definition.Import,
 	}, nil
 }

@@ -29,6 +29,7 @@ const (
 	effectBeginsRecovery                           // starts to continue without lost clusters, or to replace all data
 	effectCleansUp                                 // cleans up a tombstoned cluster, or drops its tombstone
 	effectMovesLeader                              // transfers leadership, and does nothing else
+	effectImports                                  // begins an import or its cutover
 	everyPlan                                      // matches every step, and a plan without steps
 )
 
@@ -59,6 +60,7 @@ func effectsOf(s Step, t Traits) effects {
 		{effectBeginsRecovery, p.Phase == regions.RestoreSwitching},
 		{effectMovesLeader, t.MovesLeader},
 		{effectCleansUp, p.isCleanUp()},
+		{effectImports, p.Import != nil && !p.Import.Continues},
 	} {
 		if e.has {
 			out |= e.effect

@@ -40,6 +40,7 @@ const (
 	checkLastCopy        = "last-copy"
 	checkBackup          = "backup"
 	checkArchiveGap      = "archive-gap"
+	checkSlots           = "replication-slots"
 	checkVolumeExpansion = "volume-expansion"
 	checkUpgradeVersions = "upgrade-path"
 	checkDataVersion     = "data-version"
@@ -66,7 +67,7 @@ func safetyChecks() []safetyCheck {
 	return []safetyCheck{
 		{name: "cluster-identity", effects: everyPlan, precondition: true, evaluate: ignoringSteps(refuseWrongClusters)},
 		{
-			name: checkPause, effects: effectPlannedOutage | effectFinalizes | effectMovesLeader, beforeStep: true,
+			name: checkPause, effects: effectPlannedOutage | effectFinalizes | effectMovesLeader | effectImports, beforeStep: true,
 			evaluate: refuseWhilePaused,
 		},
 		{
@@ -91,7 +92,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{name: "steady-state", effects: effectPlannedOutage, precondition: true, evaluate: ignoringSteps(refuseUnlessSteadyState)},
 		{
-			name: checkLockQuorum, effects: effectAppliesTopology | effectMovesLeader, precondition: true,
+			name: checkLockQuorum, effects: effectAppliesTopology | effectMovesLeader | effectImports, precondition: true,
 			evaluate:   whenOnline(refuseUnreachableMajority, refuseLostLockState),
 			exemptions: []exemption{{isRecovery, "a restore or recovery needs the Lease of every remaining cluster instead"}},
 		},
@@ -226,6 +227,12 @@ func safetyChecks() []safetyCheck {
 				func(p *Plan, s Step) bool { return s.Payload.Asked || isRecovery(p, s) },
 				"the plan warns, because a switchover may be what repairs archiving, and a recovery ends with a backup",
 			}},
+		},
+		{
+			name: checkSlots, effects: effectTakesDown | effectMovesLeader, beforeStep: true, evidence: slotsEvidence,
+			evaluate: refuseSlotsAtRisk, waitsOn: []string{checkSlots}, exemptions: []exemption{
+				destroy, recovery, cleanUp, removed, reader, {isRepair, "an abandoned slot must not block a repair"},
+			},
 		},
 		{
 			// The engine's guard repeats the rule (Plan.NodeWaitConditions) on the read that its write is based on.

@@ -27,7 +27,7 @@ func harmlessSteps() map[string]string {
 		"it stops if a database exists":       {KindInit},
 		"no replica is reached through it":    {KindSwitchDNS, KindDeleteLoadBalancers},
 		"it works on copies or on the lock":   {KindStageVolumes, KindResetLock, HookCheckImage, HookCheckRepository},
-		"its effects follow from its payload": {KindRecordRestore},
+		"its effects follow from its payload": {KindRecordRestore, HookImport},
 		"it has the checks of the next step":  {HookEvacuated},
 		"it only writes the state ConfigMap": {
 			HookClusterID, HookAcceptID, HookStartRollbackWindow, HookRebuilt, HookApproveProfile, HookScaleIn, HookRestart, HookRestarted,

@@ -79,7 +79,8 @@ func UnobservedResult(cause string) CheckResult {
 func AssumableChecks() []string {
 	return []string{
 		checkBackup, "capacity", checkCorruptionAlarm, checkQuota, checkDataVersion, "destructive-flags", checkHealth, checkLastCopy,
-		checkNeededReplica, checkQuorum, "removal-dry-run", checkSplitBrain, checkStateKeys, "survival-goal", "voter-placement",
+		checkNeededReplica, checkQuorum, "removal-dry-run", checkSlots, checkSplitBrain, checkStateKeys, "survival-goal",
+		"voter-placement",
 	}
 }
 

@@ -126,7 +126,7 @@ const preferredLeaderStep = "leader"
 // after the safety checks, so that deferred steps do not count, and skips the move unless its own checks pass.
 func planPreferredLeader(ps *planState, b *planBuilder) {
 	p, preferred := b.plan, ps.Topology.Spec.PreferredLeaderRegions
-	if len(p.Refusals)+len(b.blocked) > 0 || isRequest[Switchover](p) {
+	if len(p.Refusals)+len(b.blocked) > 0 || isRequest[Switchover](p) || isRequest[Import](p) {
 		return
 	}
 	changed, outdated := ps.compareLeaderRegions(p)

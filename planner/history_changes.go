@@ -28,6 +28,9 @@ func plannedChanges(in Input, p *Plan) []regions.Change {
 	if p.Recovery != nil {
 		return recoveryChanges(p)
 	}
+	if r, is := p.Request.(Import); is {
+		return []regions.Change{{Kind: regions.ChangeImport, Where: r.Request.Database, To: string(r.Request.Action)}}
+	}
 	ps := newPlanState(in)
 	if adds := p.HasStep(func(t Traits) bool { return t.Replicas == EffectAdds }); adds && !p.Promise.InForce {
 		return []regions.Change{{Kind: regions.ChangeInstalled, To: imageTag(ps.plannedImage())}}

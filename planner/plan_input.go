@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/participation"
@@ -132,6 +133,8 @@ type Input struct {
 	BrokenProxies []string
 	// Archive has the replicas' status of the archive, and Survivors the positions of the replicas that remain in a recovery.
 	Archive, Survivors archive.Reports
+	// SlotsAtRisk are the replicas' findings that block planned disruptions, if they were queried.
+	SlotsAtRisk []diagnosis.Finding
 	// Health names the ready replicas that fail the health check, and Participation has the replicas' reports of their votes and
 	// acknowledgements, if they were queried.
 	Health        participation.Health

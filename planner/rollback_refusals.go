@@ -57,6 +57,9 @@ func RollbackDigest(t *regions.Topology, desired map[string][]map[string]any) st
 	if t.Spec.FailoverTimeout != "" || t.Spec.SynchronousStandbys != 0 {
 		digest = digestOf([]any{digest, t.Spec.FailoverTimeout, t.Spec.SynchronousStandbys})
 	}
+	if t.UsesLogicalReplication() {
+		digest = digestOf([]any{digest, t.Spec.LogicalReplication})
+	}
 	if t.Spec.Endpoints != nil {
 		digest = digestOf([]any{digest, t.Spec.Endpoints.Image})
 	}

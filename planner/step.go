@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/regions"
 )
 
@@ -118,6 +119,8 @@ type Payload struct {
 	DatabaseID string `json:"databaseID,omitempty"`
 	// Archive is the job to run (init, hooks HookBackup and HookPromote).
 	Archive *archive.Request `json:"archive,omitempty"`
+	// Import is the job to run (hook HookImport).
+	Import *dbimport.Job `json:"import,omitempty"`
 	// Recovers is the ID of the recovery whose survivors bootstrap (list).
 	Recovers string `json:"recovers,omitempty"`
 	// AcceptsOutage is set if the user accepts that the step loses quorum (fault, leave, and any repair).

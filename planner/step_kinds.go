@@ -110,6 +110,8 @@ const (
 	HookScripts = "scripts"
 	// HookProxies waits until a cluster's proxies have loaded their configuration, and meet Payload.Condition.
 	HookProxies = "proxies"
+	// HookImport starts, cuts over or aborts an import.
+	HookImport = "import"
 	// HookApproveProfile records the digest of a directory profile.
 	HookApproveProfile = "approveProfile"
 	// HookRestart records which pods to restart, and HookRestarted marks the restart as complete.
@@ -224,6 +226,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindHook, Hook: HookConfigured},
 	{Kind: KindHook, Hook: HookBackup, Open: "the backup"},
 	{Kind: KindHook, Hook: HookPromote, Everywhere: true, Rights: "restore", Open: "replaying the log"},
+	{Kind: KindHook, Hook: HookImport, AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeImport, Open: "the import"},
 	{Kind: KindHook, Hook: HookCheckImage, requirements: []payloadRequirement{requirePool}, Serves: true, TestsInPod: true},
 	{Kind: KindHook, Hook: HookCheckRepository, TestsInPod: true},
 	{Kind: KindHook, Hook: HookSecret, Everywhere: true},

@@ -74,7 +74,7 @@ func (p *Plan) IsRefusedRegardlessOfOutage() bool {
 	return slices.ContainsFunc(p.Refusals, func(r Refusal) bool {
 		return slices.Contains([]string{
 			codeRestartUnfinished, codeSplitBrain, codeRestoreUnfinished, codeTombstonedCluster, codeSwitchoverUnsupported,
-			codeTargetLagging,
+			codeTargetLagging, codeImportObstacle,
 		}, r.Code) || r.Code == codeTargetUnhealthy && !p.SkipsAsUnreachable(r.Cluster)
 	})
 }

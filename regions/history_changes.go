@@ -61,6 +61,7 @@ const (
 	ChangeLeader            ChangeKind = "leader"
 	ChangeLeaderRegions     ChangeKind = "leader-regions"
 	ChangeConfiguration     ChangeKind = "configuration"
+	ChangeImport            ChangeKind = "import" // Where is the database, and To the action
 	ChangeFenced            ChangeKind = "fenced"
 	ChangeLoadBalancers     ChangeKind = "load-balancers"
 	ChangeAssumedSafe       ChangeKind = "assumed-safe"    // --assume-safe named a safety check
@@ -108,6 +109,7 @@ func changeTemplates() map[ChangeKind][2]string {
 		ChangeLeader:            {"switchover to {where}"},
 		ChangeLeaderRegions:     {"preferred leader regions"},
 		ChangeConfiguration:     {"database configuration"},
+		ChangeImport:            {"import of {where}: {to}", "import"},
 		ChangeFenced:            {"{where} fenced"},
 		ChangeLoadBalancers:     {"load balancers"},
 		ChangeAssumedSafe:       {"check {to} assumed safe"},

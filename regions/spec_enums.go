@@ -19,6 +19,14 @@ const (
 
 func dataCheckModes() []string { return []string{DataChecksEnabled, DataChecksDisabled} }
 
+// The values of spec.logicalReplication.
+const logicalEnabled, logicalDisabled = "enabled", "disabled"
+
+func logicalReplicationModes() []string { return []string{logicalEnabled, logicalDisabled} }
+
+// UsesLogicalReplication reports whether spec.logicalReplication is enabled.
+func (t *Topology) UsesLogicalReplication() bool { return t.Spec.LogicalReplication == logicalEnabled }
+
 // The values of spec.podSecurity. If it is empty, pods run as the user of their image.
 const (
 	PodSecurityRestricted = "restricted"

@@ -150,6 +150,7 @@ func identityRules() map[string]func(*schemaNode) {
 	const cluster = "spec.regions[].clusters[]"
 	return map[string]func(*schemaNode){
 		"spec.identity":               enumRule(IdentityDisabled, identityModes()),
+		"spec.logicalReplication":     enumRule(logicalDisabled, logicalReplicationModes()),
 		"spec.replicaIDVariable":      enumRule(IdentityEnabled, identityModes()),
 		cluster + ".replicaIDBase":    integerRule(0, hooks.MaxReplicaID),
 		cluster + ".replicaIDBases.*": integerRule(0, hooks.MaxReplicaID),

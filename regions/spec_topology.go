@@ -71,6 +71,9 @@ type Spec struct {
 	// SynchronousStandbys is the number of standbys for which a commit waits, while so many are healthy. Only for profiles that can set
 	// it. Default: 1. Changing it restarts nothing.
 	SynchronousStandbys int `yaml:"synchronousStandbys,omitempty" json:"synchronousStandbys,omitempty"`
+	// LogicalReplication lets consumers outside the deployment stream its changes, without missing any in a failover. Only for profiles
+	// that support it. Changing it restarts the servers. docs/guides/postgres-logical-replication.md describes the setup.
+	LogicalReplication string `yaml:"logicalReplication,omitempty" json:"logicalReplication,omitempty"`
 	// Archive is the repository for the database's backups and its write-ahead log. Only for profiles that archive. Adding or removing
 	// it triggers a rolling restart. docs/guides/postgres-backups.md describes the setup.
 	Archive *Archive `yaml:"archive,omitempty" json:"archive,omitempty"`

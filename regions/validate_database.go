@@ -56,6 +56,7 @@ func (c databaseValidator) validate() {
 	c.validateConfiguration()
 	c.validateFailoverTimeout()
 	c.validateSynchronousStandbys()
+	c.validateLogicalReplication()
 	c.validateSidecars()
 	c.validateRequiredLayout()
 	c.validateCommonNames()
@@ -102,6 +103,14 @@ func (c databaseValidator) validateSynchronousStandbys() {
 	case count < 1 || count > rules.MaxSynchronousStandbys:
 		c.errorf(path, codeInvalidStandbys, "correct or remove the field", "%s must be from 1 to %d", path, rules.MaxSynchronousStandbys)
 	}
+}
+
+func (c databaseValidator) validateLogicalReplication() {
+	const path = "spec.logicalReplication"
+	if rules := c.t.ProfileFacts().Configuration; c.t.UsesLogicalReplication() && (rules == nil || !rules.LogicalReplication) {
+		c.errorf(path, codeNotForProfile, "remove the field", "profile %q does not support %s", truncateForMessage(c.t.Spec.Profile), path)
+	}
+	c.validateEnum(path, c.t.Spec.LogicalReplication, logicalReplicationModes())
 }
 
 const authenticationPath = "spec.clientAuthentication"

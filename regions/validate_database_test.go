@@ -206,8 +206,9 @@ func TestFailoverTimeoutAndSynchronousStandbys(t *testing.T) {
 		"failoverTimeout: 20s": "", "failoverTimeout: 5m": "", "failoverTimeout: 19s": "invalid-duration",
 		"failoverTimeout: 301s": "invalid-duration", "failoverTimeout: 20.5s": "invalid-duration",
 		"failoverTimeout: soon": "invalid-duration", "synchronousStandbys: 1": "", "synchronousStandbys: 2": "",
-		"synchronousStandbys: 0": "invalid-synchronous-standbys",
-		"synchronousStandbys: 3": "invalid-synchronous-standbys", "synchronousStandbys: -1": "invalid-synchronous-standbys",
+		"synchronousStandbys: 0": "invalid-synchronous-standbys", "logicalReplication: enabled": "",
+		"logicalReplication: always": "unknown-value",
+		"synchronousStandbys: 3":     "invalid-synchronous-standbys", "synchronousStandbys: -1": "invalid-synchronous-standbys",
 	} {
 		assert.Check(t, errorCodesOf(postgresTopology+"  "+field+"\n") == want, field)
 		etcd := strings.NewReplacer("profile: postgres", "profile: etcd", `sidecars: {etcd: {image: "example.com/etcd:v3.6.16"}}`, field)

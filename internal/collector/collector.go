@@ -49,7 +49,7 @@ func Reset(in planner.Input) planner.Input {
 	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied = nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
 	in.Health, in.Participation, in.OutdatedScripts = participation.Health{}, nil, nil
-	in.OutdatedProxies, in.BrokenProxies = nil, nil
+	in.OutdatedProxies, in.BrokenProxies, in.SlotsAtRisk = nil, nil, nil
 	return in
 }
 

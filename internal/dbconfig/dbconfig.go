@@ -40,6 +40,8 @@ type Desired struct {
 	SynchronousStandbys    int `json:"synchronousStandbys,omitempty"`
 	// ReadReplicas are the names of the read replicas, as POD.CLUSTER, sorted.
 	ReadReplicas []string `json:"readReplicas,omitempty"`
+	// LogicalReplication is true if spec.logicalReplication is enabled.
+	LogicalReplication bool `json:"logicalReplication,omitempty"`
 }
 
 // placeholderStart matches a brace that can only be inside a JSON string, where it might be taken for a placeholder.
@@ -73,6 +75,9 @@ func DesiredOf(t *regions.Topology) Desired {
 	}
 	if d.ReadReplicas = readReplicaNames(t); len(d.ReadReplicas) > 0 {
 		d.FormatVersion = "1.3"
+	}
+	if d.LogicalReplication = t.UsesLogicalReplication(); d.LogicalReplication {
+		d.FormatVersion = "1.4"
 	}
 	if d.Parameters == nil {
 		d.Parameters = map[string]string{}

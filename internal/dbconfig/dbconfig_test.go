@@ -77,6 +77,14 @@ func TestDesiredWithReadReplicas(t *testing.T) {
 	})
 }
 
+func TestDesiredFormatWithLogicalReplication(t *testing.T) {
+	t.Parallel()
+	hook := WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}},
+		&regions.Topology{Spec: regions.Spec{LogicalReplication: "enabled"}})
+	assert.Equal(t, hook.Argv[0], `{"format_version":"1.4","parameters":{},"clientAuthentication":[],"replicas":0,"storageBytes":0,`+
+		`"memoryLimitBytes":0,"logicalReplication":true}`)
+}
+
 func TestAClusterWithoutMembersDoesNotSizeThem(t *testing.T) {
 	t.Parallel()
 	small := regions.Cluster{Name: "far", ReadReplicas: 1, Storage: regions.Storage{Size: "1Gi"}}

@@ -1,5 +1,5 @@
 // Package diagnosis is the protocol of a profile's hooks.diagnosis: what each running replica reports about its volume, its warnings, and
-// whether the database accepts writes (docs/reference/profiles.md). No plan depends on it. The package is pure.
+// whether the database accepts writes (docs/reference/profiles.md). A plan depends only on Finding.Blocks. The package is pure.
 package diagnosis
 
 import (
@@ -22,6 +22,8 @@ type Finding struct {
 	Message string `json:"message"`
 	// Next is what the operator can do.
 	Next string `json:"next"`
+	// Blocks is true if a change of the leader could lose a replication slot, so that planned disruptions wait.
+	Blocks bool `json:"blocks,omitempty"`
 }
 
 // Summary names the replica, its problem and the code.

@@ -29,6 +29,7 @@ const (
 	Survivors        Kind = "survivor-positions"
 	Health           Kind = "database-health" // a run has its own health checks
 	Participation    Kind = "participation"
+	Slots            Kind = "replication-slots"
 )
 
 // The kinds of evidence that Kubernetes or an external program supplies.
@@ -63,6 +64,7 @@ func (k Kind) Description() string {
 		DiskUsage: "the database's disk usage", RemovalDryRun: "the result of the database's dry run of the removal",
 		ConfigMaps: "the ConfigMaps that the database's pods use", StateKeys: "the state ConfigMaps",
 		Health: "the database's health", Participation: "which replicas vote and acknowledge commits",
+		Slots:  "the state of the replication slots",
 		Backup: "the time of the latest backup", Objects: "the clusters' objects, or compare them with the topology",
 	}[k]; text != "" {
 		return text

@@ -31,6 +31,8 @@ type Configuration struct {
 	FailoverSeconds *FailoverSeconds `yaml:"failoverSeconds" json:"-"`
 	// MaxSynchronousStandbys is the highest value of spec.synchronousStandbys. Without it, that field is not supported.
 	MaxSynchronousStandbys int `yaml:"maxSynchronousStandbys" json:"-"`
+	// LogicalReplication enables spec.logicalReplication. hooks.diagnosis must then report the slots that a disruption would lose.
+	LogicalReplication bool `yaml:"logicalReplication" json:"-"`
 }
 
 // FailoverSeconds limits spec.failoverTimeout.

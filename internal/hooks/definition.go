@@ -49,6 +49,8 @@ type Definition[C, T, R any] struct {
 	Configuration *Configuration `yaml:"configuration"`
 	// Archive backs up to and restores from the repository of spec.archive.
 	Archive *Archive `yaml:"archive"`
+	// Import copies a database from a running server, for `quorate import`.
+	Import *Import `yaml:"import"`
 	// Scripts describes the ConfigMap with the files that the commands run.
 	Scripts *Scripts `yaml:"scripts"`
 	// Endpoints describes the proxies of spec.endpoints.
@@ -133,7 +135,7 @@ func (d Definition[C, T, R]) Validate() []error {
 		validateGeneratedSecrets("generatedSecrets", d.GeneratedSecrets), d.Configuration.validate("configuration", d.SeedPort),
 		d.Hooks.validateParticipationHooks(d.SeedPort), d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
 	errs = slices.Concat(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort),
-		d.Endpoints.validate("endpoints", d.SeedPort))
+		d.Endpoints.validate("endpoints", d.SeedPort), d.Import.validate("import", d.SeedPort, d.Hooks.Handover))
 	if g := d.Hooks.Gate; g != nil {
 		errs = append(errs, g.validate("hooks.healthCheck", d.SeedPort)...)
 	}

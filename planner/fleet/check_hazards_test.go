@@ -153,6 +153,8 @@ func (s hazardScene) failQuery(kind evidence.Kind) bool {
 		if voting := p.Hooks.Voting; voting != nil {
 			hooks = append(hooks, voting.Serves, voting.NoQuorum)
 		}
+	case evidence.Slots:
+		hooks = optional(p.Hooks.Diagnosis)
 	case evidence.Members:
 		hooks = append(hooks, p.Members.List.Hook)
 	case evidence.DataVersion:
@@ -378,6 +380,11 @@ func hazardsByCheck() map[string]hazard {
 			waits:      true, // the run succeeds without the move
 			introduce:  func(s hazardScene) { s.sim.failArchiving() },
 			impossible: func(s hazardScene) string { return unless(s.needs(evidence.Archive), "the database has no archive") },
+		},
+		"replication-slots": {
+			waits:      true,
+			introduce:  func(s hazardScene) { s.sim.endangerSlot(true) },
+			impossible: func(s hazardScene) string { return unless(s.needs(evidence.Slots), "logical replication is disabled") },
 		},
 		"survival-goal": {
 			introduce: lowerVoterCount,

@@ -60,7 +60,7 @@ func checkedOperations() []commandCase {
 
 // postgresCases include the repair of a standby that is unready but serves.
 func postgresCases() []commandCase {
-	w := postgresTopology().withArchive().withParameter("100")
+	w, logical := postgresTopology().withArchive().withParameter("100"), logicalTopology()
 	install := func(f *testSimulator) { f.installWithLeader(w) }
 	withSickStandby := func(f *testSimulator) { install(f); f.sickenUntilRestarted(sickReplicas{west0: unreadyButServing}) }
 	restart := func(f *testSimulator, id string) *preparedRun { return f.prepareRestart(w, west0.String(), id) }
@@ -69,6 +69,7 @@ func postgresCases() []commandCase {
 		{name: "postgres-update", target: withCure(w), setup: install},
 		{name: "postgres-parameter", target: w.withParameter("200"), setup: install},
 		{name: "postgres-leader", target: w.preferringLeaderIn("r-west"), setup: install},
+		{name: "postgres-logical", target: withCure(logical), setup: func(f *testSimulator) { f.installWithLeader(logical) }},
 		{name: "postgres-replace", target: w, setup: install, newRun: replace},
 		{name: "postgres-restart-unready", target: w, setup: withSickStandby, newRun: restart},
 		{name: "postgres-replace-unready", target: w, setup: withSickStandby, newRun: replace},

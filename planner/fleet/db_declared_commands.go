@@ -55,6 +55,8 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 		return d.execArchive(pod, parseArchiveRequest(argv))
 	case verb == verbClusterID:
 		return rollout.ExecResult{Stdout: d.id}
+	case verb == verbDiagnose:
+		return rollout.ExecResult{Stdout: d.diagnosis}
 	case verb == verbVersion:
 		return rollout.ExecResult{Stdout: d.versions.limited(d.versions.current)}
 	case verb == verbIdentity:

@@ -68,6 +68,9 @@ func reloadedSettings(d dbconfig.Desired) map[string]string {
 		}
 	}
 	settings["replication slots"] = strings.Join(d.ReadReplicas, ", ")
+	if d.LogicalReplication {
+		settings["logicalReplication"] = "enabled"
+	}
 	if a == nil {
 		return settings
 	}

@@ -22,6 +22,7 @@ const (
 	verbLeader, verbTransfer              = "leader", "transfer"
 	verbRead, verbNoQuorum                = "read", "no-quorum"
 	verbIdentity, verbVersion             = "identity", "version"
+	verbDiagnose                          = "diagnose"
 	verbList, verbCaughtUp                = "list", "caught-up"
 	verbRegister, verbPromote, verbRemove = "register", "promote", "remove"
 	verbDrain, verbRemaining, verbUndrain = "drain", "remaining", "undrain"
@@ -87,6 +88,7 @@ func simulatedHooks(declared kustomize.Hooks) kustomize.Hooks {
 		out.Voting.NoQuorum.AlreadyDone = errNoQuorum
 	}
 	out.Acknowledgements = simulatedHook(declared.Acknowledgements, verbAcknowledgements)
+	out.Diagnosis = simulatedHook(declared.Diagnosis, verbDiagnose)
 	if declared.Gate != nil {
 		out.Gate = &kustomize.Gate{Interval: declared.Gate.Interval, Tables: []kustomize.HealthTable{{
 			Name: "members", Argv: []string{simulatedProgram, verbHealth}, Timeout: simulatedTimeout, Format: kustomize.FormatJSON,

@@ -182,6 +182,7 @@ type Ports struct {
 	Planner      Replanner                 // if nil, only the checks that run before each step are repeated
 	ConfigMaps   ConfigMapReader           // if nil, the run warns that it has not checked them
 	Proxies      ProxyReader               // required with spec.endpoints
+	Imports      Importer                  // required for an import
 	Journal      Journal
 	Now          func() time.Time
 	// Clock drives the run's waits, and must agree with Now. If nil, the system clock is used.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -28,12 +29,14 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 	}}}
 	x.Secrets, x.Images, x.ConfigMaps = struct{ GeneratedSecrets }{}, struct{ ImageRunner }{}, struct{ ConfigMapReader }{}
 	topology.Spec.Endpoints, x.Proxies = &regions.Endpoints{}, struct{ ProxyReader }{}
+	x.Profile.Import, x.Imports = &hooks.Import{}, struct{ Importer }{}
 	for _, kind := range planner.AllTraits() {
 		if kind.Kind == planner.KindHook && kind.Hook == "" {
 			continue // a hook of another quorate version
 		}
 		step := planner.Step{ID: "it", Kind: kind.Kind, Payload: planner.Payload{
 			Hook: kind.Hook, Rebuilt: &planner.RebuiltCluster{}, ScaleIn: &regions.ScaleInUpdate{}, Archive: &archive.Request{},
+			Import: &dbimport.Job{},
 		}}
 		if a, err := x.actionForStep(step); (err != nil) != slices.Contains(unimplemented, kind.Kind) {
 			t.Errorf("%s %s is run by %T: %v", kind.Kind, kind.Hook, a, err)

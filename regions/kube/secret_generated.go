@@ -11,7 +11,12 @@ import (
 
 // ReadGeneratedSecret returns the data of the Secret with a profile's generatedSecrets. It is empty if the Secret does not exist.
 func (s certificateStore) ReadGeneratedSecret(ctx context.Context, scope Scope) (map[string]string, error) {
-	data, name := map[string]string{}, regions.GeneratedSecretName(scope.Deployment)
+	return s.ReadSecretData(ctx, scope, regions.GeneratedSecretName(scope.Deployment))
+}
+
+// ReadSecretData returns the values of a Secret in the deployment's namespace, or none if it does not exist.
+func (s certificateStore) ReadSecretData(ctx context.Context, scope Scope, name string) (map[string]string, error) {
+	data := map[string]string{}
 	return data, ignoreNotFound(s.doRead(ctx, "get Secret "+scope.Namespace+"/"+name, func(ctx context.Context) error {
 		secret, err := s.clientset.CoreV1().Secrets(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
 		if err != nil {

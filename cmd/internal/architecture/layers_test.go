@@ -94,6 +94,7 @@ func layerRules() []layerRule {
 		}},
 		{"internal/dbconfig", layerPure, []string{"regions", "internal/hooks"}},
 		{"internal/archive", layerPure, []string{"regions", "internal/hooks", "internal/dbconfig"}},
+		{"internal/dbimport", layerPure, []string{"internal/hooks", "internal/dbconfig"}},
 		{"internal/sharedsecret", layerPure, nil},
 		{"internal/endpoints", layerPure, []string{"regions"}},
 		{"internal/scripts", layerPure, []string{"regions", "internal/hooks"}},

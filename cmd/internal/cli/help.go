@@ -23,7 +23,9 @@ type commandGroup struct {
 func rootCommandGroups() []commandGroup {
 	return []commandGroup{
 		{"Basic Commands", []string{"init", "plan", "apply", "status"}},
-		{"Deployment Commands", []string{"validate", "preflight", "adopt", "scale", "restart", "switchover", "replace", "destroy"}},
+		{"Deployment Commands", []string{
+			"validate", "preflight", "adopt", "import", "scale", "restart", "switchover", "replace", "destroy",
+		}},
 		{"Rollout Commands", []string{"history", "rollback", "pause", "resume", "approve", "finalize", "release"}},
 		{"Troubleshooting Commands", []string{"logs", "explain", "support-bundle"}},
 		{"Failure Testing and Recovery Commands", []string{"rehearse", "drill", "backup", "recover", "region", "lock", "unlock"}},

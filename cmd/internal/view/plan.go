@@ -30,6 +30,7 @@ func WritePlan(w io.Writer, s Style, p *planner.Plan) {
 	writePlanLoadBalancers(w, s, p)
 	writePlanDNSRecords(w, s, p)
 	writePlanSteps(w, s, p)
+	writeSourceStatements(w, s, p)
 	writeDeferredSteps(w, s, p)
 	for _, note := range p.Notes {
 		fmt.Fprintln(w)

@@ -121,6 +121,7 @@ configuration:
     timeout: 10m
   failoverSeconds: {min: 20, max: 300, recommended: 20} # Patroni raises a lower ttl to 20
   maxSynchronousStandbys: 2
+  logicalReplication: true
   sized:
     - {name: shared_buffers, memoryPercent: 25, unit: MB}
     - {name: effective_cache_size, memoryPercent: 75, unit: MB}
@@ -142,7 +143,7 @@ configuration:
       unless: (?i)^\w+=(off?|0|f|fa|fal|fals|false|no?)$
       reason: it must be off. Otherwise, it can lose or corrupt data, or bypass these checks
     - refuse: (?i)^wal_level=logical$
-      reason: without a standby, a logical subscriber could acknowledge commits in its place
+      reason: set spec.logicalReplication instead, which also makes it safe across a failover
     - refuse: (?i)^wal_level=
       unless: (?i)^\w+=(replica|hot_standby|archive)$
       reason: the standbys need it to be replica
@@ -224,6 +225,11 @@ archive:
       unless: ^(type|path|(s3|gcs|azure|sftp|storage)-[a-z0-9-]+)=
       reason: the options are type, path, and those of pgBackRest that start with repo-s3-, repo-gcs-, repo-azure-, repo-sftp- or repo-storage-, without repo-
 
+import:
+  run:
+    argv: [python3, /scripts/admin.py, import-database, "{request}"]
+    timeout: 2m
+
 upgrade:
   imageCheck:
     current:
@@ -242,16 +248,17 @@ upgrade:
           printf '4.0.7\n%s\n' "${patroni#* }" | sort -CV || fail "it has $patroni, but failsafe mode with etcd needs 4.0.7 or newer"
           major=$(/usr/lib/postgresql/*/bin/postgres --version | sed 's/[^0-9]*\([0-9]*\).*/\1/')
           [ "${major:-0}" -ge 17 ] || fail "it needs exactly one PostgreSQL server in /usr/lib/postgresql, of version 17 or newer"
-          [ "${1:-$major}" = "$major" ] || fail "it has PostgreSQL $major, but the data is from PostgreSQL $1, and major upgrades are not supported"
+          [ "${1:-$major}" = "$major" ] ||
+            fail "it has PostgreSQL $major, but the data is from PostgreSQL $1. For a major upgrade, see docs/guides/postgres-major-upgrade.md"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
           cd /dev/shm || exit
-          for name in fitness patches primary read_slots rewinds standbys waits; do printf %s "$3" > $name.py; shift; done
+          for name in fitness logical patches primary read_slots rewinds standbys waits; do printf %s "$3" > $name.py; shift; done
           python3 -Bc 'import patches; patches.check()'
         - check
         - "{target}"
         - "{configuration}"
       timeout: 1m
-    scripts: [fitness.py, patches.py, primary.py, read_slots.py, rewinds.py, standbys.py, waits.py]
+    scripts: [fitness.py, logical.py, patches.py, primary.py, read_slots.py, rewinds.py, standbys.py, waits.py]
 
 # These are the commands of the etcd profile, which explains them.
 members:
@@ -351,7 +358,7 @@ hooks:
           - >-
             --command=select application_name as name, state, pg_current_wal_flush_lsn() - coalesce(flush_lsn, '0/0') as lag,
             bool_or(sync_state = 'sync') over () as synchronous
-            from pg_stat_replication where application_name !~ '^(pg_basebackup$|read:)'
+            from pg_stat_replication where usename ~ '^replicator_' and application_name !~ '^(pg_basebackup$|read:)'
         timeout: 15s
         format: csv
         key: name
@@ -440,7 +447,8 @@ hooks:
       - >-
         select application_name || case when pg_current_wal_flush_lsn() - case current_setting('synchronous_commit')
         when 'remote_apply' then replay_lsn else flush_lsn end <= 67108864 then '' else ' lagging' end
-        from pg_stat_replication where state = 'streaming' and not pg_is_in_recovery() and application_name !~ '^read:'
+        from pg_stat_replication where state = 'streaming' and not pg_is_in_recovery() and usename ~ '^replicator_'
+        and application_name !~ '^read:'
     timeout: 10s
 
   connectivity:

@@ -29,6 +29,8 @@ COMMANDS = {
     "check-repository": ("repository_check", 170),
     "last-backup": ("archive", 25),
     "pgbackrest": ("wal", 0),
+    "import-database": ("imports", 110),
+    "keep-import": ("import_copy", 0),
     "copy-volume": ("volume", 0),
     "self-test": ("__main__", 55),
 }

@@ -87,6 +87,7 @@ if TYPE_CHECKING:
         postgresql: ServerSettings
         quorate: StoredSettings
         slots: dict[str, dict[str, str]]
+        ignore_slots: list[dict[str, str]]
 
     class SyncState(TypedDict, total=False):
         """Patroni's key /sync."""
@@ -110,6 +111,7 @@ if TYPE_CHECKING:
         launcher: int
         generation: str
         nofailover: bool
+        logical_slots: list[str]
 
     class EtcdEntry(TypedDict, total=False):
         key: str
@@ -141,6 +143,9 @@ IDENTITY = f"{VOLUME}/identity.json"
 CA, CERT, KEY = (f"/etc/quorate/certificates/{file}" for file in ("ca.crt", "member.crt", "member.key"))
 TLS = {"sslmode": "verify-full", "sslrootcert": CA, "sslcert": CERT, "sslkey": KEY}
 SCOPE = "postgres"
+
+# The rows of pg_stat_replication that are members, as opposed to read replicas and logical replication consumers.
+IS_MEMBER = "usename ~ '^replicator_[0-9a-f]{8}$' and application_name !~ '^read:'"
 
 # The version of patches.py that Patroni should run. Without that file, it is 1.
 LAUNCHER = 4

@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 
+import fitness
 import repository_check
 import validation
 from clients import (
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
         failoverTimeoutSeconds: NotRequired[int]
         synchronousStandbys: NotRequired[int]
         readReplicas: NotRequired[list[str]]
+        logicalReplication: NotRequired[bool]
 
     class Change(TypedDict):
         name: str
@@ -86,6 +88,10 @@ DEAD_CLIENTS = {
     "client_connection_check_interval": "10000",
 }
 
+# logicalReplication sets these, and logical.py the other two.
+LOGICAL = {"wal_level": "logical", "hot_standby_feedback": "on"}
+LOGICAL_NAMES = (*LOGICAL, "sync_replication_slots", "synchronized_standby_slots")
+
 # These override /config.
 LOCAL_PARAMETERS = {
     "unix_socket_directories": "/tmp", "ssl": "on", "ssl_ca_file": CA, "ssl_cert_file": CERT, "ssl_key_file": KEY,
@@ -97,7 +103,7 @@ MAX_SHARED_PERCENT = 75
 
 # The first launcher that is safe with read replicas, and the WAL senders and slots that they must leave: during the move of a region,
 # for three standbys, of which one is being copied, for a second connection of the read replica that is being copied, and a spare one.
-READERS_LAUNCHER, RESERVED_SENDERS = 4, 6
+CLIENTS_LAUNCHER, RESERVED_SENDERS = 4, 6
 
 MEMORY_LIMIT = int(os.environ.get("QUORATE_MEMORY_LIMIT", 0))  # the init container has none
 
@@ -141,6 +147,7 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
         **({"archive_timeout": "60s"} if archive else {}),
         **(DEAD_CLIENTS if revision >= 2 else {}),
         **own_parameters(desired, stored),
+        **(LOGICAL if desired.get("logicalReplication") else {}),
     }
     rules = internal_rules(generation) + (desired["clientAuthentication"] or DEFAULT_RULES)
     pause: Document = {"pause": stored["pause"]} if "pause" in stored else {}
@@ -159,6 +166,8 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
     slots: Document = {}
     if readers := desired.get("readReplicas"):  # Patroni keeps these on every member, so that they survive a failover
         slots = {"slots": {slot_of(name): {"type": "physical"} for name in readers}}
+    if desired.get("logicalReplication"):  # Patroni would drop these
+        slots["ignore_slots"] = [{"type": "logical"}, {"name": fitness.PLACEHOLDER_SLOT}]
     return {
         **PATRONI, **timing, **pause, **slots, "synchronous_mode_strict": single_copy != "accepted", "synchronous_node_count": count,
         "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters, "pg_hba": rules},
@@ -198,6 +207,9 @@ def judge(document: Document, desired: Desired, stored: Document) -> Verdict:
     archive, parameters = desired.get("archive"), document["postgresql"]["parameters"]
     if archive and (problem := repository_check.find_problem(archive, stored.get("quorate", {}).get("archive"))):
         return Verdict(problems=[problem])
+    for name, value in own_parameters(desired, stored).items():
+        if desired.get("logicalReplication") and name in LOGICAL_NAMES and value != LOGICAL.get(name):
+            return Verdict(problems=[f"spec.logicalReplication manages {name}; remove it from spec.parameters"])
     needed = len(desired.get("readReplicas", [])) + RESERVED_SENDERS
     for name in "max_wal_senders", "max_replication_slots":
         if "slots" in document and (value := parameters.get(name, str(MINIMUMS[name]))).isdigit() and int(value) < needed:
@@ -212,12 +224,15 @@ def judge(document: Document, desired: Desired, stored: Document) -> Verdict:
 def admit_replication_clients(store: Store, desired: Desired) -> tuple[Desired, Verdict, str]:
     """With an earlier launcher, they could acknowledge commits. The launcher of a member that is down is unknown, so the first ones then
     wait, and its repair can proceed. Returns what can be applied, and why the rest has to wait."""
-    if not desired.get("readReplicas") or store.json("config").get("slots"):
+    stored = store.json("config")
+    if not (desired.get("readReplicas") or desired.get("logicalReplication")) or stored.get("slots") or stored.get("ignore_slots"):
         return desired, Verdict(), ""
+    feature = "adding a read replica" if desired.get("readReplicas") else "enabling logical replication"
     if down := [replica_of(name) for name, version in store.launchers().items() if not version]:
-        return {**desired, "readReplicas": []}, Verdict(), f"the first read replica needs every member, but {down[0]} is not running"
+        rest: Desired = {**desired, "readReplicas": [], "logicalReplication": False}
+        return rest, Verdict(), f"{feature} needs every member, but {down[0]} is not running"
     try:
-        store.require_launcher(READERS_LAUNCHER, "adding a read replica")
+        store.require_launcher(CLIENTS_LAUNCHER, feature)
     except Failure as failure:
         return desired, Verdict(problems=[str(failure)]), ""
     return desired, Verdict(), ""
@@ -300,4 +315,7 @@ def configure(text: str) -> None:
 
 def restart() -> None:
     """Restarts PostgreSQL in its role. A primary that restarted as a standby would keep a limit that was lowered."""
+    with contextlib.closing(connect()) as connection:  # a consumer may have created a slot since the plan
+        if problems := validation.logical_slot_problems(connection, parameters_of(loaded_document())):
+            raise Failure(problems[0])
     print(patroni("/restart", {}, timeout=580))

@@ -8,6 +8,8 @@ import time
 
 import archive
 import fitness
+import import_state
+import slot_findings
 import volume
 from clients import (
     CLUSTER,
@@ -31,7 +33,7 @@ from clients import (
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from typing import TypedDict
+    from typing import NotRequired, TypedDict
 
     # The protocol with quorate. The package internal/diagnosis has Go types of the same names.
 
@@ -39,6 +41,7 @@ if TYPE_CHECKING:
         code: str
         message: str
         next: str
+        blocks: NotRequired[bool]
 
     class Usage(TypedDict):
         used_bytes: int
@@ -83,7 +86,8 @@ select row_to_json(s) from (select pg_is_in_recovery() as standby,
   (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed,
   (select json_agg(json_build_array(application_name, sync_state = 'sync', extract(epoch from
     case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end)) order by application_name)
-    from pg_stat_replication where state = 'streaming' and reply_time > now() - interval '20s') as standbys
+    from pg_stat_replication where state = 'streaming' and usename ~ '^replicator_' and reply_time > now() - interval '20s')
+    as standbys
   from pg_database order by id_age desc limit 1) s
 """
 
@@ -200,10 +204,13 @@ def diagnose() -> None:
     found: list[Finding | None] = [volume_finding(), cut_off]
     is_known = True  # that the server is down, if it does not respond
     try:
-        [(server,)] = query(connect(), SERVER)
+        [(server,)] = query(connection := connect(), SERVER)
     except Failure as failure:
         is_known = is_server_down()
         found.append(connection_finding("all connections are in use") if "too many clients" in str(failure) else None)
+    if server:  # if these queries fail, the command does, so that no disruption proceeds without them
+        found += slot_findings.find(connection, server["standby"], store.text("leader") if store else "")
+        found += [] if server["standby"] else import_state.findings(connection)
     findings = [item for item in (*found, crash_finding(server), *(server_findings(server) if server else ()), *pod_findings()) if item]
     if store and store.text("leader") == NAME and is_known:
         cause = why_primary_cannot_commit(store, server, findings)
@@ -214,4 +221,6 @@ def diagnose() -> None:
         report.update({"format_version": "1.1", "followers": [
             {"replica": replica_of(name), "acknowledges": is_synchronous, "delay_seconds": delay}
             for name, is_synchronous, delay in server["standbys"] if re.fullmatch(r"[a-z0-9-]+-\d+\.[a-z0-9-]+", name)]})
+    if any("blocks" in item for item in findings):
+        report["format_version"] = "1.2"
     print(json.dumps({**report, "findings": findings}))

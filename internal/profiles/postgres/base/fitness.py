@@ -11,6 +11,12 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Literal, TypedDict
 
+    class MissingSlots(TypedDict, total=False):
+        """The file MISSING_SLOTS: the primary's logical slots that this standby lacks, or lacked when it was promoted."""
+        format_version: str
+        slots: list[str]
+        promoted: float
+
     class History(TypedDict, total=False):
         """The file HISTORY. A server is identified by its checkpointer, which only a crash or a shutdown ends."""
         server: str
@@ -20,6 +26,9 @@ if TYPE_CHECKING:
 
 DATA, PROCESSES = "/data/pgdata", "/proc"
 HISTORY = "/tmp/crashes.json"  # it outlives the container, but not the pod
+
+MISSING_SLOTS, PLACEHOLDER_SLOT = "/data/missing-slots.json", "quorate_no_standby"
+IMPORT_SERVICES = "/tmp/.pg_service.conf"  # the only place with the address and the password of an import's source
 
 # With less than FULL, the next WAL segments do not fit. A standby needs ROOMY to take over, so that the role cannot go back and forth.
 SEGMENT, FULL, ROOMY = 16 << 20, 32 << 20, 128 << 20
@@ -100,6 +109,15 @@ def read_history() -> History:
     except (OSError, ValueError):
         return {}
     return history
+
+
+def read_missing_slots() -> MissingSlots:
+    try:
+        with open(MISSING_SLOTS) as file:
+            missing: MissingSlots = json.load(file)
+    except (OSError, ValueError):
+        return {}
+    return missing
 
 
 def write_history(history: History) -> None:

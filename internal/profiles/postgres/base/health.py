@@ -11,6 +11,7 @@ import fitness
 from clients import (
     CLUSTER,
     DATA,
+    IS_MEMBER,
     LOGS,
     NAME,
     POD,
@@ -167,7 +168,7 @@ def no_quorum() -> None:
         pass
     try:
         if query(connect(), "select 1 from pg_stat_wal_receiver where status = 'streaming' "
-                            "union select 1 from pg_stat_replication where application_name !~ '^read:'"):
+                            f"union select 1 from pg_stat_replication where {IS_MEMBER}"):
             return
     except Failure:
         if not is_server_down():

@@ -6,7 +6,7 @@ import json
 import time
 from collections.abc import Iterator
 
-from clients import NAME, ZONE, Failure, Store, connect, patroni, query, replica_of
+from clients import IS_MEMBER, NAME, ZONE, Failure, Store, connect, patroni, query, replica_of
 from fitness import SEGMENT
 from lifecycle import wait_for
 
@@ -48,7 +48,7 @@ def fill_segment() -> None:
         return int(query(connection, "select pg_current_wal_insert_lsn() - '0/0'")[0][0])
 
     def wait_until_received(end: str) -> None:
-        behind = f"select pid from pg_stat_replication where state = 'streaming' and flush_lsn < '{end}' and application_name !~ '^read:'"
+        behind = f"select pid from pg_stat_replication where state = 'streaming' and flush_lsn < '{end}' and {IS_MEMBER}"
         wait_for("the standbys", lambda: not query(connection, behind), 2, interval=0.02)
 
     with contextlib.suppress(Failure):

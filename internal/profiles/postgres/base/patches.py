@@ -28,6 +28,7 @@ from patroni.postgresql.slots import SlotsHandler
 from patroni.postgresql.sync import parse_sync_standby_names
 
 import fitness
+import logical
 import primary
 import read_slots
 import rewinds
@@ -85,6 +86,7 @@ def write_postgresql_conf(original: Method, config: ConfigHandler, configuration
     configuration = (configuration or config._server_parameters).copy()
     if is_strict() and configuration.get("synchronous_standby_names") in (None, "", "*"):
         configuration["synchronous_standby_names"] = NO_STANDBY
+    logical.add_settings(configuration)
     original(config, configuration)
 
 
@@ -138,7 +140,8 @@ def get_effective_tags(original: Method, ha: Ha) -> dict[str, object]:
     """With nofailover, the primary prefers another synchronous standby, and does not hand over to this one. If the primary is lost,
     this member may still take the leader key, because Patroni reads its own tags from its configuration."""
     is_unfit = not ha.is_leader() and (fitness.volume_problem(fitness.ROOMY) or fitness.is_crash_looping(watch.history))
-    return {**original(ha), "launcher": LAUNCHER, "generation": read_generation(), **({"nofailover": True} if is_unfit else {})}
+    slots = {} if logical.Observed.names is None else {"logical_slots": logical.Observed.names}
+    return {**original(ha), "launcher": LAUNCHER, "generation": read_generation(), **slots, **({"nofailover": True} if is_unfit else {})}
 
 
 def is_healthiest_node(original: Method, ha: Ha) -> bool:
@@ -254,6 +257,7 @@ WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (write_pgpass, ConfigHandler, "write_pgpass", "_write_recovery_params"),
     (primary.process_multisync_replication, Ha, "_process_multisync_replication", "process_sync_replication"),
     (primary.process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", "enforce_primary_role"),
+    (logical.process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", ""),
     (waits.until_next_leader, Ha, "process_unhealthy_cluster", "_run_cycle"),
     (waits.is_failover_possible, Ha, "is_failover_possible", "process_manual_failover_from_leader"),
     (waits.until_next_leader, Ha, "demote", "process_manual_failover_from_leader"),
@@ -266,6 +270,8 @@ WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (rewinds.pg_rewind, Rewind, "pg_rewind", "execute"),
     (stop, Postgresql, "stop", "restart"),
     (read_slots.sync_replication_slots, SlotsHandler, "sync_replication_slots", ""),
+    (logical.sync_replication_slots, SlotsHandler, "sync_replication_slots", ""),
+    (logical.drop_replication_slot, SlotsHandler, "_drop_replication_slot", "_ensure_physical_slots"),
 ]
 
 

@@ -25,7 +25,7 @@ STANDBYS = """
 select application_name, pid, (least(flush_lsn, case when applies then replay_lsn end) - '0/0')::bigint,
   extract(epoch from case when applies then replay_lag else flush_lag end)::float
 from pg_catalog.pg_stat_replication, (select pg_catalog.current_setting('synchronous_commit') = 'remote_apply' as applies) mode
-where state = 'streaming' and flush_lsn <= sent_lsn order by flush_lsn
+where state = 'streaming' and flush_lsn <= sent_lsn and usename ~ '^replicator_[0-9a-f]{8}$' order by flush_lsn
 """
 
 # For how long a switchover's request holds, and a new primary polls for its first standby.

@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import logging
 import os
+import re
 import signal
 import threading
 from typing import Any
@@ -49,10 +50,11 @@ def drop(handler: SlotsHandler, name: str, pid: int | None) -> None:
 
 
 def end_senders(stopped: threading.Event) -> None:
-    """A shutdown waits until every WAL sender has caught up. Once it has begun, a read replica cannot connect again."""
-    while senders and fitness.postmaster()[1] != "stopping":
+    """A shutdown waits until every WAL sender has caught up. Once it has begun, neither a read replica nor a consumer can connect again."""
+    while fitness.postmaster()[1] != "stopping":
         if stopped.wait(POLL_SECONDS):
             return
-    for identity in fitness.find_processes(b": walsender").keys() & senders:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(int(identity.split("@")[0]), signal.SIGTERM)
+    for identity, title in fitness.find_processes(b": walsender").items():
+        if identity in senders or not re.search(rb": walsender replicator_[0-9a-f]{8} ", title):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(identity.split("@")[0]), signal.SIGTERM)

@@ -41,7 +41,7 @@ from clients import (
     slot_of,
     write_json,
 )
-from configuration import READERS_LAUNCHER
+from configuration import CLIENTS_LAUNCHER
 from health import MAX_REPLAY_LAG
 from lifecycle import check_major_version, system_identifier
 from reader_server import Server
@@ -132,9 +132,9 @@ class Reader:
 
     def follow(self, primary: Primary) -> None:
         own = read_identity().get("generation") if has_data() else primary.generation
-        if primary.launcher < READERS_LAUNCHER or own != primary.generation:
+        if primary.launcher < CLIENTS_LAUNCHER or own != primary.generation:
             self.server.configure(self.server.document, "")
-            if primary.launcher < READERS_LAUNCHER:
+            if primary.launcher < CLIENTS_LAUNCHER:
                 raise Waiting(f"the primary {replica_of(primary.name)} lacks the fixes for read replicas", "run `quorate restart`")
             raise Waiting(f"its volume belongs to generation {own}, but the database is {primary.generation}", f"run `{REPLACE}`")
         code, text = request("the primary's Patroni", f"{primary.name}.{ZONE}", 8008, "/config", timeout=2)

@@ -27,7 +27,8 @@ DEFAULTS = {"wal_log_hints": "on", "wal_keep_size": "128MB", "cluster_name": "po
 # These override /config. With feedback, a read replica that is lost would keep the primary from removing dead rows.
 FIXED = {
     **LOCAL_PARAMETERS, "listen_addresses": "*", "port": "5432", "data_directory": DATA, "hba_file": RULES, "ident_file": USER_MAP,
-    "hot_standby": "on", "hot_standby_feedback": "off", "archive_mode": "off", "update_process_title": "on",
+    "wal_level": "replica", "hot_standby": "on", "hot_standby_feedback": "off", "archive_mode": "off",
+    "update_process_title": "on",
     "synchronous_standby_names": '"a read replica that was promoted by hand acknowledges no commit, because of this name"',
     "primary_slot_name": slot_of(NAME),
 }

@@ -165,7 +165,7 @@ def wal_warnings(sizes: dict[str, int], volume_mib: int) -> list[str]:
 
 def judge_running(connection: Connection, parameters: dict[str, str], is_loaded: bool, volume_mib: int) -> Verdict:
     """Needs no scratch database. It also judges values that an earlier version has stored, if the server has loaded the parameters."""
-    verdict = Verdict()
+    verdict = Verdict(problems=logical_slot_problems(connection, parameters))
     for name, view in STORED_OBJECTS.items():
         if parameters.get(name, "").isdigit():
             verdict.problems += [f"{name} must be at least {count}, the number of rows in {view}"
@@ -177,6 +177,12 @@ def judge_running(connection: Connection, parameters: dict[str, str], is_loaded:
         verdict.problems += [f"no server can start again until {name} is at least {2 * SEGMENT_MIB}MB" for name, size in sizes.items()
                              if name in ("min_wal_size", "max_wal_size") and size < 2 * SEGMENT_MIB]
     return verdict
+
+
+def logical_slot_problems(connection: Connection, parameters: dict[str, str]) -> list[str]:
+    rows = query(connection, "select slot_name from pg_replication_slots where slot_type = 'logical' order by 1")
+    return [f"without spec.logicalReplication, no server could start with the logical slot {name}; drop it on the primary, and wait a "
+            "minute for the standbys" for [name] in rows if parameters.get("wal_level") != "logical"]
 
 
 def find_ineffective(connection: Connection, parameters: dict[str, str]) -> list[str]:

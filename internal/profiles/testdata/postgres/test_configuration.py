@@ -167,7 +167,8 @@ class Replication(pod.TestCase):
         self.etcd.members = [{"ID": "1", "name": name} for name in (pod.NAME, pod.STANDBY)]
         wanted = desired(readReplicas=["db-read-0.eu1"])
         for other, slots, expected in (
-            (4, {}, (True, False, False)), (3, {}, (True, True, False)), (0, {}, (False, False, True)), (0, {"a": {}}, (True, False, False)),
+            (4, {}, (True, False, False)), (3, {}, (True, True, False)), (0, {}, (False, False, True)),
+            (0, {"a": {}}, (True, False, False)),
         ):
             with self.subTest(other=other, slots=slots):
                 self.etcd.entries.clear()

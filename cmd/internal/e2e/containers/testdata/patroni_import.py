@@ -1,0 +1,273 @@
+"""Imports a standalone PostgreSQL into real members. patroni_cluster.py describes the environment."""
+import hashlib
+import itertools
+import json
+import pathlib
+import shlex
+import subprocess
+import threading
+import time
+import unittest
+
+import patroni_cluster
+from patroni_cluster import sh, wait_for
+from patroni_outside import Outside
+
+SECRET = {"host": "192.0.2.20", "user": "importer", "password": "not in any log\n", "sslmode": "prefer"}
+SHOP = pathlib.Path(__file__).with_name("import_shop.sql").read_text()
+
+# Everything that an import could leave behind in the source.
+TRACES = """select (select count(*) from pg_replication_slots), (select count(*) from pg_publication),
+  (select json_agg(s order by setrole) from pg_db_role_setting s), (select datconnlimit from pg_database where datname = 'shop')"""
+
+
+class ImportTests(patroni_cluster.TestCase):
+    settings = {**patroni_cluster.INIT_SETTINGS, "parameters": {"shared_buffers": "16MB", "max_wal_size": "64MB", "min_wal_size": "32MB",
+                                                                "wal_retrieve_retry_interval": "500"}}
+
+    def setUp(self):
+        super().setUp()
+        self.source, self.ids, self.orders = Outside(self), itertools.count(), []
+        self.source.start_server()
+        self.expect_success(self.source.run(f"psql -Xq -v ON_ERROR_STOP=1 -v rows=2000 -U postgres <<< {shlex.quote(SHOP)}"))
+        self.source.sql("alter role importer password 'not in any log'")
+        self.untouched = self.source.sql(TRACES).stdout
+
+    def leader(self):
+        return wait_for("a primary", lambda: next((member for member in self.running() if member.is_primary()), None))
+
+    def request(self, operation, member=None, secret=SECRET, **fields):
+        text = json.dumps({"format_version": "1.0", "operation": operation, "database": "shop", **fields})
+        result = subprocess.run((member or self.leader()).command(shlex.join(["python3", "/scripts/admin.py", "import-database", text])),
+                                input=json.dumps(secret) + "\n", capture_output=True, text=True)
+        return json.loads(self.expect_success(result))
+
+    def obstacles(self, action="start"):
+        return {found["code"] for found in self.request("check", action=action)["obstacles"]}
+
+    def begin(self, action, **fields):
+        """Returns a function that polls the job."""
+        proposal, member = self.request("check", action=action, **fields), self.leader()
+        self.assertEqual(proposal["obstacles"], [])
+        digest, caller = hashlib.sha256("\0".join(proposal["statements"]).encode()).hexdigest(), str(next(self.ids))
+        poll = lambda: self.request("run", member, action=action, id=caller, statements_digest=digest, **fields)  # noqa: E731
+        poll()
+        return poll
+
+    def perform(self, action, expected="done", **fields):
+        poll = self.begin(action, **fields)
+        job = wait_for(f"the {action}", lambda: (job := poll())["state"] != "running" and job)
+        self.assertEqual(job["state"], expected, job)
+        return job["message"]
+
+    def status(self):
+        return self.request("status")["imports"][0]
+
+    def wait_for_state(self, state):
+        wait_for(f"the state {state}", lambda: self.status()["state"] == state, 90)
+
+    def follow(self):
+        self.perform("start")
+        self.expect_success(self.leader().psql("alter role app password 'secret'"))
+        self.wait_for_state("following")
+
+    def order(self, side):
+        """An application places an order. It is the same statement on both sides."""
+        result = side.run(f"timeout 5 psql -XAtq 'host={side.address} user=app password=secret dbname=shop connect_timeout=2' -c \"insert "
+                          "into orders (tenant, day, note) values ('app', '2026-01-01', 'new') returning id\"")
+        if result.returncode == 0:
+            self.orders.append(int(result.stdout))
+        return result.returncode == 0
+
+    def keep_ordering(self):
+        def write():
+            while not done.wait(0.05):
+                self.order(self.source)
+
+        done, writer = threading.Event(), threading.Thread(target=write)
+        writer.start()
+        self.addCleanup(writer.join)
+        self.addCleanup(done.set)
+
+    def in_target(self, statement):
+        return self.expect_success(self.leader().run(f"psql -XAtq -U postgres -d shop -c {shlex.quote(statement)}")).strip()
+
+    def is_open(self, side):
+        return side.query("select datconnlimit from pg_database where datname = 'shop'") not in ("0", "")
+
+    def expect_moved(self):
+        self.assertFalse(self.order(self.source))
+        self.assertTrue(wait_for("an order", lambda: self.order(self.leader()), 20))
+        self.assertEqual(len(set(self.orders)), len(self.orders))
+        self.assertEqual(set(self.orders) - set(map(int, self.in_target("select id from sales.orders").split())), set())
+        self.assertEqual(self.source.query("select count(*) from pg_replication_slots"), "0")
+        self.assertEqual(self.status()["state"], "done")
+
+    def fail_over(self):
+        """The primary first applies rows that no standby receives."""
+        primary = self.leader()
+        for member in set(self.members) - {primary}:
+            sh(f"ip -n {primary.cluster} route add blackhole {member.address}")
+        time.sleep(3)
+        primary.kill()
+        sh(f"ip -n {primary.cluster} route flush type blackhole")
+        self.wait_for_commit()
+        primary.start()
+        self.wait_until_healthy()
+
+    def test_a_database_moves_in_under_writes(self):
+        self.keep_ordering()
+        self.assertEqual((self.obstacles(), self.source.sql(TRACES).stdout), (set(), self.untouched))
+        self.follow()
+        self.assertFalse(self.order(self.primary))
+        self.assertEqual((self.primary.findings(), self.request("check", action="start")["summary"]), ([], ""))
+        self.assertIn("retained_bytes", self.status())
+        self.assertEqual(self.primary.run("grep -rl 'not in any log' /data").stdout, "")
+        pooled = self.source.run_in_background("psql -U app -d shop -c 'create temp table t (n int primary key)' -c 'select pg_sleep(25)'")
+        self.addCleanup(pooled.wait)
+        self.assertIn("5 of 6 tables were compared completely, 1 by a sample", self.perform("cutover"))
+        self.expect_moved()
+        for check in ("select count(*) from sales.totals", "select array_agg(x order by x) from unnest('{B,a,c}'::text[]) x",
+                      "select pg_get_userbyid(relowner), relforcerowsecurity from pg_class where relname ~ '^(orders|people)$' order by 1"):
+            self.assertEqual(self.in_target(check), self.source.sql(check).stdout.strip())
+        self.assertEqual(self.source.sql("select count(*) from pg_publication").stdout, "0\n")
+        self.assertEqual(self.obstacles("abort"), {"state"})
+        self.assertEqual(self.primary.run("grep -rls 'not in any log' /data /tmp").stdout, "")
+        self.assertNotIn("not in any log", self.primary.log())
+
+    def test_it_resumes_after_a_failover_and_starts_again_during_the_copy(self):
+        self.keep_ordering()
+        self.configure(**{**self.settings, "parameters": {**self.settings["parameters"], "max_sync_workers_per_subscription": "1"}})
+        self.perform("start")
+        holder = self.primary.run_in_background("psql -U postgres -d shop -c 'begin; lock sales.people, sales.notes, sales.orders; "
+                                                "select pg_sleep(600)'")
+        self.addCleanup(holder.wait)
+        self.assertIn(self.status()["state"], ("copying", "stalled"))
+        self.fail_over()
+        self.assertEqual((self.status()["state"], self.obstacles("cutover")), ("failed", {"state"}))
+        self.follow()
+        self.fail_over()
+        self.assertEqual((self.status()["state"], self.leader().findings()), ("interrupted", ["import-interrupted"]))
+        self.perform("start")
+        self.wait_for_state("following")
+        print(self.perform("cutover", full_comparison=True))
+        self.expect_moved()
+
+    def test_obstacles_are_reported_and_an_abort_leaves_nothing(self):
+        for code, change, undo in (
+            ("replica-identity", "create table t (n int)", "drop table t"),
+            ("replica-identity", "create table t (n int primary key deferrable)", "drop table t"),
+            ("replica-identity", "create table t (j json); alter table t replica identity full", "drop table t"),
+            ("replica-identity", "create table t (n int, g int generated always as (n) stored primary key)", "drop table t"),
+            ("large-objects", "select lo_create(5000)", "select lo_unlink(5000)"),
+            ("row-security", "reset role; alter role importer nobypassrls", "alter role importer bypassrls"),
+            ("privileges", "reset role; revoke pg_signal_backend from importer", "grant pg_signal_backend to importer"),
+            ("privileges", "reset role; alter role importer noreplication", "alter role importer replication"),
+            ("prepared-transactions", "begin; prepare transaction 'p'", "rollback prepared 'p'"),
+            ("extensions", "reset role; update pg_extension set extname = 'absent' where extname = 'citext'",
+             "update pg_extension set extname = 'citext' where extname = 'absent'"),
+            ("source", "alter database shop connection limit 0", "alter database shop connection limit -1"),
+            ("replica-triggers", "alter table sales.notes enable always trigger stamp", "alter table sales.notes enable trigger stamp"),
+        ):
+            with self.subTest(change):
+                self.expect_success(self.source.sql(f"set role owner; set search_path = sales; {change}"))
+                self.assertEqual(self.obstacles(), {code})
+                self.expect_success(self.source.sql(undo.replace("table t", "table sales.t")))
+        self.source.sql("alter system set synchronous_standby_names = '*'")
+        self.source.sql("select pg_reload_conf()")
+        wait_for("the wildcard", lambda: self.obstacles() == {"settings"}, 20)
+        self.source.sql("alter system reset synchronous_standby_names")
+        self.source.sql("select pg_reload_conf()")
+        self.source.run_in_background("timeout 20 psql -U postgres -d shop -c '\\! sleep 20'")
+        wait_for("the superuser", lambda: self.obstacles() == {"superuser-sessions"}, 20)
+        wait_for("it to leave", lambda: not self.obstacles())
+        self.primary.run("fallocate -l 850M /data/filler")
+        self.assertEqual(self.obstacles(), {"space"})
+        self.primary.free_volume()
+        self.primary.psql("create database shop")
+        self.assertEqual(self.obstacles(), {"target-exists"})
+        self.primary.psql("drop database shop")
+        wrong = self.request("check", secret={**SECRET, "password": "wrong"}, action="start")["obstacles"]
+        self.assertEqual([found["code"] for found in wrong], ["source"])
+        roles = self.primary.query("select count(*) from pg_roles")
+        self.follow()
+        self.perform("abort")
+        self.assertEqual((self.source.sql(TRACES).stdout, self.request("status")), (self.untouched, {"imports": []}))
+        self.assertEqual(self.primary.query("select count(*), to_regrole('app') from pg_roles"), f"{roles}|")
+
+    def test_a_cutover_refuses_a_copy_that_differs(self):
+        self.follow()
+        self.in_target("delete from sales.people where id = 7")
+        self.perform("cutover", "failed")
+        self.assertTrue(self.order(self.source) and not self.is_open(self.primary))
+        self.in_target("insert into sales.people (id, name) values (7, 'Person 7')")
+        self.source.sql("set role owner; create table sales.later (n int primary key)")
+        self.in_target("create table sales.later (n int primary key)")
+        self.perform("cutover", "failed")
+        self.source.sql("drop table sales.later")
+        self.in_target("drop table sales.later")
+        self.expect_success(self.source.run("pg_ctl stop -D /data/pgdata && touch /data/pgdata/standby.signal"))
+        self.source.start_server()
+        self.expect_success(self.source.run("pg_ctl promote -D /data/pgdata"))
+        self.assertEqual((self.status()["state"], self.obstacles("cutover")), ("failed", {"state"}))
+        self.follow()
+        self.perform("cutover")
+        self.expect_moved()
+
+    def kill_cutover_after(self, step):
+        """Lets the job end itself after a function of import_cutover.py, or after it has recorded a phase."""
+        path = pathlib.Path(f"{self.leader().root}/scripts/imports.py")
+        original = path.read_text()
+        path.write_text(original + f"""
+import os
+def fatal(function):
+    def wrapper(*arguments, **options):
+        result = function(*arguments, **options)
+        return os._exit(1) if {step!r} in (function.__name__, options.get("phase")) else result
+    return wrapper
+for owner, name in [(Import, "update"), (import_copy, "drop_subscription"), (import_cutover, {step!r})]:
+    if hasattr(owner, name):
+        setattr(owner, name, fatal(getattr(owner, name)))
+""")
+        self.perform("cutover", "failed")
+        path.write_text(original)
+
+    def test_a_cutover_is_killed_after_each_step(self):
+        self.keep_ordering()
+        self.follow()
+        for step, state, is_open in (
+            ("fencing", "fenced", (True, False)), ("fence", "fenced", (False, False)), ("reopen", "following", (True, False)),
+            ("copy_sequences", "fenced", (False, False)), ("compare", "fenced", (False, False)), ("decided", "decided", (False, False)),
+            ("drop_subscription", "decided", (False, False)), ("opened", "decided", (False, True)),
+        ):
+            self.kill_cutover_after(step)
+            self.assertEqual((self.status()["state"], (self.is_open(self.source), self.is_open(self.primary))), (state, is_open), step)
+            if step == "decided":
+                self.assertEqual(self.obstacles("abort"), {"state"})
+        self.perform("cutover")
+        self.expect_moved()
+
+    def test_a_fenced_source_survives_a_failover_an_abort_and_a_restore(self):
+        def fence():
+            self.kill_cutover_after("fence")
+            self.assertEqual(self.leader().findings(), ["import-fenced"])
+
+        self.keep_ordering()
+        self.follow()
+        fence()
+        self.perform("abort")
+        self.assertEqual(self.source.sql(TRACES).stdout, self.untouched)
+        self.follow()
+        fence()
+        generation = "update quorate.imports set record = jsonb_set(record, '{generation}', to_jsonb(reverse(record ->> 'generation')))"
+        self.primary.psql(generation)
+        self.assertEqual((self.status()["state"], self.obstacles("cutover"), self.obstacles("start")), ("restored", {"state"}, {"state"}))
+        self.assertEqual(self.request("check", action="abort")["statements"], [])
+        self.primary.psql(generation)
+        self.fail_over()
+        self.perform("cutover", full_comparison=True)
+        self.expect_moved()
+
+
+if __name__ == "__main__":
+    unittest.main()

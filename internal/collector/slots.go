@@ -1,0 +1,21 @@
+package collector
+
+import (
+	"context"
+
+	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner"
+)
+
+func (c Collector) slots(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
+	hook := in.EffectiveProfile().Hooks.Diagnosis
+	if hook == nil {
+		return outcome{err: errNotInProfile}
+	}
+	reports, err := c.Database.Diagnose(ctx, *hook, StatesToReport(planner.WithoutRemovedClusters(in)))
+	atRisk := lists.Filter(reports.Findings(), func(f diagnosis.Finding) bool {
+		return f.Blocks && !in.Topology.IsReadPool(f.Replica.Pool)
+	})
+	return outcome{func(in *planner.Input) { in.SlotsAtRisk = atRisk }, err}
+}

@@ -1,0 +1,176 @@
+// Package dbimport is the protocol of a profile's import.run, which copies a database from a running server (decision 49). The command
+// runs in the leader, and reads the source's Secret from standard input, as one line of JSON. The package is pure.
+package dbimport
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/internal/hooks"
+)
+
+// FormatVersion is the version of Request and of Report.
+const FormatVersion = "1.0"
+
+// SecretName returns the name of the Secret with the source's address and credentials.
+func SecretName(deployment string) string { return deployment + "-import" }
+
+// Operation selects the response.
+type Operation string
+
+// The operations.
+const (
+	Status Operation = "status" // returns a Report
+	Check  Operation = "check"  // returns a Proposal for the action, and changes nothing
+	Run    Operation = "run"    // starts or polls the action, and returns an archive.Job whose last message is the result
+)
+
+// Action is what the user has asked for.
+type Action string
+
+// The actions.
+const (
+	Start   Action = "start"
+	Cutover Action = "cutover"
+	Abort   Action = "abort"
+)
+
+// Request is the value of {request}.
+type Request struct {
+	FormatVersion string    `json:"format_version"`
+	Operation     Operation `json:"operation"`
+	Action        Action    `json:"action,omitempty"`
+	// Database is the name in this deployment. SourceDatabase is the name in the source, if that differs.
+	Database       string `json:"database,omitempty"`
+	SourceDatabase string `json:"source_database,omitempty"`
+	FullComparison bool   `json:"full_comparison,omitempty"`
+	// SkipSource lets an abort, or a cutover that has decided, leave the source as it is.
+	SkipSource bool `json:"skip_source,omitempty"`
+	// StatementsDigest identifies the approved Proposal.Statements. A job runs no other statement that changes the source.
+	StatementsDigest string `json:"statements_digest,omitempty"`
+	// ID names the caller. A new one starts the job again if it has ended.
+	ID string `json:"id,omitempty"`
+}
+
+// maxNameBytes is a limit of quorate. A database may have a lower one.
+const maxNameBytes = 63
+
+// ValidateName fails for a database name that the protocol cannot carry.
+func ValidateName(name string) error {
+	if name == "" || len(name) > maxNameBytes || name != strings.TrimSpace(name) || strings.ContainsFunc(name, unicode.IsControl) {
+		return fmt.Errorf("a database name must have 1 to %d bytes, no control characters, and no spaces at its ends", maxNameBytes)
+	}
+	return nil
+}
+
+// Hook returns the profile's command for one operation of the request.
+func (r Request) Hook(spec *hooks.Import, operation Operation) hooks.Hook {
+	r.FormatVersion, r.Operation = FormatVersion, operation
+	return dbconfig.WithJSON(spec.Run, hooks.PlaceholderRequest, r)
+}
+
+// Proposal says what an action would do.
+type Proposal struct {
+	// Summary is empty if there is nothing to do.
+	Summary string `json:"summary"`
+	// Continues is true if the action finishes or undoes an earlier one. It then needs no healthy database, and ignores a pause.
+	Continues bool       `json:"continues"`
+	Obstacles []Obstacle `json:"obstacles"`
+	Notes     []string   `json:"notes"`
+	// Statements are all those that may change the source.
+	Statements []string `json:"statements"`
+}
+
+// Obstacle is a reason why the action cannot run.
+type Obstacle struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+	Remedy  string `json:"remedy"`
+}
+
+// Job is an approved action.
+type Job struct {
+	Request    Request  `json:"request"`
+	Statements []string `json:"statements,omitempty"`
+	Continues  bool     `json:"continues,omitempty"`
+}
+
+// Approve returns the job that performs the proposal.
+func (p Proposal) Approve(r Request) *Job {
+	sum := sha256.Sum256([]byte(strings.Join(p.Statements, "\x00")))
+	r.FormatVersion, r.Operation, r.StatementsDigest = FormatVersion, Run, hex.EncodeToString(sum[:])
+	return &Job{r, p.Statements, p.Continues}
+}
+
+// ParseProposal fails if the obstacles are missing, so that other output cannot pass for "none".
+func ParseProposal(stdout string) (p Proposal, err error) {
+	if err = json.Unmarshal([]byte(stdout), &p); err == nil && p.Obstacles == nil {
+		err = errors.New(`it has no key "obstacles"`)
+	}
+	return p, invalidOutput(err)
+}
+
+// State is the state of an import.
+type State string
+
+// The states that code refers to. docs/guides/postgres-import.md lists all.
+const (
+	Running   State = "running"
+	Copying   State = "copying"
+	Stalled   State = "stalled"
+	Following State = "following"
+	Done      State = "done"
+)
+
+// Import is the status of one import. A figure is nil if it is unknown.
+type Import struct {
+	Database string `json:"database"`
+	Source   string `json:"source"`
+	State    State  `json:"state"`
+	Message  string `json:"message"`
+	// Next is the command to run next, if any.
+	Next         string `json:"next"`
+	Tables       *int64 `json:"tables,omitempty"`
+	CopiedTables *int64 `json:"copied_tables,omitempty"`
+	SizeBytes    *int64 `json:"size_bytes,omitempty"`
+	SourceBytes  *int64 `json:"source_bytes,omitempty"`
+	// LagBytes is the source's log that the target has yet to confirm, and RetainedBytes the log that the source keeps for the import.
+	LagBytes      *int64 `json:"lag_bytes,omitempty"`
+	RetainedBytes *int64 `json:"retained_bytes,omitempty"`
+}
+
+// IsAdvancing reports whether the import may still become complete without the user.
+func (i Import) IsAdvancing() bool {
+	return i.State == Running || i.State == Copying || i.State == Stalled
+}
+
+// IsComplete reports whether the target has all rows, except the latest changes.
+func (i Import) IsComplete() bool { return i.State == Following || i.State == Done }
+
+// Report is the response to Status, and the JSON output of `quorate import status`.
+type Report struct {
+	FormatVersion string   `json:"format_version"`
+	Imports       []Import `json:"imports"`
+}
+
+// ParseReport fails if the imports are missing.
+func ParseReport(stdout string) (r Report, err error) {
+	if err = json.Unmarshal([]byte(stdout), &r); err == nil && r.Imports == nil {
+		err = errors.New(`it has no key "imports"`)
+	}
+	r.FormatVersion = FormatVersion
+	return r, invalidOutput(err)
+}
+
+func invalidOutput(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("the output of import.run is invalid: %w", err)
+}

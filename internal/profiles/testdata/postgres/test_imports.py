@@ -1,0 +1,60 @@
+"""What needs no server. patroni_import.py of the container tests runs whole imports."""
+import json
+import os
+
+import pod
+from pod import GENERATION
+
+import clients
+import fitness
+import import_source
+import import_state
+import imports
+import slot_findings
+
+RECORD = ('{"format_version": "1.0", "generation": "%s", "phase": "following", "source": "old:5432", "source_database": "shop", '
+          '"system": "7000000000000000001", "timeline": 1, "slot": 2, "roles": ["app"], "connection_limit": -1, "subscription": 16400, '
+          '"schemas": ["1", "a", "b"]}')
+SECRET = {"host": "old.example.com\n", "user": "importer", "password": "a=b #c %d\n"}
+
+
+class Imports(pod.TestCase):
+    def stored(self, generation=GENERATION):
+        pod.write(clients.IDENTITY, {"generation": GENERATION})
+        self.sql.rows.update({"to_regclass": [(True,)], "select database from": [("shop",)], "synchronous_standby_names": [(True,)],
+                                   "select version": [(3, json.loads(RECORD % generation))], "insert into": [(1,)]})
+        return import_state.Import("shop", import_state.connect())
+
+    def test_the_record_format(self):
+        own = self.stored("db-20260301T000000Z-0a1b2c3d")
+        self.assertEqual(own.slot, "quorate_3d4a86210927_2")
+        own.update()
+        self.assertIn(f"('shop', 4, '{RECORD % own.record['generation']}')", self.sql.statements[-1][1])
+
+    def test_a_write_counts_only_once_a_standby_has_it(self):
+        for rows in {"insert into": []}, {"synchronous_standby_names": [(False,)]}, {
+            "insert into": lambda _: self.sql.notices.append("canceling wait for synchronous replication") or [(1,)]}:
+            own = self.stored()
+            self.sql.rows.update(rows)
+            with self.subTest(rows), self.assert_failure():
+                own.update(phase="decided")
+            self.assertFalse(own.is_decided)
+
+    def test_a_restored_copy_gets_no_source(self):
+        with self.assert_failure():
+            imports.source_of(self.stored("another"), SECRET)
+
+    def test_the_secret_becomes_one_private_section(self):
+        service = import_source.service_of(SECRET, "shop")
+        import_source.store_service("one", service)
+        import_source.store_service("two", service)
+        import_source.store_service("one", None)
+        self.assertEqual((import_source.read_services(), os.stat(fitness.IMPORT_SERVICES).st_mode & 0o77), ({"two": service}, 0))
+        self.assertEqual((service["password"], service["sslmode"]), ("a=b #c %d", "verify-full"))
+        for change in {"password": "a\n[two]"}, {"password": ""}, {"host": "/tmp"}, {"host": "a,b"}, {"passfile": "/x"}, {"user": " a"}:
+            with self.subTest(change), self.assert_failure():
+                import_source.service_of({**SECRET, **change}, "shop")
+
+    def test_the_format_of_the_missing_slots(self):
+        pod.write(fitness.MISSING_SLOTS, f'{{"format_version": "1.0", "slots": ["cdc"], "promoted": {pod.EPOCH}}}')
+        self.assertEqual([found["code"] for found in slot_findings.on_primary(import_state.connect())], ["slot-lost"])

@@ -1,0 +1,53 @@
+package planner
+
+import (
+	"quorate.dev/quorate/internal/dbimport"
+	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/regions"
+)
+
+const codeImportObstacle = "import-obstacle"
+
+// Import is an action of `quorate import`, with what the leader has proposed for it. The job repeats the leader's checks when it starts.
+type Import struct {
+	Request  dbimport.Request
+	Proposal dbimport.Proposal
+}
+
+// BuildImport builds the plan that starts, cuts over or aborts an import. It restarts nothing.
+func BuildImport(in Input, r Import) *Plan {
+	p := runPlanningPasses(newPlanState(in), r, []planningPass{checkPreconditions(effectImports), r.addSteps})
+	p.Summary.Added = 0 // only an apply adds replicas
+	return p
+}
+
+func (r Import) build(in Input) *Plan { return BuildImport(in, r) }
+
+func (Import) evidence(ps *planState) []evidence.Kind { return ps.toleranceEvidence() }
+
+func (r Import) addSteps(ps *planState, b *planBuilder) {
+	for _, o := range r.Proposal.Obstacles {
+		b.addRefusal(Refusal{
+			Code: codeImportObstacle, Message: regions.SafeValue(o.Code) + ": " + regions.SafeLine(o.Message),
+			Hint: regions.SafeLine(o.Remedy),
+		})
+	}
+	for _, note := range r.Proposal.Notes {
+		b.addNote(regions.SafeLine(note))
+	}
+	if len(b.plan.Refusals) > 0 || r.Proposal.Summary == "" {
+		return
+	}
+	if !r.Proposal.Continues {
+		addHealthCheck(ps, b, "")
+	}
+	b.chainStep(Step{
+		ID: "import", Kind: KindHook, Summary: regions.SafeLine(r.Proposal.Summary),
+		Why: map[dbimport.Action]string{
+			dbimport.Start:   "the copy then continues in the database; see `quorate import status`",
+			dbimport.Cutover: "disconnects the source's clients. There is no way back after the first write to the target",
+			dbimport.Abort:   "the source keeps its data",
+		}[r.Request.Action],
+		Payload: Payload{Hook: HookImport, Import: r.Proposal.Approve(r.Request)},
+	})
+}
