@@ -137,13 +137,13 @@ class ImportTests(patroni_cluster.TestCase):
 
     def test_it_resumes_after_a_failover_and_starts_again_during_the_copy(self):
         self.keep_ordering()
-        self.configure(**{**self.settings, "parameters": {**self.settings["parameters"], "max_sync_workers_per_subscription": "1"}})
+        self.expect_success(self.source.sql("create function wait() returns bool language sql as $$select count(pg_sleep(600)) = 0 from "
+                                            "pg_catalog.pg_roles where rolname = 'hold'$$; alter table people add check (wait())"))
+        self.expect_success(self.primary.psql("create role hold"))
         self.perform("start")
-        holder = self.primary.run_in_background("psql -U postgres -d shop -c 'begin; lock sales.people, sales.notes, sales.orders; "
-                                                "select pg_sleep(600)'")
-        self.addCleanup(holder.wait)
-        self.assertIn(self.status()["state"], ("copying", "stalled"))
+        self.assertEqual(self.status()["state"], "copying")
         self.fail_over()
+        self.expect_success(self.leader().psql("drop role hold"))
         self.assertEqual((self.status()["state"], self.obstacles("cutover")), ("failed", {"state"}))
         self.follow()
         self.fail_over()
