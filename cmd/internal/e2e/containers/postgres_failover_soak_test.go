@@ -95,7 +95,7 @@ func (s diagnosedStatus) hasWarning(code string) bool {
 func (d *postgresDeployment) waitForDiagnosis(what string, holds func(diagnosedStatus) bool) (status diagnosedStatus) {
 	d.t.Helper()
 	eventually(d.t, what, func() string {
-		r := d.run("status", "--check", "--output", "json")
+		r := d.run("status", "--check", "--output", "json", "--timeout", "20s")
 		status = diagnosedStatus{exitCode: r.Code, text: r.Stdout}
 		if json.Unmarshal([]byte(r.Stdout), &status) != nil || !holds(status) {
 			return r.Stdout + r.Stderr

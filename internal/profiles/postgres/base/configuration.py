@@ -315,7 +315,9 @@ def configure(text: str) -> None:
 
 def restart() -> None:
     """Restarts PostgreSQL in its role. A primary that restarted as a standby would keep a limit that was lowered."""
-    with contextlib.closing(connect()) as connection:  # a consumer may have created a slot since the plan
-        if problems := validation.logical_slot_problems(connection, parameters_of(loaded_document())):
-            raise Failure(problems[0])
+    problems = []
+    with contextlib.suppress(Failure), contextlib.closing(connect()) as connection:  # a consumer may have created a slot since the plan
+        problems = validation.logical_slot_problems(connection, parameters_of(loaded_document()))
+    if problems:
+        raise Failure(problems[0])
     print(patroni("/restart", {}, timeout=580))

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import datetime
+import glob
 import json
 import os
 import re
@@ -216,8 +217,8 @@ def replay(directory: str, source: tuple[Repository, TargetTimeline] | None, req
     for name in ("standby.signal", "postmaster.pid", "patroni.dynamic.json"):
         if os.path.exists(f"{directory}/{name}"):
             os.remove(f"{directory}/{name}")
-    for name in os.listdir(f"{directory}/pg_replslot"):  # a consumer may have received commits that this copy lacks
-        shutil.rmtree(f"{directory}/pg_replslot/{name}")
+    for slot in glob.glob(f"{directory}/pg_replslot/*"):  # a consumer may have received commits that this copy lacks
+        shutil.rmtree(slot)
     for name in ("recovery.signal", "postgresql.auto.conf"):
         open(f"{directory}/{name}", "w").close()
     os.chmod(directory, 0o700)

@@ -112,7 +112,7 @@ class Reconcile(pod.TestCase):
         return json.loads(pod.output_of(configuration.compare, json.dumps(desired(parameters=parameters))))
 
     def test_limit_below_the_stored_objects(self):
-        self.sql.rows.update(pg_replication_slots=[(12,)], pg_prepared_xacts=[(1,)])
+        self.sql.rows.update({"count(*) from pg_replication_slots": [(12,)], "pg_prepared_xacts": [(1,)]})
         for slots, prepared, want in ("12", "1", 0), ("11", "1", 1), ("12", "0", 1):
             self.assertEqual(len(self.compare(max_replication_slots=slots, max_prepared_transactions=prepared)["problems"]), want)
 

@@ -24,8 +24,8 @@ class Programs(pod.TestCase):
         self.create_data()
         commands, output = self.admin("database-id")
         self.assertEqual(output, f"{GENERATION}\n")
-        files = SCRIPTS.parent / "profile.yaml", SCRIPTS / "statefulset.yaml", SCRIPTS / "configuration.py"
-        used = {name for file in files for name in re.findall(r"/scripts/admin\.py,? ([a-z-]+)", file.read_text())}
+        files = SCRIPTS.parent / "profile.yaml", SCRIPTS / "statefulset.yaml", SCRIPTS / "configuration.py", SCRIPTS / "import_copy.py"
+        used = {name for file in files for name in re.findall(r'/scripts/admin\.py"?,? "?([a-z-]+)', file.read_text())}
         self.assertEqual(used, set(commands))
         del commands["self-test"]  # the program's own
         for command, (module, _) in commands.items():

@@ -310,6 +310,11 @@ class Recover(pod.TestCase):
             self.create_survivor()
             self.assertEqual(self.promote(prefer=prefer), ("survivor", [True]), prefer)
 
+    def test_a_recovery_drops_the_slots(self):
+        pod.write(f"{self.recovered}/pgdata/pg_replslot/consumer/state")
+        self.promote()
+        self.assertEqual(os.listdir(f"{self.staged}/pg_replslot"), [])
+
     def test_survivor_follows_the_archives_timeline(self):
         self.pgbackrest.fill([backup(1)], segments(1, 1, 2, 3) | segments(2, 4, 5), FORK_AFTER_SURVIVOR)
         pod.write(f"{self.recovered}/pgdata/pg_wal/00000003.history", "1\t0/1000000\tx\n")
