@@ -210,7 +210,8 @@ func addReadReplicas(ps *planState, b *planBuilder) {
 	}
 	for r := range replicasToAdd(ps, b, false) {
 		if reason := ps.configurationReports().Deferred(); reason != "" {
-			b.deferStep(Step{ID: r.id().Cluster + "/scale/" + r.id().Pod(), Cluster: r.id().Cluster, Summary: "Add " + r.id().String()}, reason)
+			id := r.id()
+			b.deferStep(Step{ID: id.Cluster + "/scale/" + id.Pod(), Cluster: id.Cluster, Summary: "Add " + id.String()}, reason)
 			continue
 		}
 		step := startReplica(b, r, "Add read replica", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)

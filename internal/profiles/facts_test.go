@@ -64,6 +64,7 @@ func TestFactsMatchProfileYAML(t *testing.T) {
 			assert.Assert(t, got.Archive != nil && got.Endpoints != nil)
 			want.Archive, want.Endpoints = got.Archive, got.Endpoints
 			want.Configuration, want.StartupState, want.InitialStateVariable = got.Configuration, true, true
+			want.ReadReplicas = true
 		}
 		assert.NilError(t, yaml.Unmarshal(bytes.ReplaceAll(data, []byte("initialListFlag:"), []byte("listedIn:")), &want))
 		assert.DeepEqual(t, got, want)

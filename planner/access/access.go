@@ -90,8 +90,8 @@ type TargetCluster struct {
 	LoadBalancers, ProbesHairpin bool
 	// GeneratesSecret is true if the profile has generatedSecrets, and ChecksImage if it has upgrade.imageCheck.
 	GeneratesSecret, ChecksImage bool
-	// Imports is true if the profile can import a database.
-	Imports bool
+	// ImportSecret is the Secret of `quorate import`, if the profile supports that.
+	ImportSecret string
 	// ArchiveSecret is spec.archive.secret, if any.
 	ArchiveSecret string
 	// Execs is true if the profile has commands that run in replicas.

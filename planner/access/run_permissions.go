@@ -1,9 +1,6 @@
 package access
 
-import (
-	"quorate.dev/quorate/internal/dbimport"
-	"quorate.dev/quorate/regions"
-)
+import "quorate.dev/quorate/regions"
 
 // addApplyPermissions adds what an apply needs besides writing the overlay's objects.
 func (b *requirementsBuilder) addApplyPermissions() {
@@ -18,9 +15,8 @@ func (b *requirementsBuilder) addApplyPermissions() {
 	}
 	b.addCertificateManagement()
 	b.addGeneratedSecretAccess("create", "patch")
-	if b.cluster.Imports {
-		b.addVerbs("to pass the source's credentials to `quorate import`", true, coreGroup, "secrets", b.cluster.Namespace,
-			dbimport.SecretName(b.cluster.Deployment), "get")
+	if name := b.cluster.ImportSecret; name != "" {
+		b.addVerbs("to pass the source's credentials to `quorate import`", true, coreGroup, "secrets", b.cluster.Namespace, name, "get")
 	}
 	if b.cluster.ChecksImage {
 		b.addNamespaced("to check a new image in a temporary pod", coreGroup, "pods", "", "create", "delete")

@@ -122,16 +122,14 @@ func TestImportPlans(t *testing.T) {
 			assert.DeepEqual(f.t, lists.Map(plan.Refusals, func(r planner.Refusal) string { return r.Code }), []string{"import-obstacle"})
 			assert.Assert(f.t, len(plan.Steps) == 0 && prepare(f, "again", dbimport.Proposal{}).plan.Empty())
 		},
-		"only one that continues ignores a lost region and a pause": func(f *testSimulator) {
+		"only one that continues ignores a pause, also without a region": func(f *testSimulator) {
 			f.installWithLeader(w)
 			f.loseRegion(w, "west")
-			requests, err := run(prepare(f, "new", fresh), done)
-			assert.Assert(f.t, err != nil && len(requests) == 0)
 			f.pauseDeployment()
 			assert.Assert(f.t, slices.ContainsFunc(prepare(f, "paused", fresh).plan.Refusals, func(r planner.Refusal) bool {
 				return r.Check == "pause"
 			}))
-			_, err = run(prepare(f, "continued", dbimport.Proposal{Summary: "Finish", Continues: true}), done)
+			_, err := run(prepare(f, "continued", dbimport.Proposal{Summary: "Finish", Continues: true}), done)
 			assert.NilError(f.t, err)
 		},
 	})

@@ -28,6 +28,9 @@ func (w testTopology) withReaders(west, south int) testTopology {
 	return w.withEdit(func(t *regions.Topology) {
 		if t.Spec.Regions[2].Clusters[0].ReadReplicas = west; south > 0 {
 			t.Spec.Regions[3].Clusters[0].ReadReplicas = south
+			if order := &t.Spec.Rollout.Order; len(*order) > 0 && !slices.Contains(*order, "r-south") {
+				*order = append(slices.Clip(*order), "r-south")
+			}
 		}
 	})
 }

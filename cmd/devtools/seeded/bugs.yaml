@@ -88,8 +88,8 @@
   tests: [planner/fleet]
 - bug: the guard does not wait for the StatefulSet controller to observe the latest generation
   file: planner/rollout/guard.go
-  was: "\t\t\tif sts.ObservedGeneration < sts.Generation {"
-  is: "\t\t\tif sts.ObservedGeneration < 0 {"
+  was: "\t\t\tif sts.ObservedGeneration < sts.Generation && matters {"
+  is: "\t\t\tif sts.ObservedGeneration < 0 && matters {"
   tests: [planner/fleet]
 - bug: an unreachable cluster does not block a disruption
   file: planner/rollout/observed_shared_reads.go

@@ -22,6 +22,7 @@ func commandsExemptFromDryRun() map[string]string {
 		"backup create": "it changes no data, and removes its helper pod", "backup verify": "it removes its scratch namespace",
 		"backup schedule": prints, "explain": prints, "logs": reads, "support-bundle": files,
 		"version": prints, "profile show": prints, "certs client": files, "init": files, "render": files,
+		"import check": reads, "import status": reads,
 	}
 }
 

@@ -66,8 +66,7 @@ func importCheckCommand(a *app) *cobra.Command {
 	return importActionCommand(a, &dbimport.Request{Action: dbimport.Start}, &approvalOptions{dryRun: true}, &cobra.Command{
 		Use: "check DATABASE", Short: "Report the obstacles to an import, and change nothing",
 		Long: "Connect to the source from the leader's pod, and report every obstacle with its remedy. Without any, show the plan of " +
-			"`quorate import start`.\n\nThe Secret NAME-import has the source's address and credentials. " +
-			"See docs/guides/postgres-import.md.",
+			"`quorate import start`.\n\nThe Secret NAME-import has the source's address and credentials.",
 		Example: "  quorate import check shop",
 	})
 }
@@ -78,7 +77,7 @@ func importStartCommand(a *app) *cobra.Command {
 		Long: "Create the database with the source's roles and schema, and start to copy its rows and follow its changes. That continues " +
 			"without quorate. The database is closed to applications until the cutover.\n\nAfter a change of the leader, run the " +
 			"command again. It resumes the import if that is safe, and otherwise plans a new copy.",
-		Example: "  quorate import start shop\n  quorate import start shop --source-database postgres",
+		Example: "  quorate import start shop\n  quorate import start shop --source-database legacy",
 	})
 }
 

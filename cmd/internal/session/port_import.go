@@ -16,6 +16,14 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
+// importSecret returns "" if the profile cannot import.
+func (d *Deployment) importSecret() string {
+	if d.Profile.Import == nil {
+		return ""
+	}
+	return dbimport.SecretName(d.Topology.Metadata.Name)
+}
+
 // Importer sends the requests of an import to the leader. It is not safe for concurrent use.
 type Importer struct {
 	w      *Clusters

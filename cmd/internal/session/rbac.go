@@ -40,7 +40,7 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 		ListsMembers: d.Topology.HasDynamicMembership(), Leaves: c.Leaves, Proxies: d.Topology.Spec.Endpoints != nil,
 		GeneratesSecret: len(d.Profile.GeneratedSecrets) > 0, ChecksImage: d.Profile.Upgrade.ImageCheck != nil,
 		ArchiveSecret: cmp.Or(d.Topology.Spec.Archive, &regions.Archive{}).Secret,
-		Imports:       d.Profile.Import != nil,
+		ImportSecret:  d.importSecret(),
 		Execs:         execs, UsesHTTP: usesHTTP, NeedsProfileApproval: d.Topology.UsesProfileDirectory(),
 		LoadBalancers: d.Topology.MayHaveLoadBalancers(), ProbesHairpin: d.Topology.UsesLoadBalancers() && !inClusterDNS,
 		ClientUsesHTTP: client != nil && client.RunsOnLeader() && transfer != nil && transfer.Ask.HTTP != nil,

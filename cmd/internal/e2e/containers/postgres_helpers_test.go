@@ -298,7 +298,7 @@ func (d *etcdDeployment) run(args ...string) subprocess.Result {
 func (d *postgresDeployment) waitUntilHealthy() {
 	d.t.Helper()
 	eventually(d.t, "the database is healthy", func() string {
-		if r := d.run("status", "--check"); r.Code != 0 {
+		if r := d.run("status", "--check", "--timeout", "20s"); r.Code != 0 {
 			return r.Stdout + r.Stderr
 		}
 		return ""

@@ -39,7 +39,7 @@ where (setdatabase = {THIS_DATABASE} or setdatabase = 0 and setrole <> 0) and ro
 # The sessions that the fence does not stop. Patroni's, and those of quorate's own probes, write nothing.
 SUPERUSER_SESSIONS = f"""
 select distinct usename from pg_stat_activity a join pg_roles r on r.oid = a.usesysid where datname = current_database() and rolsuper
-  and backend_type = 'client backend' and application_name !~ '^(Patroni|quorate_[0-9a-f]{{12}}_)'
+  and backend_type = 'client backend' and application_name !~ '^(Patroni|quorate_[0-9a-f]+_)'
   and not (client_addr is null and {IS_DEPLOYMENT})
 """
 

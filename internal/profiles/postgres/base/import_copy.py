@@ -26,7 +26,7 @@ ROLES = f"""
 select rolname, concat(case when rolcanlogin and not rolsuper then 'login' end, case when not rolinherit then ' noinherit' end,
   case when rolcreatedb then ' createdb' end, case when rolbypassrls and not rolsuper then ' bypassrls' end,
   ' connection limit ', rolconnlimit, ' valid until ' || quote_literal(rolvaliduntil))
-from pg_roles where rolname !~ '^(pg_|(replicator|rewinder|quorate)_[0-9a-f]{{8}}$)'
+from pg_roles where rolname !~ '^(pg_|(replicator|rewinder|quorate)_{"[0-9a-f]" * 8}$)'
   and (oid in ({REFERENCED_ROLES} union select 10) or not rolsuper and rolname <> session_user)
 """
 MEMBERSHIPS = "select pg_get_userbyid(roleid), pg_get_userbyid(member), to_jsonb(m) from pg_auth_members m"
