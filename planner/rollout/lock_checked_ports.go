@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -49,6 +50,9 @@ func (l lockCheckedPorts) wrapWriters() Ports {
 	if p.Strategies != nil {
 		p.Strategies = lockCheckedStatefulSets{l}
 	}
+	if p.Imports != nil {
+		p.Imports = lockCheckedImports{l}
+	}
 	if p.Images != nil {
 		p.Images = lockCheckedImages{l}
 	}
@@ -65,6 +69,12 @@ type lockCheckedSecrets struct {
 
 func (l lockCheckedSecrets) WriteSecret(ctx context.Context, cluster string, data map[string]string) error {
 	return l.write(func() error { return l.ports.Secrets.WriteSecret(ctx, cluster, data) })
+}
+
+type lockCheckedImports struct{ lockCheckedPorts }
+
+func (l lockCheckedImports) PollImport(ctx context.Context, request dbimport.Request) (archive.Job, error) {
+	return withLock(l.lock, func() (archive.Job, error) { return l.ports.Imports.PollImport(ctx, request) })
 }
 
 type lockCheckedImages struct{ lockCheckedPorts }

@@ -46,7 +46,7 @@ func uncheckedPortMethods() map[string]string {
 func callPort(l *deploymentLock, port, method string) (reached bool, err error) {
 	wrapped := lockCheckedPorts{Ports{
 		Retention: struct{ RetainedPVManager }{}, Secrets: struct{ GeneratedSecrets }{}, Images: struct{ ImageRunner }{},
-		Strategies: struct{ UpdateStrategySwitcher }{},
+		Strategies: struct{ UpdateStrategySwitcher }{}, Imports: struct{ Importer }{},
 	}, l}.wrapWriters()
 	field := reflect.ValueOf(wrapped).FieldByName(port)
 	if field.IsNil() {

@@ -44,6 +44,7 @@ class LogicalTests(patroni_cluster.TestCase):
         self.expect_success(self.outside.psql("create table commits (n int primary key)"))
         self.expect_success(self.outside.psql(f"create subscription copy connection '{CONSUMER}' publication changes with (failover)"))
         self.stream()
+        earlier = set(self.acknowledged)  # than the slot
         self.keep_committing()
         for failover in range(2):
             self.wait_until_synchronised()
@@ -63,9 +64,10 @@ class LogicalTests(patroni_cluster.TestCase):
             member.stop_container()
             member.start_container()
             self.wait_until_healthy()
-        primary, expected = self.wait_for_commit(), set(self.acknowledged)
+        primary, expected = self.wait_for_commit(), set(self.acknowledged) - earlier
         copied = lambda: set(map(int, self.outside.query("select n from commits").split()))  # noqa: E731
-        wait_for("every acknowledged commit", lambda: expected <= copied() and expected <= self.streamed())
+        wait_for("the last commit", lambda: max(expected) in copied() & self.streamed())
+        self.assertEqual((expected - copied(), expected - self.streamed()), (set(), set()))
         received = copied() | self.streamed()
         self.assertEqual(received - set(map(int, primary.query("select n from commits").split())), set())
         self.assertNotIn(-1, received)
