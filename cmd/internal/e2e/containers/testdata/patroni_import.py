@@ -110,8 +110,8 @@ class ImportTests(patroni_cluster.TestCase):
             sh(f"ip -n {primary.cluster} route add blackhole {member.address}")
         time.sleep(3)
         primary.kill()
-        sh(f"ip -n {primary.cluster} route flush type blackhole")
         self.wait_for_commit()
+        sh(f"ip -n {primary.cluster} route flush type blackhole")  # any earlier, the kernel would still deliver the WAL
         primary.start()
         self.wait_until_healthy()
 

@@ -53,8 +53,8 @@ class LogicalTests(patroni_cluster.TestCase):
                 sh(f"ip -n {primary.cluster} route add blackhole {member.address}")
             self.assertEqual(primary.psql(f"insert into commits values ({-1 - failover})", 4).returncode, 124)
             primary.kill()
-            sh(f"ip -n {primary.cluster} route flush type blackhole")
             self.wait_for_commit()
+            sh(f"ip -n {primary.cluster} route flush type blackhole")  # any earlier, the kernel would still deliver the WAL
             primary.start()
             self.wait_until_healthy()
         for member in self.members:  # a rolling restart
@@ -70,7 +70,7 @@ class LogicalTests(patroni_cluster.TestCase):
         self.assertEqual((expected - copied(), expected - self.streamed()), (set(), set()))
         received = copied() | self.streamed()
         self.assertEqual(received - set(map(int, primary.query("select n from commits").split())), set())
-        self.assertNotIn(-1, received)
+        self.assertEqual(received & {-1, -2}, set())
 
     def test_the_listed_slots_follow_the_synchronous_standby(self):
         def listed():
