@@ -44,7 +44,9 @@ type standalone struct {
 func (d *postgresDeployment) startStandalone(tag string) standalone {
 	d.t.Helper()
 	d.mustKubectl("ap1", "run", "standalone", "--image=quorate.test/postgres-patroni:"+tag,
-		`--overrides={"spec":{"securityContext":{"runAsUser":999},"terminationGracePeriodSeconds":1}}`, "--command", "--", "bash", "-ec",
+		"--override-type=strategic", `--overrides={"spec": {"terminationGracePeriodSeconds": 1, "containers": [{"name": "standalone",
+			"securityContext": {"runAsUser": 999, "runAsNonRoot": true, "allowPrivilegeEscalation": false,
+			"capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}}}]}}`, "--command", "--", "bash", "-ec",
 		`PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; cd /tmp; initdb -D data -U postgres --no-sync --encoding=UTF8
 		echo 'host all all all scram-sha-256' >> data/pg_hba.conf
 		exec postgres -D data -k /tmp --listen_addresses='*' --wal_level=logical --fsync=off --max_wal_size=256MB`)
