@@ -40,18 +40,7 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 		return
 	}
 	reports, result := ps.Configuration, ps.Evidence[evidence.Configuration]
-	for _, problem := range reports.Problems() {
-		b.addRefusal(Refusal{
-			Code: "invalid-configuration", Message: "the database rejects the configuration: " + regions.SafeLine(problem),
-			Hint: "correct the topology. If a parameter needs a new image or more memory, apply that first",
-		})
-	}
-	for _, warning := range reports.Warnings() {
-		b.addNote(regions.SafeLine(warning) + " [doubtful-value]")
-	}
-	if reason := reports.Deferred(); reason != "" {
-		b.deferStep(Step{ID: "configure/rest", Summary: "Apply the rest of the database configuration"}, reason)
-	}
+	addReportedProblems(b, reports)
 	switch {
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
 		b.deferStepUntil(configuredStep(), "the configuration could not be compared with the topology: "+regions.SafeLine(result.Cause),
@@ -69,6 +58,21 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 		}
 		step.Payload.LowersRetention = slices.ContainsFunc(reports.Changes(), dbconfig.Change.LowersRetention)
 		b.chainStep(step)
+	}
+}
+
+func addReportedProblems(b *planBuilder, reports dbconfig.Reports) {
+	for _, problem := range reports.Problems() {
+		b.addRefusal(Refusal{
+			Code: "invalid-configuration", Message: "the database rejects the configuration: " + regions.SafeLine(problem),
+			Hint: "correct the topology. If a parameter needs a new image or more memory, apply that first",
+		})
+	}
+	for _, warning := range reports.Warnings() {
+		b.addNote(regions.SafeLine(warning) + " [doubtful-value]")
+	}
+	if reason := reports.Deferred(); reason != "" {
+		b.deferStep(Step{ID: "configure/rest", Summary: "Apply the rest of the database configuration"}, reason)
 	}
 }
 

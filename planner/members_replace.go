@@ -53,10 +53,10 @@ func (r replacement) addSteps(b *planBuilder) {
 	if r.partOfAll && (len(b.plan.Refusals) > 0 || refuseDuringCorruption(r.planState, b, r.id())) {
 		return
 	}
-	if r.recorded != nil && r.recorded.Ended && r.planState.hasCorruptionAlarm() {
+	switch hasEnded := r.recorded != nil && r.recorded.Ended; {
+	case hasEnded && r.planState.hasCorruptionAlarm():
 		r.recorded = nil // the new member is corrupt too
-	}
-	if r.recorded != nil && r.recorded.Ended {
+	case hasEnded:
 		if !r.partOfAll {
 			b.addNote(r.id().String() + " was already replaced, so this run only verifies the replacement. To replace the replica again, " +
 				"re-run the command after this run has finished")

@@ -91,12 +91,10 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	if i.downBy[p.id] == "" && p.isUp() {
 		i.downBy[p.id] = cause
 	}
-	if cause != "hand" && i.sim.database.initialised {
-		i.checkVolumeLossApproved(p)
-	}
 	if cause == "hand" || !i.sim.database.initialised {
 		return
 	}
+	i.checkVolumeLossApproved(p)
 	// A sick pod need not wait for the others. applyKeepingQuorum judges it by whether it serves.
 	if p.isSick() || i.skipsHealthCheck[p.lastWriter] {
 		i.checkSickPodTakedown(p)

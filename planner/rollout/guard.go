@@ -320,6 +320,13 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 	if g.step.Payload.ReadReplica {
 		return repair, g.run.plan.NodeWaitConditions(g.step, v.sortedStates())
 	}
+	return g.memberBlockers(ctx, v, targets, check, repair)
+}
+
+// memberBlockers returns either check, or repair if the targets are down already.
+func (g disruptionGuard) memberBlockers(ctx context.Context, v clusterSnapshot, targets []regions.ReplicaID,
+	check, repair planner.StepCheck,
+) (planner.StepCheck, []string) {
 	if g.repairsSickTargets(v, targets) {
 		return repair, append(g.describeUnverifiedStarts(v, targets), g.run.plan.NodeWaitConditions(g.step, v.sortedStates())...)
 	}
