@@ -50,7 +50,6 @@ func (d *postgresDeployment) startStandalone(tag string) standalone {
 		`PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; cd /tmp; initdb -D data -U postgres --no-sync --encoding=UTF8
 		echo 'host all all all scram-sha-256' >> data/pg_hba.conf
 		exec postgres -D data -k /tmp --listen_addresses='*' --wal_level=logical --fsync=off --max_wal_size=256MB`)
-	d.t.Cleanup(func() { d.mustKubectl("ap1", "delete", "pod", "standalone") })
 	s := standalone{postgresDeployment: d}
 	eventually(d.t, "the standalone server runs", func() string { return failureOf(s.try("pg_isready")) })
 	s.address = d.mustKubectl("ap1", "get", "pod", "standalone", "-o", "jsonpath={.status.podIP}")
@@ -58,7 +57,7 @@ func (d *postgresDeployment) startStandalone(tag string) standalone {
 }
 
 func (s standalone) try(command string) subprocess.Result {
-	return s.sandbox.kubectl(s.t, "ap1", "exec", "standalone", "--", "bash", "-ec",
+	return s.sandbox.kubectl(s.t, "ap1", "exec", "-n", s.settings.Name, "standalone", "--", "bash", "-ec",
 		"PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; cd /tmp; export PGHOST=/tmp PGUSER=postgres PGPASSWORD=secret; "+command)
 }
 
@@ -182,7 +181,7 @@ func TestPostgresImport(t *testing.T) {
 	operator.runGuideCommand(importGuide, "quorate import status")
 	d.waitUntilHealthy()
 	d.failOver()
-	assert.Assert(t, cmp.Contains(d.run("status").Stdout, "import-interrupted"))
+	assert.Assert(t, cmp.Contains(d.run("status", "--timeout", "20s").Stdout, "import-interrupted"))
 	start()
 	d.expectExit(0, "sql", "--execute", "alter role app password 'secret'")
 	last := s.waitForOrders()
@@ -190,7 +189,7 @@ func TestPostgresImport(t *testing.T) {
 
 	checksum := fmt.Sprintf("select count(*), sum(hashtextextended(o::text, 0)) from sales.orders o where id <= %d", 1_000_000+last)
 	assert.Equal(t, strings.TrimSpace(d.expectExit(0, "sql", "--", "-d", "shop", "-Atc", checksum).Stdout),
-		s.shell("psql -d shop -Atc '"+checksum+"'"))
+		s.shell("PGOPTIONS=--statement_timeout=0 psql -d shop -Atc '"+checksum+"'"))
 	assert.Assert(t, cmp.Contains(d.expectExit(0, "history").Stdout, "import of shop: cutover"))
 	d.expectEmptyPlan()
 }
@@ -217,7 +216,7 @@ func TestPostgresLogicalReplicationAndMajorUpgrade(t *testing.T) {
 	s.keepOrdering(old.endpointHost())
 	for range 2 {
 		s.waitForOrders()
-		old.waitForDiagnosis("the slots are synchronised", func(s diagnosedStatus) bool { return !strings.Contains(s.text, "[slot-") })
+		old.waitForDiagnosis("the slots are synchronised", func(s diagnosedStatus) bool { return !strings.Contains(s.text, `"slot-`) })
 		old.failOver()
 	}
 	old.mustRunAndLog("restart", "--auto-approve")
