@@ -25,6 +25,15 @@ func (r Import) build(in Input) *Plan { return BuildImport(in, r) }
 
 func (Import) evidence(ps *planState) []evidence.Kind { return ps.toleranceEvidence() }
 
+func (r Import) undo() Undo {
+	database := ShellQuote(regions.SafeValue(r.Request.Database))
+	return map[dbimport.Action]Undo{
+		dbimport.Start:   {Command: "quorate import abort " + database},
+		dbimport.Cutover: {Final: []string{"writes to the imported database are not replicated back to the source"}},
+		dbimport.Abort:   {Command: "quorate import start " + database},
+	}[r.Request.Action]
+}
+
 func (r Import) addSteps(ps *planState, b *planBuilder) {
 	for _, o := range r.Proposal.Obstacles {
 		b.addRefusal(Refusal{
@@ -45,7 +54,7 @@ func (r Import) addSteps(ps *planState, b *planBuilder) {
 		ID: "import", Kind: KindHook, Summary: regions.SafeLine(r.Proposal.Summary),
 		Why: map[dbimport.Action]string{
 			dbimport.Start:   "the copy then continues in the database; see `quorate import status`",
-			dbimport.Cutover: "disconnects the source's clients. There is no way back after the first write to the target",
+			dbimport.Cutover: "disconnects the source's clients",
 			dbimport.Abort:   "the source keeps its data",
 		}[r.Request.Action],
 		Payload: Payload{Hook: HookImport, Import: r.Proposal.Approve(r.Request)},

@@ -48,6 +48,13 @@ func undoCommandsByPriority() []string {
 }
 
 func (ps *planState) undoInstructions(p *Plan) Undo {
+	if r, is := p.Request.(Import); is && len(p.Steps) > 0 {
+		return r.undo()
+	}
+	return ps.undoOfSteps(p)
+}
+
+func (ps *planState) undoOfSteps(p *Plan) Undo {
 	final := p.IrreversibleEffects()
 	if ps.Rotation == RotateFinish {
 		final = append(final, "once the CA rotation is finished, client certificates from the old CA are rejected")
