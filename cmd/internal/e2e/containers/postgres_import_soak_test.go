@@ -179,6 +179,7 @@ func TestPostgresImport(t *testing.T) {
 	assert.Equal(t, d.importState(), dbimport.State("failed"))
 	start()
 	operator.runGuideCommand(importGuide, "quorate import status")
+	d.expectExit(0, "sql", "--execute", "checkpoint") // without an archive, a rewind cannot go back to the WAL of the copy
 	d.waitUntilHealthy()
 	d.failOver()
 	assert.Assert(t, cmp.Contains(d.run("status", "--timeout", "20s").Stdout, "import-interrupted"))
