@@ -112,6 +112,13 @@ func (d *postgresDeployment) endpointHost() string {
 	return d.settings.Name + "-public." + d.settings.Name + ".svc"
 }
 
+const newOrders = "select id from sales.orders where note = 'new'"
+
+func (d *postgresDeployment) inShop(statement string) string {
+	d.t.Helper()
+	return strings.TrimSpace(d.runInShell(`quorate sql -- -d shop -Atc "` + statement + `"`))
+}
+
 func (d *postgresDeployment) importState() dbimport.State {
 	d.t.Helper()
 	report, err := dbimport.ParseReport(d.expectExit(0, "import", "status", "shop", "--output", "json").Stdout)
@@ -142,7 +149,7 @@ func (d *postgresDeployment) cutOver(s standalone, guide string) {
 	d.runGuideCommand(guide, "quorate import cutover", "shop", "shop --auto-approve")
 	ids, pause := s.stopOrdering(since)
 	d.t.Logf("%s%d orders, with a pause of %.1fs", d.expectExit(0, "import", "status").Stdout, len(ids), pause)
-	stored := d.expectExit(0, "sql", "--", "-d", "shop", "-Atc", "select id from sales.orders where note = 'new'").Stdout
+	stored := d.inShop(newOrders)
 	assert.DeepEqual(d.t, len(lists.Difference(ids, strings.Fields(stored))), 0)
 	assert.Equal(d.t, d.importState(), dbimport.Done)
 }
@@ -189,8 +196,7 @@ func TestPostgresImport(t *testing.T) {
 	d.cutOver(s, importGuide)
 
 	checksum := fmt.Sprintf("select count(*), sum(hashtextextended(o::text, 0)) from sales.orders o where id <= %d", 1_000_000+last)
-	assert.Equal(t, strings.TrimSpace(d.expectExit(0, "sql", "--", "-d", "shop", "-Atc", checksum).Stdout),
-		s.shell("PGOPTIONS=--statement_timeout=0 psql -d shop -Atc '"+checksum+"'"))
+	assert.Equal(t, d.inShop(checksum), s.shell("PGOPTIONS=--statement_timeout=0 psql -d shop -Atc '"+checksum+"'"))
 	assert.Assert(t, cmp.Contains(d.expectExit(0, "history").Stdout, "import of shop: cutover"))
 	d.expectEmptyPlan()
 }
@@ -222,7 +228,7 @@ func TestPostgresLogicalReplicationAndMajorUpgrade(t *testing.T) {
 	}
 	old.mustRunAndLog("restart", "--auto-approve")
 	ids, _ := s.stopOrdering(0)
-	stored := strings.Fields(old.expectExit(0, "sql", "--", "-d", "shop", "-Atc", "select id from orders where note = 'new'").Stdout)
+	stored := strings.Fields(old.inShop(newOrders))
 	for _, read := range []string{
 		`psql -Atc "select id from sales.orders_2026 where note = 'new'"`, `grep -oP 'INSERT: id\[bigint]:\K\d+' changes`,
 	} {
