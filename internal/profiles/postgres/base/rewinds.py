@@ -7,12 +7,14 @@ import contextlib
 import glob
 import logging
 import os
+import re
 import shutil
 from collections.abc import Callable
 from typing import Any
 
 VOLUME = "/data"
 DATA, BEGUN, DAMAGED = f"{VOLUME}/pgdata", f"{VOLUME}/rewind-begun", f"{VOLUME}/rewind-failed"
+KEPT_WAL = f"{VOLUME}/rewind-wal"
 
 # A primary that has written far more than its standbys received has recycled the WAL of their last common checkpoint.
 MISSING_WAL = "could not find previous WAL record"
@@ -29,12 +31,33 @@ def pg_rewind(original: Callable[..., bool], *arguments: Any) -> bool:
         os.fsync(file.fileno())
     (log := logging.getLogger("patroni.postgresql.rewind")).addFilter(notice_missing_wal)
     try:
+        keep_wal()
         if succeeded := original(*arguments):
+            restore_wal()
             os.remove(BEGUN)
     finally:
         log.removeFilter(notice_missing_wal)
     remove_damaged_data()
     return succeeded
+
+
+def keep_wal() -> None:
+    """pg_rewind deletes the segments that the primary has recycled, even those from which the replay of the last common checkpoint starts.
+    After a failover under heavy writes, that could leave the primary without any standby."""
+    with contextlib.suppress(OSError):
+        os.makedirs(KEPT_WAL, exist_ok=True)
+        for path in glob.glob(f"{DATA}/pg_wal/{'[0-9A-F]' * 24}"):
+            os.link(path, f"{KEPT_WAL}/{os.path.basename(path)}")
+
+
+def restore_wal() -> None:
+    """Restores only segments that end before that checkpoint's record, so they are common to both histories."""
+    with contextlib.suppress(OSError), open(f"{DATA}/backup_label") as file:
+        if label := re.search(r"\(file (\w{24})\)\nCHECKPOINT LOCATION: (\w+)/(\w+)", file.read()):
+            end = f"{label[1][:8]}{int(label[2], 16):08X}{int(label[3], 16) >> 24:08X}"
+            for name in set(os.listdir(KEPT_WAL)) - set(os.listdir(f"{DATA}/pg_wal")):
+                if label[1] <= name < end:
+                    os.link(f"{KEPT_WAL}/{name}", f"{DATA}/pg_wal/{name}")
 
 
 def has_changed_since(time: int) -> bool:
@@ -45,6 +68,7 @@ def has_changed_since(time: int) -> bool:
 
 
 def remove_damaged_data() -> None:
+    shutil.rmtree(KEPT_WAL, ignore_errors=True)
     if os.path.exists(BEGUN):
         if has_changed_since(os.stat(BEGUN).st_mtime_ns):
             os.rename(BEGUN, DAMAGED)

@@ -14,6 +14,33 @@ REPOSITORY = {"secret": "archive", "retentionDays": 7, "repository": {"type": "p
 
 
 class Failover(TestCase):
+    def test_a_rewind_keeps_the_wal_of_a_long_checkpoint(self):
+        def write_segments(member):
+            for _ in range(4):
+                self.expect_success(member.psql("select pg_logical_emit_message(true, 'test', ''), pg_switch_wal()"))
+
+        parameters = {"shared_buffers": "16MB", "wal_keep_size": "16MB"}
+        self.configure(**self.settings, parameters=parameters)
+        self.expect_success(self.primary.psql(BULK.format(5000)))
+        checkpoint = self.primary.run_in_background("psql -U postgres -c \"select pg_backup_start('test', false)\"")
+        wait_for("the checkpoint", lambda: "checkpoint starting: force wait" in self.primary.log())
+        write_segments(self.primary)
+        self.configure(**self.settings, parameters={**parameters, "checkpoint_completion_target": "0"})
+        checkpoint.wait()
+        first = self.primary.query("select redo_wal_file from pg_control_checkpoint()")
+        self.wait_for_commit()
+        sh(f"ip link set {self.primary.cluster} nomaster")
+        self.primary.psql("insert into commits values (-1)", 1)
+        self.primary.kill()
+        successor = self.wait_for_commit()
+        write_segments(successor)
+        self.expect_success(successor.psql("checkpoint"))
+        self.assertEqual(successor.query(f"select count(*) from pg_ls_waldir() where name = '{first}'"), "0")
+        sh(f"ip link set {self.primary.cluster} master regions")
+        self.primary.start()
+        wait_for("the former primary", lambda: self.primary.is_healthy() or "has already been removed" in self.primary.log())
+        self.assertTrue(self.primary.is_healthy())
+
     def expect_takeover(self):
         self.assertEqual(self.wait_for_commit(self.synchronous, self.other), self.synchronous)
 
