@@ -27,6 +27,7 @@ from clients import (
     patroni,
     pending_pod_restart,
     query,
+    read_json,
     replica_of,
 )
 
@@ -209,8 +210,11 @@ def diagnose() -> None:
         is_known = is_server_down()
         found.append(connection_finding("all connections are in use") if "too many clients" in str(failure) else None)
     if server:  # if these queries fail, the command does, so that no disruption proceeds without them
-        found += slot_findings.find(connection, server["standby"], store.text("leader") if store else "")
+        found += slot_findings.find(connection, server["standby"])
         found += [] if server["standby"] else import_state.findings(connection)
+    elif not is_known and read_json(f"{DATA}/patroni.dynamic.json").get("ignore_slots"):  # logical replication is enabled
+        found.append({**finding("slot-unsynchronised", "its slots are unknown, because its server does not answer", f"see {LOGS}"),
+                      "blocks": True})
     findings = [item for item in (*found, crash_finding(server), *(server_findings(server) if server else ()), *pod_findings()) if item]
     if store and store.text("leader") == NAME and is_known:
         cause = why_primary_cannot_commit(store, server, findings)

@@ -51,7 +51,7 @@ def add_settings(configuration: CaseInsensitiveDict) -> None:
     parsed = parse_sync_standby_names(setting)
     Observed.listed = frozenset(() if setting == NO_STANDBY or parsed.has_star else map(slot_name_from_member_name, parsed.members))
     configuration["synchronized_standby_slots"] = ",".join(sorted(Observed.listed)) or fitness.PLACEHOLDER_SLOT
-    # Before PostgreSQL 17.6, this setting ends a standby that runs with another wal_level.
+    # A standby can synchronise slots only once it has restarted with the new wal_level.
     configuration["sync_replication_slots"] = "on" if not fitness.postmaster()[0] or has_started_logical() else "off"
 
 
@@ -82,7 +82,7 @@ def maintain(server: Postgresql, leader: Any) -> None:
     slots = server.query(SLOTS, retry=False)
     if fitness.PLACEHOLDER_SLOT not in [row[0] for row in slots]:  # it retains no WAL, and never advances
         server.query("select pg_catalog.pg_create_physical_replication_slot(%s)", fitness.PLACEHOLDER_SLOT, retry=False)
-    if setting != (",".join(sorted(Observed.listed)) or fitness.PLACEHOLDER_SLOT):  # before 17.7, a missing slot voids the setting
+    if setting != (",".join(sorted(Observed.listed)) or fitness.PLACEHOLDER_SLOT):  # a reload can reject a slot that is missing
         server.config.write_postgresql_conf()
         server.reload()
     valid = [name for name, is_logical, _, is_valid, _ in slots if is_logical and is_valid and not name.startswith("pg_")]

@@ -4,7 +4,7 @@ from __future__ import annotations
 import time
 
 import fitness
-from clients import ZONE, Failure, connect, query, role
+from clients import Failure, connect, query, role
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -57,12 +57,12 @@ def on_primary(connection: Connection) -> Iterator[Finding]:
                "next": "drop unused slots, or raise max_replication_slots and max_wal_senders in spec.parameters"}
 
 
-def on_standby(connection: Connection, leader: str) -> Iterator[Finding]:
+def on_standby(connection: Connection) -> Iterator[Finding]:
     """The health check reports a standby that does not stream."""
-    if not leader or not query(connection, "select 1 from pg_stat_wal_receiver where status = 'streaming'"):
+    if not (senders := query(connection, "select sender_host from pg_stat_wal_receiver where status = 'streaming'")):
         return
     try:
-        names = slots(connect(role("rewinder"), f"{leader}.{ZONE}"), f"{VALID} and failover") - slots(connection, f"{VALID} and synced")
+        names = slots(connect(role("rewinder"), senders[0][0]), f"{VALID} and failover") - slots(connection, f"{VALID} and synced")
     except Failure as failure:
         yield {"code": "slot-unsynchronised", "message": f"it cannot compare its slots with the primary's: {failure}", "blocks": True,
                "next": "check the primary"}
@@ -72,7 +72,7 @@ def on_standby(connection: Connection, leader: str) -> Iterator[Finding]:
                "blocks": True, "next": f"let the slot's consumer run for a minute, or {DROP} on the primary"}
 
 
-def find(connection: Connection, is_standby: bool, leader: str) -> list[Finding]:
+def find(connection: Connection, is_standby: bool) -> list[Finding]:
     if query(connection, "show wal_level") != [("logical",)]:
         return []
-    return list(on_standby(connection, leader) if is_standby else on_primary(connection))
+    return list(on_standby(connection) if is_standby else on_primary(connection))

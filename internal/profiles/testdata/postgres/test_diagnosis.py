@@ -51,6 +51,11 @@ class Diagnosis(pod.TestCase):
         self.free_bytes = 1 << 30
         self.assertEqual(self.diagnose(standby=True)[0], "no-leader")
 
+    def test_unknown_slots_block_a_disruption(self):
+        pod.write(f"{diagnosis.DATA}/patroni.dynamic.json", {"ignore_slots": [{"type": "logical"}]})
+        self.sql.is_up = False
+        self.assertEqual([found["blocks"] for found in json.loads(pod.output_of(diagnosis.diagnose))["findings"]], [True])
+
     def test_missing_evidence_decides_nothing(self):
         self.sql.is_up = False
         self.assertEqual(self.diagnose(), (None, []))
