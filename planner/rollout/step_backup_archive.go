@@ -43,10 +43,7 @@ func (b stepBase) runArchiveJob(ctx context.Context, id regions.ReplicaID) (resu
 			return []string{id.String() + ": " + job.Message}, nil
 		},
 	}
-	for err = b.waiter().pollUntil(ctx, spec); advanced && errors.As(err, new(waitTimeoutError)); {
-		advanced = false
-		err = b.waiter().pollUntil(ctx, spec)
-	}
+	err = b.pollWhileAdvancing(ctx, spec, &advanced)
 	if failed, is := errors.AsType[*dbclient.JobError](err); is && failed.Code != "" {
 		return result, &CheckError{Refusals: []planner.Refusal{{
 			Code: failed.Code, Cluster: id.Cluster, Step: b.step.ID, Message: failed.Message, Hint: archive.Hint(failed.Code),
@@ -55,6 +52,16 @@ func (b stepBase) runArchiveJob(ctx context.Context, id regions.ReplicaID) (resu
 		return result, fmt.Errorf("the %s job in %s did not finish: %w", request.Operation, id, err)
 	}
 	return result, b.journalWrite("database", "")
+}
+
+// pollWhileAdvancing repeats a wait that has timed out, if its pending function has set advanced during that wait.
+func (b stepBase) pollWhileAdvancing(ctx context.Context, spec waitSpec, advanced *bool) error {
+	for {
+		*advanced = false
+		if err := b.waiter().pollUntil(ctx, spec); !*advanced || !errors.As(err, new(waitTimeoutError)) {
+			return err
+		}
+	}
 }
 
 // initialiseFromJob runs a job that creates the database, and states the point that it has reached.

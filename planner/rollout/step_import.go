@@ -50,11 +50,7 @@ func (s importStep) performStep(ctx context.Context) error {
 			return nil, nil
 		},
 	}
-	err := s.waiter().pollUntil(ctx, spec)
-	for advanced && errors.As(err, new(waitTimeoutError)) {
-		advanced = false
-		err = s.waiter().pollUntil(ctx, spec)
-	}
+	err := s.pollWhileAdvancing(ctx, spec, &advanced)
 	if err == nil && last.State == archive.Failed {
 		err = errors.New(regions.SafeLine(last.Message))
 	}

@@ -16,6 +16,7 @@ from clients import (
     Failure,
     Store,
     connect,
+    is_server_down,
     patroni,
     pending_pod_restart,
     query,
@@ -315,9 +316,8 @@ def configure(text: str) -> None:
 
 def restart() -> None:
     """Restarts PostgreSQL in its role. A primary that restarted as a standby would keep a limit that was lowered."""
-    problems = []
-    with contextlib.suppress(Failure), contextlib.closing(connect()) as connection:  # a consumer may have created a slot since the plan
-        problems = validation.logical_slot_problems(connection, parameters_of(loaded_document()))
-    if problems:
-        raise Failure(problems[0])
+    if not is_server_down():  # a consumer may have created a slot since the plan
+        with contextlib.closing(connect()) as connection:
+            for problem in validation.logical_slot_problems(connection, parameters_of(loaded_document())):
+                raise Failure(problem)
     print(patroni("/restart", {}, timeout=580))

@@ -168,6 +168,15 @@ class ImportTests(patroni_cluster.TestCase):
              "update pg_extension set extname = 'citext' where extname = 'absent'"),
             ("source", "alter database shop connection limit 0", "alter database shop connection limit -1"),
             ("replica-triggers", "alter table sales.notes enable always trigger stamp", "alter table sales.notes enable trigger stamp"),
+            ("locale", "reset role; create collation pg_catalog.absent (locale = 'C'); create type word as (w text collate absent)",
+             "drop type sales.word; drop collation absent"),
+            ("background-writers", "reset role; create subscription s connection 'host=/none' publication p with (connect = false); "
+             "alter subscription s enable",
+             "alter subscription s disable; alter subscription s set (slot_name = none); drop subscription s"),
+            ("extension-data", "reset role; update pg_extension set extconfig = array['people'::regclass], extcondition = array[''] "
+             "where extname = 'citext'", "update pg_extension set extconfig = null, extcondition = null"),
+            ("settings", "reset role; update pg_db_role_setting set setconfig = '{TimeZone=No/Where}' where setrole = 'app'::regrole",
+             "update pg_db_role_setting set setconfig = '{work_mem=8MB}' where setrole = 'app'::regrole"),
         ):
             with self.subTest(change):
                 self.expect_success(self.source.sql(f"set role owner; set search_path = sales; {change}"))
@@ -191,6 +200,7 @@ class ImportTests(patroni_cluster.TestCase):
         self.assertEqual([found["code"] for found in wrong], ["source"])
         roles = self.primary.query("select count(*) from pg_roles")
         self.follow()
+        self.primary.psql("update pg_database set datconnlimit = -2 where datname = 'shop'")  # an interrupted DROP DATABASE
         self.perform("abort")
         self.assertEqual((self.source.sql(TRACES).stdout, self.request("status")), (self.untouched, {"imports": []}))
         self.assertEqual(self.primary.query("select count(*), to_regrole('app') from pg_roles"), f"{roles}|")
@@ -213,6 +223,26 @@ class ImportTests(patroni_cluster.TestCase):
         self.follow()
         self.perform("cutover")
         self.expect_moved()
+
+    def test_a_stalled_import_is_reported_and_a_decided_one_needs_no_source(self):
+        self.expect_success(self.source.sql("create role other superuser login; grant select on sales.people to app"))
+        self.expect_success(self.source.sql("alter role postgres rename to founder; create function public.one() returns int return 1; "
+                                            "alter function public.one owner to founder", user="other"))
+        self.expect_success(self.source.sql("alter role other rename to postgres", user="founder"))
+        self.follow()
+        self.assertEqual(self.in_target("select proowner::regrole from pg_proc where proname = 'one'"), "founder")
+        self.in_target("insert into sales.people (id, name) values (101, 'conflict')")
+        self.source.sql("insert into sales.people (name) values ('new')")
+        self.wait_for_state("stalled")
+        self.assertEqual(self.primary.findings(), ["import-interrupted"])
+        self.in_target("delete from sales.people where id = 101")
+        self.wait_for_state("following")
+        self.assertTrue(self.request("check", action="cutover", skip_source=True)["obstacles"])
+        self.kill_cutover_after("decided")
+        self.expect_success(self.source.run("pg_ctl stop -D /data/pgdata"))
+        self.perform("cutover", skip_source=True)
+        self.assertEqual((self.status()["state"], self.in_target("select name from sales.people where id = 101")), ("done", "new"))
+        self.assertTrue(wait_for("an order", lambda: self.order(self.leader()), 20))
 
     def kill_cutover_after(self, step):
         """Lets the job end itself after a function of import_cutover.py, or after it has recorded a phase."""
