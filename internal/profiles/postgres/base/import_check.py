@@ -92,6 +92,10 @@ SCHEMA = [
      "('A', 'R'))", "triggers on these tables would fire a second time in the target", "change them with ALTER TABLE ... ENABLE TRIGGER"),
     ("roles", f"select distinct {NAME} from {RELATIONS} and pg_get_userbyid(relowner) in ('quorate', 'rewinder')",
      "the roles quorate and rewinder are reserved in the target, but own these", "rename the role on the source"),
+    ("roles", "select name from (select oid, evtname, evtowner from pg_event_trigger union all select oid, fdwname, fdwowner from "
+     "pg_foreign_data_wrapper) o(oid, name, owner) where pg_get_userbyid(owner) <> 'postgres' and o.oid not in (select objid from "
+     "pg_depend where deptype = 'e')", "these event triggers or foreign-data wrappers need a superuser as their owner, and the target's "
+     "only one is postgres", "change their owner to postgres, or drop them and create them again after the cutover"),
 ]
 REMARKS = [
     (f"select {NAME} from {RELATIONS} and c.relkind = 'r' and c.relpersistence = 'u'", "these unlogged tables will be empty"),

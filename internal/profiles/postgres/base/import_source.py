@@ -204,9 +204,24 @@ def run_program(program: str, environment: Mapping[str, str], *arguments: str) -
     return result.stdout
 
 
+COLUMN_OPTIONS = re.compile(rb"(?m)^(ALTER (?:FOREIGN )?TABLE ONLY .* ALTER COLUMN .* )SET \((.*\bpg_attver=.*)\);$")
+
+
 def dump_schema(path: str, environment: Mapping[str, str], *options: str) -> None:
     run_program("pg_dump", environment, "--schema-only", "--format=custom", f"--file={path}", "--no-publications", "--no-subscriptions",
                 "--no-tablespaces", "--quote-all-identifiers", "--no-password", "--lock-wait-timeout=10s", *options)
+    with open(path, "r+b") as file:
+        archive = COLUMN_OPTIONS.sub(without_column_version, file.read())
+        file.seek(0)
+        file.write(archive)
+
+
+def without_column_version(statement: re.Match[bytes]) -> bytes:
+    """PostgreSQL 17.12 keeps the internal option pg_attver on columns. A pg_dump that predates it, such as 18.6, dumps it, and its server
+    rejects it. The archive stores each statement's length, so that must not change."""
+    options = [option for option in statement[2].split(b", ") if not option.startswith(b"pg_attver=")]
+    clause = b"SET (" + b", ".join(options) + b")" if options else b"RESET (pg_attver)"
+    return (statement[1] + clause).ljust(len(statement[0]) - 1) + b";"
 
 
 def schema_digest(path: str) -> str:

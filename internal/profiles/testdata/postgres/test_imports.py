@@ -55,6 +55,12 @@ class Imports(pod.TestCase):
             with self.subTest(change), self.assert_failure():
                 import_source.service_of({**SECRET, **change}, "shop")
 
+    def test_a_dump_loses_only_the_column_versions(self):
+        prefix = b'ALTER TABLE ONLY "s"."t" ALTER COLUMN "c" '
+        for before, after in ((b"SET (pg_attver=1);", b"RESET (pg_attver);"), (b"SET (n_distinct=5);", b"SET (n_distinct=5);"),
+                              (b"SET (pg_attver=12, n_distinct=5);", b"SET (n_distinct=5)              ;")):
+            self.assertEqual(import_source.COLUMN_OPTIONS.sub(import_source.without_column_version, prefix + before), prefix + after)
+
     def test_the_format_of_the_missing_slots(self):
         pod.write(fitness.MISSING_SLOTS, f'{{"format_version": "1.0", "slots": ["cdc"], "promoted": {pod.EPOCH}}}')
         self.assertEqual([found["code"] for found in slot_findings.on_primary(import_state.connect())], ["slot-lost"])

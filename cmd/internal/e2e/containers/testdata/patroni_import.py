@@ -200,6 +200,8 @@ class ImportTests(patroni_cluster.TestCase):
         self.assertEqual([found["code"] for found in wrong], ["source"])
         roles = self.primary.query("select count(*) from pg_roles")
         self.follow()
+        name = self.in_target("select subname from pg_subscription")
+        self.in_target(f"alter subscription {name} disable; alter subscription {name} set (slot_name = none); drop subscription {name}")
         self.primary.psql("update pg_database set datconnlimit = -2 where datname = 'shop'")  # an interrupted DROP DATABASE
         self.perform("abort")
         self.assertEqual((self.source.sql(TRACES).stdout, self.request("status")), (self.untouched, {"imports": []}))
@@ -229,6 +231,8 @@ class ImportTests(patroni_cluster.TestCase):
         self.expect_success(self.source.sql("alter role postgres rename to founder; create function public.one() returns int return 1; "
                                             "alter function public.one owner to founder", user="other"))
         self.expect_success(self.source.sql("alter role other rename to postgres", user="founder"))
+        self.assertEqual(self.obstacles(), {"roles"})
+        self.expect_success(self.source.sql("alter event trigger log_ddl owner to postgres"))
         self.follow()
         self.assertEqual(self.in_target("select proowner::regrole from pg_proc where proname = 'one'"), "founder")
         self.in_target("insert into sales.people (id, name) values (101, 'conflict')")
