@@ -227,12 +227,12 @@ class ImportTests(patroni_cluster.TestCase):
         self.expect_moved()
 
     def test_a_stalled_import_is_reported_and_a_decided_one_needs_no_source(self):
-        self.expect_success(self.source.sql("create role other superuser login; grant select on sales.people to app"))
+        self.expect_success(self.source.sql("create role other superuser login"))
         self.expect_success(self.source.sql("alter role postgres rename to founder; create function public.one() returns int return 1; "
                                             "alter function public.one owner to founder", user="other"))
         self.expect_success(self.source.sql("alter role other rename to postgres", user="founder"))
         self.assertEqual(self.obstacles(), {"roles"})
-        self.expect_success(self.source.sql("alter event trigger log_ddl owner to postgres"))
+        self.expect_success(self.source.sql("alter event trigger log_ddl owner to postgres; alter table sales.totals owner to postgres"))
         self.follow()
         self.assertEqual(self.in_target("select proowner::regrole from pg_proc where proname = 'one'"), "founder")
         self.in_target("insert into sales.people (id, name) values (101, 'conflict')")
@@ -263,7 +263,7 @@ for owner, name in [(Import, "update"), (import_copy, "drop_subscription"), (imp
     if hasattr(owner, name):
         setattr(owner, name, fatal(getattr(owner, name)))
 """)
-        self.perform("cutover", "failed")
+        print(self.perform("cutover", "failed"))
         path.write_text(original)
 
     def test_a_cutover_is_killed_after_each_step(self):
