@@ -129,7 +129,8 @@ func renderOverlay(
 	if err := renderIdentityConfigMap(files, dir, t, c); err != nil {
 		return err
 	}
-	if err := errors.Join(renderEndpoints(files, dir, p, v), renderReadReplicas(files, dir, p, v)); err != nil {
+	if err := errors.Join(renderEndpoints(files, dir, p, v), renderReadReplicas(files, dir, p, v),
+		renderEvictionWebhook(files, dir, t, p, c)); err != nil {
 		return err
 	}
 	if !v.Policy {

@@ -71,8 +71,10 @@ type templateValues struct {
 	OwnCPULimit bool
 	// Authority is true if the overlay includes the in-cluster DNS server.
 	Authority bool
-	Proxy     proxyValues
-	Readers   readReplicaValues
+	// Webhook is true with spec.evictionWebhook.
+	Webhook bool
+	Proxy   proxyValues
+	Readers readReplicaValues
 	// Policy enables a NetworkPolicy that admits only other clusters' pods, clients and monitoring.
 	Policy              bool
 	OtherPods           []string // the pod CIDRs of the other clusters
@@ -156,7 +158,7 @@ func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
 		NonRoot:      p.Topology.NonRoot,
 		Sidecars:     sidecarTemplateValues(t, p),
 
-		ProfileRevision: t.Spec.ProfileRevision,
+		ProfileRevision: t.Spec.ProfileRevision, Webhook: t.Spec.EvictionWebhook != nil,
 		GeneratedSecret: regions.GeneratedSecretName(t.Metadata.Name), ArchiveSecret: cmp.Or(t.Spec.Archive, &regions.Archive{}).Secret,
 	}
 }

@@ -26,7 +26,7 @@ func applyClusterObjects(ps *planState, b *planBuilder, s *targetCluster) {
 		case ref.IsBuiltinKind("Namespace"):
 			namespaces = append(namespaces, ref)
 		case ref == b.postponedPeerLists[s.name], ps.isScriptsObject(ref) && slices.Contains(b.postponedScripts, s.name):
-		case b.postponesProxies && endpoints.IsProxyObject(ps.Topology, ref):
+		case b.postponesProxies && (endpoints.IsProxyObject(ps.Topology, ref) || ps.postponesWebhookObject(s, ref)):
 		case !isNewDNSServerDeployment(s, ref): // the DNS server starts once its credentials exist
 			rest = append(rest, ref)
 		}

@@ -61,6 +61,7 @@ func installPasses() []planningPass {
 		installDatabase,
 		pinPartitions,
 		startProxies,
+		startWebhooks,
 		deleteUnusedLoadBalancers,
 		pruneObjects,
 	}
@@ -123,7 +124,7 @@ func scalePhase() []planningPass {
 func finishPhase() []planningPass {
 	return []planningPass{
 		noteUnplaceableData, noteRegionExpansionCosts, startProxies, finalizeUpgrade, recordDatabaseIDLate, deleteUnusedLoadBalancers,
-		pruneObjects, noteRemovedProxies, awaitPlacementAfterRestore,
+		startWebhooks, pruneObjects, noteRemovedProxies, awaitPlacementAfterRestore,
 	}
 }
 

@@ -63,6 +63,9 @@ func RollbackDigest(t *regions.Topology, desired map[string][]map[string]any) st
 	if t.Spec.Endpoints != nil {
 		digest = digestOf([]any{digest, t.Spec.Endpoints.Image})
 	}
+	if t.Spec.EvictionWebhook != nil {
+		digest = digestOf([]any{digest, *t.Spec.EvictionWebhook})
+	}
 	if t.Spec.Archive != nil {
 		return digestOf([]any{digest, fmt.Sprint(t.Spec.Parameters, t.Spec.ClientAuthentication, *t.Spec.Archive)})
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
 )
 
@@ -15,7 +16,8 @@ func OwnedObjects(refs []regions.ObjectRef, namespace string, desired []map[stri
 
 // isOwned reports whether the object is in the deployment's namespace, or in the overlay, or in a namespace that the overlay uses.
 func isOwned(ref regions.ObjectRef, namespace string, desired []map[string]any) bool {
-	if ref.Namespace == namespace || ref.IsBuiltinKind("Namespace") && ref.Name == namespace {
+	if ref.Namespace == namespace || ref.IsBuiltinKind("Namespace") && ref.Name == namespace ||
+		drains.IsClusterScopedObject(ref, namespace) {
 		return true
 	}
 	return slices.ContainsFunc(desired, func(object map[string]any) bool {

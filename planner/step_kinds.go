@@ -110,6 +110,8 @@ const (
 	HookScripts = "scripts"
 	// HookProxies waits until a cluster's proxies have loaded their configuration, and meet Payload.Condition.
 	HookProxies = "proxies"
+	// HookWebhook issues the credentials of a cluster's eviction webhook or, with a Payload.Condition, waits until the API server calls it.
+	HookWebhook = "webhook"
 	// HookImport starts, cuts over or aborts an import.
 	HookImport = "import"
 	// HookApproveProfile records the digest of a directory profile.
@@ -235,6 +237,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		TestsInPod: true,
 	},
 	{Kind: KindHook, Hook: HookProxies, Open: "the kubelets' update of the files", TestsInPod: true},
+	{Kind: KindHook, Hook: HookWebhook, Open: "the start of the webhook's pods"},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
 	{Kind: KindHook, Hook: HookRestart, Serves: true, Everywhere: true, News: regions.ChangeRestarted},
 	{

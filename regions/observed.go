@@ -34,6 +34,8 @@ type ClusterState struct {
 	Lease          *LeaseState // nil if no run has acquired it
 	// Authority is the state of the in-cluster DNS server; nil if the topology has none, or if it was not read (as in a watch).
 	Authority *DNSServerState
+	// Webhook is nil without spec.evictionWebhook, or if it was not read (as in a watch).
+	Webhook *EvictionWebhookState
 	// Proxies is nil without spec.endpoints, or if they were not read (as in a watch).
 	Proxies *ProxiesState
 	// Certificates is the state of the replicas' certificates; nil if quorate issues none, or if they were not read (as in a watch).
@@ -198,7 +200,8 @@ type PVCState struct {
 
 // LeaseState is one cluster's Lease (coordination.k8s.io/v1) of the deployment lock.
 type LeaseState struct {
-	Holder          string // empty if released
+	Holder          string // the run; empty if there is none
+	Drain           string // the node drain that holds it, possibly for the run
 	HolderInfo      string // the holder's host, command and start time, for display
 	RenewTime       time.Time
 	DurationSeconds int

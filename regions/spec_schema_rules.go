@@ -68,18 +68,19 @@ func requiredSpecFieldsRule(s *schemaNode) {
 
 func workloadRules() map[string]func(*schemaNode) {
 	return map[string]func(*schemaNode){
-		"spec.profile":              profileRule,
-		"spec.container":            dnsLabelRule,
-		"spec.namespace":            dnsLabelRule,
-		"spec.image":                exampleRule(exampleImage()),
-		"spec.endpoints.image":      exampleRule("registry.example.com/haproxy:3.2"),
-		"spec.helperImage":          exampleRule("registry.example.com/quorate:v1.0.0"),
-		"spec.base":                 exampleRule("./base"),
-		"spec.storage.size":         quantityRule,
-		"spec.dataQuota":            quantityRule,
-		"spec.storage.className":    func(s *schemaNode) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName },
-		"spec.resources.requests.*": quantityRule,
-		"spec.resources.limits.*":   quantityRule,
+		"spec.profile":               profileRule,
+		"spec.container":             dnsLabelRule,
+		"spec.namespace":             dnsLabelRule,
+		"spec.image":                 exampleRule(exampleImage()),
+		"spec.evictionWebhook.image": exampleRule("registry.example.com/quorate:v0.1.0"),
+		"spec.endpoints.image":       exampleRule("registry.example.com/haproxy:3.2"),
+		"spec.helperImage":           exampleRule("registry.example.com/quorate:v1.0.0"),
+		"spec.base":                  exampleRule("./base"),
+		"spec.storage.size":          quantityRule,
+		"spec.dataQuota":             quantityRule,
+		"spec.storage.className":     func(s *schemaNode) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName },
+		"spec.resources.requests.*":  quantityRule,
+		"spec.resources.limits.*":    quantityRule,
 
 		"spec.readReplicaResources.requests.*": quantityRule,
 		"spec.readReplicaResources.limits.*":   quantityRule,
@@ -149,7 +150,10 @@ func networkRules() map[string]func(*schemaNode) {
 func identityRules() map[string]func(*schemaNode) {
 	const cluster = "spec.regions[].clusters[]"
 	return map[string]func(*schemaNode){
-		"spec.identity":               enumRule(IdentityDisabled, identityModes()),
+		"spec.identity": enumRule(IdentityDisabled, identityModes()),
+
+		"spec.evictionWebhook.failurePolicy": enumRule("Ignore", webhookFailurePolicies()),
+
 		"spec.logicalReplication":     enumRule(logicalDisabled, logicalReplicationModes()),
 		"spec.replicaIDVariable":      enumRule(IdentityEnabled, identityModes()),
 		cluster + ".replicaIDBase":    integerRule(0, hooks.MaxReplicaID),

@@ -80,6 +80,9 @@ type Spec struct {
 	// Endpoints adds proxies to every cluster, so that applications need only one address, the Service NAME-public. Only for profiles
 	// that have such proxies. Default: none. Changing it restarts no replica. docs/guides/postgres-endpoints.md describes them.
 	Endpoints *Endpoints `yaml:"endpoints,omitempty" json:"endpoints,omitempty"`
+	// EvictionWebhook adds an admission webhook to every cluster, which lets node drains evict a replica only if `quorate restart` could
+	// stop it. Default: none. Changing it restarts no replica. docs/guides/node-upgrades.md describes it.
+	EvictionWebhook *EvictionWebhook `yaml:"evictionWebhook,omitempty" json:"evictionWebhook,omitempty"`
 	// Components are kustomize components that apply to every cluster. Each is a directory under the topology file's directory.
 	Components []string `yaml:"components,omitempty" json:"components,omitempty"`
 	// Patches are kustomize patches that apply to every cluster. Use them for settings that have no topology field.

@@ -77,3 +77,6 @@ func manifestCodeDocs() []CodeDoc {
 			"later in the list"},
 	}
 }
+
+// CodeDrainsBlocked is the code of the note that a PodDisruptionBudget can reject an eviction that the webhook has admitted.
+const CodeDrainsBlocked = "drains-blocked"

@@ -62,6 +62,7 @@ func (c databaseValidator) validate() {
 	c.validateCommonNames()
 	c.validateArchive()
 	c.validateEndpoints()
+	c.validateEvictionWebhook()
 	c.validateReadReplicas()
 }
 

@@ -16,6 +16,9 @@ const nodeUpgradesGuide = "docs/guides/node-upgrades.md"
 
 // CheckEvictions returns a note if the evictions that the built PodDisruptionBudgets allow at the same time can lose the quorum.
 func CheckEvictions(t *regions.Topology, built map[string][]map[string]any) regions.Problems {
+	if t.Spec.EvictionWebhook != nil {
+		return checkUnhealthyPodPolicy(t, built)
+	}
 	layout := WorstCaseLayout(t, built)
 	var all []survival.DisruptionBudget
 	var uncovered []string
@@ -41,8 +44,29 @@ func CheckEvictions(t *regions.Topology, built map[string][]map[string]any) regi
 		why = "Replicas in " + joinAtMost(uncovered) + " have no PodDisruptionBudget"
 	}
 	return evictionNote(fmt.Sprintf("simultaneous node drains in several clusters can lose quorum, by evicting %s. %s",
-		describeEvictions(evicted), why), "upgrade the nodes of one cluster at a time, and stagger the maintenance windows; see "+
+		describeEvictions(evicted), why), "set spec.evictionWebhook, or upgrade the nodes of one cluster at a time; see "+
 		nodeUpgradesGuide)
+}
+
+// checkUnhealthyPodPolicy returns a note if a PodDisruptionBudget can reject an eviction that the webhook has admitted.
+func checkUnhealthyPodPolicy(t *regions.Topology, built map[string][]map[string]any) regions.Problems {
+	for _, r := range t.MemberReplicas() {
+		if r.ID.Ordinal > 0 {
+			continue
+		}
+		pods := schedulingRulesOf(FindObject(built[r.ID.Cluster], "StatefulSet", r.ID.Pool))
+		for _, pdb := range decodeObjects[policyv1.PodDisruptionBudget](built[r.ID.Cluster], "PodDisruptionBudget") {
+			if policy := pdb.Spec.UnhealthyPodEvictionPolicy; pods.selectsOwnPods(pdb.Spec.Selector) &&
+				(policy == nil || *policy != policyv1.AlwaysAllow) {
+				return regions.Problems{{
+					Severity: regions.SeverityNote, Code: regions.CodeDrainsBlocked, Path: "spec.evictionWebhook",
+					Message: "PodDisruptionBudget " + pdb.Name + " can block the eviction of a replica that is down",
+					Hint:    "set its unhealthyPodEvictionPolicy to AlwaysAllow, because the webhook protects a replica that is needed",
+				}}
+			}
+		}
+	}
+	return nil
 }
 
 func evictionNote(message, hint string) regions.Problems {

@@ -69,6 +69,8 @@ type TargetCluster struct {
 	ReadPool string
 	// Proxies is true with spec.endpoints.
 	Proxies bool
+	// Webhook is true with spec.evictionWebhook.
+	Webhook bool
 	// Inside is true if the DNS server runs inside the clusters. Others names the other clusters.
 	Inside bool
 	Others []string

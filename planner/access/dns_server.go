@@ -6,6 +6,7 @@ import "quorate.dev/quorate/regions"
 // reissue. With certificates from the user's manifests, it adds listing CronJobs.
 func (b *requirementsBuilder) addSecretReads() {
 	b.addGeneratedSecretAccess("get")
+	b.addWebhookSecretAccess(true, "get")
 	if b.cluster.Secure {
 		b.addVerbs("to check that the certificates that the pods mount match the ones that quorate recorded", true, coreGroup, "secrets",
 			b.cluster.Namespace,

@@ -74,6 +74,7 @@ func (b *requirementsBuilder) addStateReads() {
 	if b.cluster.Proxies {
 		b.addNamespaced("to read the status of the proxies", appsGroup, "deployments", regions.ProxyName(b.cluster.Deployment), "get")
 	}
+	b.addWebhookReads()
 	if b.cluster.Secure {
 		b.addNamespaced("to read the replicas' public certificates (no private keys)", coreGroup, "configmaps",
 			regions.CertificatesName(b.cluster.Deployment), "get")
@@ -237,7 +238,7 @@ func (b *requirementsBuilder) addPermissionsGrantedByRole(object map[string]any,
 		rule, _ := r.(map[string]any)
 		for _, group := range toStringSlice(rule["apiGroups"]) {
 			for _, resource := range toStringSlice(rule["resources"]) {
-				if !applies && group == coreGroup && (resource == "secrets" || resource == "serviceaccounts/token") {
+				if !applies && b.isWithheldFromPlans(ref, group, resource) {
 					continue
 				}
 				for _, name := range resourceNamesOrAny(toStringSlice(rule["resourceNames"])) {

@@ -15,6 +15,7 @@ func (b *requirementsBuilder) addApplyPermissions() {
 	}
 	b.addCertificateManagement()
 	b.addGeneratedSecretAccess("create", "patch")
+	b.addWebhookSecretAccess(false, "get", "create", "patch")
 	if name := b.cluster.ImportSecret; name != "" {
 		b.addVerbs("to pass the source's credentials to `quorate import`", true, coreGroup, "secrets", b.cluster.Namespace, name, "get")
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -48,6 +49,7 @@ type fakeCluster struct {
 	lease                 fakeLease
 	term                  regions.Term // the term in the Lease, regardless of its holder
 	evictionsBlockedUntil time.Time
+	webhook               fakeWebhook
 	apiUnreachable        bool
 	lostNodes             map[regions.ReplicaID][]func() // by replica: the actions that are deferred until the node is back
 	cordoned              map[int]time.Time              // node → when it was cordoned
@@ -87,7 +89,8 @@ type fakeLease struct {
 }
 
 func (l fakeLease) isHeldBy(holder string, now time.Time) bool {
-	return l.holder == holder && now.Before(l.renewed.Add(l.ttl))
+	h := drains.ParseHolder(l.holder)
+	return cmp.Or(h.Drain, h.Run) == holder && now.Before(l.renewed.Add(l.ttl))
 }
 
 // recordChange advances the resourceVersion, and notifies the watchers.
@@ -194,7 +197,7 @@ func (c *fakeCluster) observedState() regions.ClusterState {
 		state.MemberList = new(c.memberList)
 	}
 	state.Record, state.Authority, state.Certificates = c.stateConfigMap, c.dnsServerState(), c.withIssuedCertificates(c.certificates)
-	state.Proxies = c.proxiesState()
+	state.Proxies, state.Webhook = c.proxiesState(), c.webhookState()
 	if state.Certificates == nil && c.sim.topology.Secure() && c.isSecretMounted(regions.CertificatesName(c.sim.topology.Metadata.Name)) {
 		state.Certificates = &regions.CertificatesState{OfOthers: true} // user-provided; their content is not simulated
 	}
@@ -243,7 +246,8 @@ func (c *fakeCluster) buildState() regions.ClusterState {
 		return cmp.Or(cmp.Compare(a.ID.Pool, b.ID.Pool), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
 	})
 	if c.lease.holder != "" || c.term.Epoch > 0 {
-		state.Lease = &regions.LeaseState{Holder: c.lease.holder, RenewTime: c.lease.renewed, Term: &c.term}
+		holder := drains.ParseHolder(c.lease.holder)
+		state.Lease = &regions.LeaseState{Holder: holder.Run, Drain: holder.Drain, RenewTime: c.lease.renewed, Term: &c.term}
 	}
 	return state
 }

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -14,7 +15,7 @@ func (p fencePort) Term(ctx context.Context, cluster, holder string) (regions.Te
 	var term regions.Term
 	c := p.sim.clusters[cluster]
 	err := p.sendWrite(ctx, c, "term", func() error {
-		if c.lease.holder != holder {
+		if !drains.ParseHolder(c.lease.holder).Includes(holder) {
 			return leaseHeldError{c.lease.holder}
 		}
 		term = c.term

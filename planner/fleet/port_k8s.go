@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -50,7 +50,7 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 		c.objects[ref] = object
 		if endpoints.IsProxyObject(p.sim.topology, ref) {
 			c.reconcileProxies()
-		} else {
+		} else if !drains.IsObject(p.sim.topology.Metadata.Name, ref) {
 			c.reconcileDNSServer(ref)
 		}
 		c.recordChange()
@@ -182,75 +182,6 @@ func (p stateConfigMapPort) Update(ctx context.Context, cluster string, change f
 		}
 		state.Exists = true
 		c.stateConfigMap = state // not visible to watches
-		return nil
-	})
-}
-
-type leasesPort struct{ *simulatedRun }
-
-const defaultLeaseTTL = 30 * time.Second
-
-type leaseHeldError struct{ holder string }
-
-func (t leaseHeldError) Error() string  { return "held by run " + t.holder }
-func (t leaseHeldError) HeldBy() string { return t.holder }
-
-// Acquire takes a free Lease, waits for that of a dead holder to expire, and fails if the holder is alive.
-func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
-	c := p.sim.clusters[cluster]
-	var since time.Time
-	var first fakeLease
-	for {
-		free, current := false, fakeLease{}
-		err := p.sendWrite(ctx, c, "acquire", func() error {
-			if !c.namespaceExists {
-				return fmt.Errorf("create Lease in %s: namespace not found", cluster)
-			}
-			current = c.lease
-			expired := !since.IsZero() && current == first && p.sim.since(since) >= current.ttl
-			if free = current.holder == "" || current.holder == holder || expired; free {
-				c.lease = fakeLease{holder, p.sim.now(), p.sim.opts.leaseTTL}
-				p.sim.database.hasData = p.sim.database.initialised
-				c.sim.lockChanges++
-			}
-			return nil
-		})
-		switch {
-		case err != nil || free:
-			return err
-		case since.IsZero():
-			since, first = p.sim.now(), current
-			waiting(fmt.Sprintf("the lock in %s is held by %s; if that run has crashed, the lock expires in %s", cluster,
-				current.holder, current.ttl))
-		case current != first:
-			return leaseHeldError{current.holder}
-		}
-		if err := p.sim.sleepUnlocked(ctx, time.Second); err != nil {
-			return err
-		}
-	}
-}
-
-func (p leasesPort) Renew(ctx context.Context, cluster, holder string) error {
-	c := p.sim.clusters[cluster]
-	return p.sendWrite(ctx, c, "renew", func() error {
-		if c.lease.holder != holder {
-			return leaseHeldError{c.lease.holder}
-		}
-		c.lease.renewed = p.sim.now()
-		return nil
-	})
-}
-
-func (p leasesPort) Release(ctx context.Context, cluster, holder string) error {
-	c := p.sim.clusters[cluster]
-	return p.sendWrite(ctx, c, "release", func() error {
-		if c.lease.holder != holder {
-			return leaseHeldError{c.lease.holder}
-		}
-		c.lease = fakeLease{}
-		p.sim.database.hasData = p.sim.database.initialised
-		c.sim.lockChanges++
 		return nil
 	})
 }

@@ -59,6 +59,7 @@ func (r *simulatedRun) Watch(ctx context.Context, cluster string) <-chan rollout
 			})
 			// these are not watched
 			state.Record, state.Lease, state.Authority, state.Certificates = regions.StateConfigMap{}, nil, nil, nil
+			state.Webhook = nil
 			state.MemberList, state.Kept, state.Claims = nil, nil, withoutResizeEvents(state.Claims)
 			if r.sim.sleepUnlocked(ctx, lag) != nil {
 				return

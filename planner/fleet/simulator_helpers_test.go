@@ -18,7 +18,8 @@ import (
 )
 
 func desiredObjects(topology *regions.Topology, opts simulatorOptions) map[string][]map[string]any {
-	if strings.HasPrefix(topology.Spec.Base, adoptedBasePrefix) || topology.Spec.Profile == "postgres" {
+	if strings.HasPrefix(topology.Spec.Base, adoptedBasePrefix) || topology.Spec.Profile == "postgres" ||
+		topology.Spec.EvictionWebhook != nil {
 		return renderAndBuildOverlays(topology, opts)
 	}
 	out := map[string][]map[string]any{}

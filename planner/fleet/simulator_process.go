@@ -54,7 +54,8 @@ type simulatedRun struct {
 	excludedRegions      []string        // excluded from the lock quorum
 	epoch                int
 	lockValidity         lockCheckCache
-	misroutedWatch       string // a cluster whose watch reaches a different, empty cluster
+	seenLeases           map[string]observedLease // by cluster
+	misroutedWatch       string                   // a cluster whose watch reaches a different, empty cluster
 	startedWithoutQuorum bool
 	planAcceptsOutage    bool
 	revertsDrill         bool
@@ -76,6 +77,7 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 	ports.Workspaces, ports.Attacher = workspacesPort{r}, volumeAttacherPort{r}
 	ports.Planner, ports.ConfigMaps, ports.Strategies = r, r, statefulSetsPort{r}
 	ports.Secrets, ports.Images, ports.Proxies = profilePort{r}, profilePort{r}, proxiesPort{r}
+	ports.Webhooks, ports.Lender = evictionsPort{r}, leasesPort{r}
 	ports.Services, ports.Hairpin = loadBalancersPort{r}, loadBalancersPort{r}
 	if r.isRecovery() {
 		ports.Volumes = recoveryRetainerPort{r}

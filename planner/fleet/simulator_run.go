@@ -114,9 +114,9 @@ func (f *Simulator) RunSetup(ctx context.Context, in planner.Input, plan *planne
 func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *simulatedRun {
 	r := &simulatedRun{
 		sim: f, id: id, input: in, lastIntents: map[string]journal.Entry{}, openSteps: map[string]journal.Entry{},
-		minResourceVersion: map[string]int{},
-		steps:              map[string]planner.Step{},
-		skippedClusters:    map[string]bool{}, excludedRegions: plan.Without, removedReplicas: plan.RemovedReplicas(),
+		minResourceVersion: map[string]int{}, seenLeases: map[string]observedLease{},
+		steps:           map[string]planner.Step{},
+		skippedClusters: map[string]bool{}, excludedRegions: plan.Without, removedReplicas: plan.RemovedReplicas(),
 		isInstallation:       !plan.Promise.InForce && (in.Topology.UsesMemberList() || f.declaredDatabase() != nil && f.noInitCommand),
 		startedWithoutQuorum: !f.lockAndCheckMajorityRunning(), planAcceptsOutage: plan.AcceptsOutage,
 	}

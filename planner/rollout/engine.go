@@ -89,6 +89,9 @@ type planExecution struct {
 	permits           stepPermits
 	// hasProgressed is set if a step has finished since the plan was last built again.
 	hasProgressed atomic.Bool
+	runningSteps  atomic.Int32
+	// isDrain is set if the eviction webhook runs the guard.
+	isDrain bool
 
 	mu             sync.Mutex
 	stepNumbers    map[string]int             // step ID → position, from 1
@@ -113,21 +116,7 @@ func Run(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan)
 	if plan.ReadOnly {
 		return errors.New("cannot run a plan that was created with --read-only")
 	}
-	x := &planExecution{
-		Ports: ports, RunConfig: config, plan: plan, watchCache: newWatchCache(), stepNumbers: map[string]int{},
-		pendingApply: statefulSetsToApply(plan), maxReplicas: map[string]int{}, created: map[string]bool{},
-		firstTemplates: map[string]map[string]any{},
-		startedByRun:   map[regions.ReplicaID]bool{}, recreating: map[string]bool{}, offlineOnly: map[string]bool{},
-		evictionBlock: evictionBlock{warned: map[string]bool{}},
-		permits:       stepPermits{byStep: map[string]stepPermit{}, warned: map[string]bool{}},
-	}
-	x.lock = newDeploymentLock(x.Now, x.LeaseTTL)
-	x.history = newHistoryRecorder(x)
-	x.expectedDown.initFromPlan(plan)
-	x.replication.initFromPlan(config.Profile.Hooks.Gate, plan)
-	for i, s := range plan.Steps {
-		x.stepNumbers[s.ID] = i + 1
-	}
+	x := newPlanExecution(ports, config, plan)
 	started := x.Now()
 	if err := x.Journal.Append(journal.Entry{Event: journal.RunStarted, Detail: plan.Digest}); err != nil {
 		return err
@@ -144,6 +133,25 @@ func Run(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan)
 	}
 	x.emitEvent(end)
 	return errors.Join(err, x.Journal.Append(journal.Entry{Event: journal.RunEnded, Detail: detail}))
+}
+
+func newPlanExecution(ports Ports, config RunConfig, plan *planner.Plan) *planExecution {
+	x := &planExecution{
+		Ports: ports, RunConfig: config, plan: plan, watchCache: newWatchCache(), stepNumbers: map[string]int{},
+		pendingApply: statefulSetsToApply(plan), maxReplicas: map[string]int{}, created: map[string]bool{},
+		firstTemplates: map[string]map[string]any{},
+		startedByRun:   map[regions.ReplicaID]bool{}, recreating: map[string]bool{}, offlineOnly: map[string]bool{},
+		evictionBlock: evictionBlock{warned: map[string]bool{}},
+		permits:       stepPermits{byStep: map[string]stepPermit{}, warned: map[string]bool{}},
+	}
+	x.lock = newDeploymentLock(x.Now, x.LeaseTTL)
+	x.history = newHistoryRecorder(x)
+	x.expectedDown.initFromPlan(plan)
+	x.replication.initFromPlan(config.Profile.Hooks.Gate, plan)
+	for i, s := range plan.Steps {
+		x.stepNumbers[s.ID] = i + 1
+	}
+	return x
 }
 
 // runPlan creates the namespaces, acquires the lock, runs the steps and records the result.

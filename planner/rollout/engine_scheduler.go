@@ -32,6 +32,7 @@ func (x *planExecution) runStepGraph(ctx context.Context) error {
 			for _, s := range runnableSteps(x.plan.Steps, done, started) {
 				started[s.ID] = true
 				running++
+				x.runningSteps.Add(1)
 				x.Clock.Go(func() { outcomes <- stepResult{s.ID, x.runStep(ctx, s)} })
 			}
 		}
@@ -40,6 +41,7 @@ func (x *planExecution) runStepGraph(ctx context.Context) error {
 		}
 		o, _ := clock.Receive(x.Clock, outcomes)
 		running--
+		x.runningSteps.Add(-1)
 		done[o.id] = o.err == nil
 		failed = errors.Join(failed, o.err)
 	}

@@ -101,8 +101,8 @@ func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []re
 func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.ReplicaID, prepare, act func(context.Context,
 	clusterSnapshot) error,
 ) error {
-	waited := false
-	return g.waiter().pollUntil(ctx, waitSpec{
+	waited, lent := false, false
+	return g.pollWhileAdvancing(ctx, waitSpec{
 		clusters: g.run.activeClusters(), timeout: g.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			g.policy.isUnhealthy = g.isTargetUnhealthy(ctx)
@@ -110,6 +110,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 			if awaits, _ := g.pendingApproval(fresh, targets); awaits != "" {
 				return nil, errNeedsApproval
 			}
+			missing = append(g.lendLockBeforeStep(ctx, fresh, check, missing, &lent), missing...)
 			if len(missing) == 0 && waited && g.needsHealthCheck(fresh, targets) {
 				return nil, errRecheckAfterWait
 			}
@@ -126,7 +127,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 			}
 			return pendingIfRetryable(act(ctx, fresh), g.step.Cluster)
 		},
-	})
+	}, &lent)
 }
 
 // needsHealthCheck returns false if the database may need the action in order to become healthy.

@@ -67,6 +67,7 @@ type stepPermit struct {
 	// settled is set once journalIntent must no longer check: the guard does that itself, or a write is acknowledged and the step has to
 	// finish.
 	settled      bool
+	loans        int       // how often the step has lent the lock to a node drain
 	blockedSince time.Time // when a retried result first blocked the step
 }
 

@@ -27,7 +27,7 @@ const evictionBlockRenewInterval = 30 * time.Second
 
 // needsEvictionBlock reports whether an action takes down replicas of an initialised database that spans other clusters.
 func (g disruptionGuard) needsEvictionBlock(targets []regions.ReplicaID) bool {
-	return len(targets) > 0 && !g.step.Payload.ReadReplica && g.run.plan.Promise.InForce && len(g.otherClusters()) > 0
+	return len(targets) > 0 && !g.step.Payload.ReadReplica && g.run.plan.Promise.InForce && len(g.otherClusters()) > 0 && !g.run.isDrain
 }
 
 func (b stepBase) otherClusters() []string {

@@ -19,7 +19,9 @@ func (g disruptionGuard) unhealthyReplicas(ctx context.Context, v clusterSnapsho
 			}
 		}
 	}
-	maps.Copy(out, g.dnsChecker().findRecordMismatches(ctx, v, out))
+	if !g.run.isDrain { // the webhook has no access to the DNS servers
+		maps.Copy(out, g.dnsChecker().findRecordMismatches(ctx, v, out))
+	}
 	return out
 }
 

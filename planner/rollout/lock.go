@@ -22,14 +22,16 @@ type deploymentLock struct {
 	now func() time.Time
 	ttl time.Duration
 
-	mu         sync.Mutex
-	quorum     regions.EffectiveLockQuorum
-	epoch      int                  // 0 if the run has none
-	renewed    map[string]time.Time // cluster → when the last successful renewal was sent
-	lostLeases map[string]error     // Leases that another run took or that were deleted
-	lostErr    error                // set once the lock is permanently lost
-	validUntil time.Time            // the lock is certainly held until then, unless a Lease is lost
-	unanimous  bool                 // every Lease of the lock quorum is needed
+	mu           sync.Mutex
+	quorum       regions.EffectiveLockQuorum
+	epoch        int                  // 0 if the run has none
+	renewed      map[string]time.Time // cluster → when the last successful renewal was sent
+	lostLeases   map[string]error     // Leases that another run took or that were deleted
+	lostErr      error                // set once the lock is permanently lost
+	validUntil   time.Time            // the lock is certainly held until then, unless a Lease is lost
+	lentAt       time.Time            // earlier renewals do not count
+	awaitsReturn bool                 // see isLent
+	unanimous    bool                 // every Lease of the lock quorum is needed
 	leaseRetirement
 }
 
@@ -129,7 +131,7 @@ func (l *deploymentLock) checkHeld() error {
 
 func (l *deploymentLock) isLeaseFresh(cluster string) bool {
 	renewed, has := l.renewed[cluster]
-	return has && l.now().Sub(renewed) < l.ttl-l.ttl/6
+	return has && !renewed.Before(l.lentAt) && l.now().Sub(renewed) < l.ttl-l.ttl/6
 }
 
 // earliestExpiry returns when the first of the fresh Leases becomes stale.
@@ -232,6 +234,8 @@ func (r *leaseRenewer) renewLease(ctx context.Context) time.Duration {
 		return r.LeaseTTL / 3
 	case ctx.Err() != nil:
 		return 0
+	case errors.Is(err, ErrLeaseLent):
+		return r.LeaseTTL / 10
 	case isLeaseLostError(err):
 		return r.reacquireLease(ctx, err)
 	}

@@ -8,6 +8,10 @@
  *   - that no two runs ever have the same epoch, and
  *   - that no run writes to a StatefulSet that a later run has fenced.
  *
+ * With DRAIN, one more process is a node drain, which writes no term. The Leases that it has renewed for an admission outlast the eviction,
+ * so they cannot be taken until it has happened, even if the webhook crashes. The model then also checks that no run has a majority meanwhile.
+ * drain.pml has the timing of that, and the lending of the lock.
+ *
  * The corresponding Go code:
  *   acquire     planner/rollout/lock.go, acquireLeases; regions/kube/lock_lease.go, AcquireLease
  *   read        planner/rollout/lock_fencing.go, readTerms
@@ -27,6 +31,9 @@
 #endif
 #ifndef WANTED
 #define WANTED VOTERS /* the voters in the second run's topology */
+#endif
+#ifndef FIRST
+#define FIRST VOTERS /* the voters in the first run's topology */
 #endif
 #ifndef RUNS
 #define RUNS 2       /* number of runs, sequential or concurrent */
@@ -69,6 +76,10 @@ byte version;            /* its resourceVersion */
 	:: i >= CLUSTERS -> break \
 	od
 
+#define DRAIN_ID 9
+byte reserved; /* the Leases that outlast an admitted eviction */
+bool admitted;
+
 proctype Run(byte id; byte wanted) {
 	byte i, have, took, epoch, newest, v, f, seen, writes;
 	byte told[CLUSTERS], tv[CLUSTERS], tf[CLUSTERS]; /* the quorum read from each Lease */
@@ -79,7 +90,7 @@ proctype Run(byte id; byte wanted) {
 	/* acquire: any cluster may be unreachable */
 	i = 0;
 	do
-	:: i < CLUSTERS -> if :: holder[i] = id; have = have | BIT(i) :: skip fi; i++
+	:: i < CLUSTERS -> atomic { if :: !(reserved & BIT(i)) -> holder[i] = id; have = have | BIT(i) :: skip fi }; i++
 	:: i >= CLUSTERS -> break
 	od;
 
@@ -131,6 +142,15 @@ proctype Run(byte id; byte wanted) {
 		left = 0; by = 0; rest = 0; rby = 0; rv = 0; rf = 0; third = 0; av = 0; af = 0; i = 0
 	};
 	if :: have == 0 || !CARRIED(v, f, have) || (bv && !CARRIED(bv, bf, have)) -> goto lost :: else fi;
+#ifdef DRAIN
+	if
+	:: id == DRAIN_ID ->
+		TELL(reserved = reserved | BIT(i));
+		admitted = CARRIED(v, f, took) && (!bv || CARRIED(bv, bf, took));
+		goto lost
+	:: else
+	fi;
+#endif
 	epoch++;
 	TELL(promised[i] = epoch);
 	if :: !CARRIED(v, f, took) || (bv && !CARRIED(bv, bf, took)) -> goto lost :: else fi;
@@ -154,6 +174,14 @@ elected:
 		assert(owner[epoch] == 0);
 		owner[epoch] = id
 	};
+
+#ifdef DRAIN
+	/* the run renews its Leases before a write, and so has a majority now */
+	atomic {
+		TELL(skip);
+		assert(!(admitted && CARRIED(v, f, took) && (!bv || CARRIED(bv, bf, took))))
+	};
+#endif
 
 	/* fence */
 	atomic {
@@ -191,8 +219,11 @@ init {
 		od;
 		i = 0;
 		do
-		:: i < RUNS -> i++; run Run(i, (i % 2 -> VOTERS : WANTED))
+		:: i < RUNS -> i++; run Run(i, (i % 2 -> FIRST : WANTED))
 		:: i >= RUNS -> break
-		od
+		od;
+#ifdef DRAIN
+		run Run(DRAIN_ID, DRAIN) /* DRAIN has the voters of its topology */
+#endif
 	}
 }

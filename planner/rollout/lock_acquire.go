@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +45,8 @@ func (x *planExecution) findStrayLease(ctx context.Context, denied error, cluste
 	seen := x.observeReachable(ctx, clusters)
 	var heldIn []string
 	for _, cluster := range clusters {
-		if lease := seen.states[cluster].Lease; seen.errs[cluster] != nil || lease != nil && lease.Holder == taken.HeldBy() {
+		if lease := seen.states[cluster].Lease; seen.errs[cluster] != nil || lease != nil &&
+			cmp.Or(lease.Holder, lease.Drain) == taken.HeldBy() {
 			heldIn = append(heldIn, cluster)
 		}
 	}

@@ -53,6 +53,9 @@ func (l lockCheckedPorts) wrapWriters() Ports {
 	if p.Imports != nil {
 		p.Imports = lockCheckedImports{l}
 	}
+	if p.Webhooks != nil {
+		p.Webhooks = lockCheckedWebhooks{l}
+	}
 	if p.Images != nil {
 		p.Images = lockCheckedImages{l}
 	}
@@ -75,6 +78,12 @@ type lockCheckedImports struct{ lockCheckedPorts }
 
 func (l lockCheckedImports) PollImport(ctx context.Context, request dbimport.Request) (archive.Job, error) {
 	return withLock(l.lock, func() (archive.Job, error) { return l.ports.Imports.PollImport(ctx, request) })
+}
+
+type lockCheckedWebhooks struct{ lockCheckedPorts }
+
+func (l lockCheckedWebhooks) IssueWebhookCredentials(ctx context.Context, cluster string, peers []string) error {
+	return l.write(func() error { return l.ports.Webhooks.IssueWebhookCredentials(ctx, cluster, peers) })
 }
 
 type lockCheckedImages struct{ lockCheckedPorts }

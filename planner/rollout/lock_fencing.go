@@ -59,6 +59,10 @@ func (c lockElection) runElection(ctx context.Context) error {
 	if !c.hasMajority(quorum, c.heldLeases) {
 		return c.noQuorumError(quorum)
 	}
+	if c.isDrain { // it writes no object that an epoch could fence, and leaves the voters to the runs
+		c.lock.setQuorum(quorum, 0)
+		return nil
+	}
 	err = c.writeTerms(ctx, quorum, func(cluster string) regions.Term {
 		return regions.Term{Epoch: epoch, Electorate: terms[cluster].Electorate}
 	})

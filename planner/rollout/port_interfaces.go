@@ -183,6 +183,8 @@ type Ports struct {
 	ConfigMaps   ConfigMapReader           // if nil, the run warns that it has not checked them
 	Proxies      ProxyReader               // required with spec.endpoints
 	Imports      Importer                  // required for an import
+	Webhooks     WebhookInstaller          // required with spec.evictionWebhook
+	Lender       LockLender                // if nil, node drains wait until the run has finished
 	Journal      Journal
 	Now          func() time.Time
 	// Clock drives the run's waits, and must agree with Now. If nil, the system clock is used.

@@ -51,10 +51,11 @@ func (s soakStep) verifyStep(ctx context.Context) error {
 			"plan. Otherwise, report this bug in quorate", s.step.Payload.Duration, err)
 	}
 	timer, recheck := &stabilityTimer{}, max(duration/10, steadyStatePollInterval)
-	if s.nextRemovalStep() != nil { // a pause has to release the lock soon, however long the soak is
+	if s.nextRemovalStep() != nil || s.run.Topology.Spec.EvictionWebhook != nil { // a pause or a drain needs the lock soon
 		recheck = min(recheck, approvalPollInterval)
 	}
-	err = s.waiter().pollUntil(ctx, waitSpec{
+	lent := false
+	err = s.pollWhileAdvancing(ctx, waitSpec{
 		clusters: s.run.activeClusters(), timeout: duration + s.waitTimeout(), pollInterval: recheck, interruptible: true,
 		nextCheckIn: func() time.Duration { return timer.timeRemaining(s.run.Now(), duration) },
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
@@ -62,6 +63,9 @@ func (s soakStep) verifyStep(ctx context.Context) error {
 			v := s.run.observeReachable(ctx, s.run.activeClusters())
 			if err := s.stopIfPaused(v); err != nil {
 				return nil, err
+			}
+			if missing := s.lendLock(ctx, v, len(s.run.Topology.MemberReplicas()), &lent); len(missing) > 0 {
+				return missing, nil
 			}
 			targets, down := observeSoakTargets(v, s.step.Payload.Targets)
 			if missing := slices.Concat(v.describeUnreachable(s.run.activeClusters()), down,
@@ -74,7 +78,7 @@ func (s soakStep) verifyStep(ctx context.Context) error {
 			}
 			return nil, nil
 		},
-	})
+	}, &lent)
 	if err != nil || !timer.interrupted || !s.healthChecker().isEnabled() {
 		return err
 	}

@@ -31,6 +31,8 @@ var wellKnownKinds = map[schema.GroupVersionKind]restResource{ //nolint:gocheckn
 	{Group: "scheduling.k8s.io", Version: "v1", Kind: "PriorityClass"}:               {"priorityclasses", false},
 	{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"}: {"customresourcedefinitions", false},
 	{Group: "autoscaling", Version: "v2", Kind: "HorizontalPodAutoscaler"}:           {"horizontalpodautoscalers", true},
+
+	{Group: "admissionregistration.k8s.io", Version: "v1", Kind: "ValidatingWebhookConfiguration"}: {"validatingwebhookconfigurations", false},
 }
 
 type restResource struct {

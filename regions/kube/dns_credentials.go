@@ -80,7 +80,7 @@ func (s credentialStore) readCredentials(ctx context.Context, scope Scope) (*cre
 
 // getCredentialsSecret returns an empty Secret without a resourceVersion if it does not exist.
 func (s credentialStore) getCredentialsSecret(ctx context.Context, scope Scope) (*corev1.Secret, error) {
-	name := regions.CredentialsSecretName(scope.Deployment)
+	name := scope.credentialsSecret()
 	secret, err := getObject(ctx, s.connection, "Secret", s.clientset.CoreV1().Secrets, scope.Namespace, name)
 	if apierrors.IsNotFound(err) {
 		return &corev1.Secret{}, nil
@@ -183,8 +183,8 @@ func (h *credentialSet) toSecret(scope Scope) (map[string]any, error) {
 	}
 	data[regions.CredentialsKubeconfigKey] = bytes.TrimSpace(kubeconfig)
 	metadata := map[string]any{
-		"name": regions.CredentialsSecretName(scope.Deployment), "namespace": scope.Namespace,
-		"labels":      dnsServerLabels(scope.Deployment),
+		"name": scope.credentialsSecret(), "namespace": scope.Namespace,
+		"labels":      scope.serverLabels(),
 		"annotations": map[string]any{credentialsAnnotation: string(encoded)},
 	}
 	if h.resourceVersion != "" {

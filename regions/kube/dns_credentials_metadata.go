@@ -34,11 +34,12 @@ func (s credentialStore) publishTokenMetadata(ctx context.Context, scope Scope, 
 	if err != nil {
 		return fmt.Errorf("cluster %s: cannot encode credential metadata: %w", s.name, err)
 	}
+	metadata := map[string]any{"name": scope.credentialsConfigMap(), "namespace": scope.Namespace}
+	if !scope.isWebhook { // its ConfigMap is part of the overlay
+		metadata["labels"] = scope.serverLabels()
+	}
 	t, err := s.resolveObject(ctx, map[string]any{
-		"apiVersion": "v1", "kind": "ConfigMap", "data": map[string]any{publishedMetadataKey: string(data)}, "metadata": map[string]any{
-			"name": regions.CredentialsSecretName(scope.Deployment), "namespace": scope.Namespace,
-			"labels": dnsServerLabels(scope.Deployment),
-		},
+		"apiVersion": "v1", "kind": "ConfigMap", "data": map[string]any{publishedMetadataKey: string(data)}, "metadata": metadata,
 	}, "")
 	if err != nil {
 		return err
@@ -50,9 +51,9 @@ func (s credentialStore) publishTokenMetadata(ctx context.Context, scope Scope, 
 // credentialStatesFromConfigMap returns false if the published metadata is missing, unreadable or expired.
 func (s credentialStore) credentialStatesFromConfigMap(ctx context.Context, scope Scope) (all []regions.Credential, known bool, err error) {
 	var stored *corev1.ConfigMap
-	err = s.doRead(ctx, "get ConfigMap/"+scope.Namespace+"/"+regions.CredentialsSecretName(scope.Deployment),
+	err = s.doRead(ctx, "get ConfigMap/"+scope.Namespace+"/"+scope.credentialsConfigMap(),
 		func(ctx context.Context) (err error) {
-			stored, err = s.clientset.CoreV1().ConfigMaps(scope.Namespace).Get(ctx, regions.CredentialsSecretName(scope.Deployment),
+			stored, err = s.clientset.CoreV1().ConfigMaps(scope.Namespace).Get(ctx, scope.credentialsConfigMap(),
 				metav1.GetOptions{})
 			return err
 		})

@@ -77,6 +77,18 @@ func (m *MountedCredentials) Cluster(name string) (*Cluster, <-chan struct{}, er
 	return w.cluster, w.replaced, nil
 }
 
+// Include adds clusters to those whose credentials are loaded.
+func (m *MountedCredentials) Include(clusters ...string) {
+	m.mu.Lock()
+	for _, name := range clusters {
+		if m.clusters[name] == nil {
+			m.clusters[name] = &mountedCluster{replaced: make(chan struct{})}
+		}
+	}
+	m.mu.Unlock()
+	m.reload()
+}
+
 func (m *MountedCredentials) reload() {
 	m.refreshOverridesFromFiles()
 	config, err := m.readKubeconfig()

@@ -101,7 +101,7 @@ func (s credentialStore) credentialStatesFromSecret(ctx context.Context, scope S
 
 // sharedAccountUID returns the UID of the DNS server's shared ServiceAccount, or "" if it does not exist.
 func (s credentialStore) sharedAccountUID(ctx context.Context, scope Scope) (string, error) {
-	account, err := s.getServiceAccount(ctx, scope.Namespace, regions.DNSServerName(scope.Deployment))
+	account, err := s.getServiceAccount(ctx, scope.Namespace, scope.serverName())
 	if account == nil {
 		return "", err
 	}
@@ -115,7 +115,7 @@ func (s credentialStore) getServiceAccount(ctx context.Context, namespace, name 
 
 // getDNSServerDeployment returns nil if the Deployment does not exist.
 func (s credentialStore) getDNSServerDeployment(ctx context.Context, scope Scope) (*appsv1.Deployment, error) {
-	name := regions.DNSServerName(scope.Deployment)
+	name := scope.serverName()
 	return nilIfNotFound(getObject(ctx, s.connection, "Deployment", s.clientset.AppsV1().Deployments, scope.Namespace, name))
 }
 

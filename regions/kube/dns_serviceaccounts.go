@@ -17,22 +17,32 @@ import (
 // Older pods request a token of the shared ServiceAccount, which would be denied.
 const annotationPerClusterAccounts = "quorate.dev/own-accounts"
 
-// serviceAccountFromToken returns the ServiceAccount named in a token's claims (KEP-1205), or empty strings. It does not verify the token.
+// serviceAccountFromToken returns the ServiceAccount named in a token's claims, or empty strings.
 func serviceAccountFromToken(token []byte) (name, uid string) {
+	account := parseTokenClaims(token).Account
+	return account.Name, account.UID
+}
+
+// tokenClaims are Kubernetes' own claims in a ServiceAccount token (KEP-1205).
+type tokenClaims struct {
+	Namespace string                     `json:"namespace"`
+	Account   struct{ Name, UID string } `json:"serviceaccount"`
+}
+
+// parseTokenClaims does not verify the token.
+func parseTokenClaims(token []byte) tokenClaims {
 	parts := strings.Split(string(token), ".")
 	if len(parts) != 3 {
-		return "", ""
+		return tokenClaims{}
 	}
 	claims, err := base64.RawURLEncoding.DecodeString(parts[1])
 	var payload struct {
-		Kubernetes struct {
-			Account struct{ Name, UID string } `json:"serviceaccount"`
-		} `json:"kubernetes.io"`
+		Kubernetes tokenClaims `json:"kubernetes.io"`
 	}
 	if err != nil || json.Unmarshal(claims, &payload) != nil {
-		return "", ""
+		return tokenClaims{}
 	}
-	return payload.Kubernetes.Account.Name, payload.Kubernetes.Account.UID
+	return payload.Kubernetes
 }
 
 // listPerClusterAccountUIDs returns the UID of the ServiceAccount that each other cluster uses to watch this one, or nil if listing is
@@ -41,7 +51,7 @@ func (s credentialStore) listPerClusterAccountUIDs(ctx context.Context, scope Sc
 	var list *corev1.ServiceAccountList
 	err := s.doRead(ctx, "list DNS server ServiceAccounts in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
 		list, err = s.clientset.CoreV1().ServiceAccounts(scope.Namespace).List(ctx, metav1.ListOptions{
-			LabelSelector: componentLabel + "=" + regions.DNSServerComponent + "," + instanceLabel + "=" + scope.Deployment,
+			LabelSelector: componentLabel + "=" + scope.serverLabels()[componentLabel],
 		})
 		return err
 	})
@@ -53,7 +63,7 @@ func (s credentialStore) listPerClusterAccountUIDs(ctx context.Context, scope Sc
 	}
 	out := map[string]string{}
 	for i := range list.Items {
-		if watcher, own := regions.ClusterOfDNSAccount(scope.Deployment, list.Items[i].Name); own {
+		if watcher, own := strings.CutPrefix(list.Items[i].Name, scope.serverName()+"."); own {
 			out[watcher] = string(list.Items[i].UID)
 		}
 	}

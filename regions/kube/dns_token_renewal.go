@@ -31,6 +31,8 @@ type TokenRenewalScope struct {
 	// Namespaces maps clusters to the namespace of their ServiceAccount. Tokens for other clusters are not renewed.
 	Namespaces map[string]string
 	Now        func() time.Time
+	// Webhook selects the eviction webhook's Secret. All its tokens are renewed, whatever Namespaces has.
+	Webhook bool
 }
 
 // TokenRenewer renews the tokens with which a cluster's DNS server watches the other clusters. Before half of a token's lifetime has
@@ -103,7 +105,7 @@ func (r *TokenRenewer) publishMetadataIfStale(ctx context.Context) {
 }
 
 func (r *TokenRenewer) secretScope() Scope {
-	return Scope{Deployment: r.scope.Deployment, Namespace: r.scope.Namespace}
+	return Scope{Deployment: r.scope.Deployment, Namespace: r.scope.Namespace, isWebhook: r.scope.Webhook}
 }
 
 // dropSupersededTokens drops pending tokens for which the Secret has an equally new token, a different ServiceAccount or no entry.
@@ -127,6 +129,9 @@ func (r *TokenRenewer) renewTokenIfDue(ctx context.Context, cluster string) {
 		issued, expires = g.Issued, g.Expires
 	}
 	namespace, inScope := r.scope.Namespaces[cluster]
+	if r.scope.Webhook {
+		namespace, inScope = parseTokenClaims(r.lastRead.tokens[cluster]).Namespace, true
+	}
 	if !inScope || r.lastRead.kubeconfigEntries[cluster] == nil || !r.isRenewalDue(issued, expires) {
 		return
 	}
@@ -143,6 +148,7 @@ func (r *TokenRenewer) renewTokenIfDue(ctx context.Context, cluster string) {
 }
 
 func (r *TokenRenewer) requestNextToken(ctx context.Context, cluster, namespace, account string) error {
+	r.mounted.Include(cluster)
 	client, _, err := r.mounted.Cluster(cluster)
 	if err != nil {
 		return err
@@ -184,7 +190,7 @@ func (r *TokenRenewer) storePendingTokens(ctx context.Context) error {
 		}
 	}
 	return fmt.Errorf("cluster %s: cannot update Secret/%s/%s: too many conflicts: %w", r.localCluster.name, r.scope.Namespace,
-		regions.CredentialsSecretName(r.scope.Deployment), ErrObjectChanged)
+		r.secretScope().credentialsSecret(), ErrObjectChanged)
 }
 
 // warnRateLimited logs at most one warning per renewalWarningInterval for each cluster, or for "" if the failure is general.

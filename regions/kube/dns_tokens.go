@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
 )
 
@@ -60,6 +61,9 @@ func (s credentialStore) ensureTokenServiceAccount(ctx context.Context, scope Sc
 	if endpoint.Server == "" {
 		return "", fmt.Errorf("cluster %s: cannot request a token for ServiceAccount/%s/%s: the API server address is unknown", s.name,
 			scope.Namespace, shared)
+	}
+	if scope.isWebhook { // the overlay has the ServiceAccount
+		return drains.QualifiedName(scope.Deployment, scope.Holder), nil
 	}
 	if scope.Holder == "" {
 		return shared, nil
@@ -146,7 +150,10 @@ func (s credentialStore) applyCredentials(ctx context.Context, scope Scope, curr
 // enableMetadataPublishing lets the DNS server pods publish their token metadata, and publishes it for the first time. Failures are only
 // logged.
 func (s credentialStore) enableMetadataPublishing(ctx context.Context, scope Scope, current *credentialSet) {
-	err := s.applyDNSServerObjects(ctx, scope, regions.CredentialStatusRBAC(scope.Deployment, scope.Namespace))
+	var err error
+	if !scope.isWebhook { // the overlay has the Role
+		err = s.applyDNSServerObjects(ctx, scope, regions.CredentialStatusRBAC(scope.Deployment, scope.Namespace))
+	}
 	if err == nil {
 		err = s.publishTokenMetadata(ctx, scope, current, scope.Authority.Now())
 	}

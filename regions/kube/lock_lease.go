@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
 )
 
@@ -55,13 +56,14 @@ func (k *leaseClock) unchangedSince(lease string, state regions.LeaseState, now 
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	last, known := k.seen[lease]
-	if known && last.holder == state.Holder && last.transitions == state.Transitions && last.renewed.Equal(state.RenewTime) {
+	holder := leaseHolder(state).String()
+	if known && last.holder == holder && last.transitions == state.Transitions && last.renewed.Equal(state.RenewTime) {
 		return last.since
 	}
 	if k.seen == nil {
 		k.seen = map[string]observedLease{}
 	}
-	k.seen[lease] = observedLease{holder: state.Holder, renewed: state.RenewTime, transitions: state.Transitions, since: now}
+	k.seen[lease] = observedLease{holder: holder, renewed: state.RenewTime, transitions: state.Transitions, since: now}
 	return now
 }
 
@@ -111,13 +113,17 @@ func (r LeaseRequest) validate() error {
 func (r LeaseRequest) applyToLease(lease *coordinationv1.Lease, now time.Time) error {
 	state := toLeaseState(lease)
 	stamp := metav1.NewMicroTime(now)
-	if state.Holder != r.Holder {
+	next, _ := leaseHolder(state).Acquire(r.Holder, r.Ended, r.Duration)
+	if !leaseHolder(state).Includes(r.Holder) {
 		transitions := int32(state.Transitions + 1)
 		lease.Spec.LeaseTransitions = &transitions
 		lease.Spec.AcquireTime = &stamp
 	}
 	seconds := int32((r.Duration + time.Second - 1) / time.Second)
-	lease.Spec.HolderIdentity, lease.Spec.LeaseDurationSeconds, lease.Spec.RenewTime = &r.Holder, &seconds, &stamp
+	lease.Spec.HolderIdentity, lease.Spec.LeaseDurationSeconds, lease.Spec.RenewTime = new(next.String()), &seconds, &stamp
+	if next.Owner() != r.Holder {
+		return nil // the Lease still describes the run that has lent it
+	}
 	if r.Info == "" {
 		delete(lease.Annotations, HolderAnnotation) // it would describe the previous holder
 	} else {
@@ -130,7 +136,7 @@ func (r LeaseRequest) applyToLease(lease *coordinationv1.Lease, now time.Time) e
 	return setLeaseTerm(lease, *r.Term)
 }
 
-// RenewLease extends a Lease. It returns a LeaseLost if the request's holder no longer holds it.
+// RenewLease extends a Lease. It returns a LeaseLost if the request's holder no longer holds it, and a LeaseHeldError while it is lent.
 func (l leaseClient) RenewLease(
 	ctx context.Context, namespace, name string, request LeaseRequest, now func() time.Time,
 ) (regions.LeaseState, error) {
@@ -141,8 +147,28 @@ func (l leaseClient) RenewLease(
 		if err := l.checkLeaseHolder(lease, namespace, name, request.Holder); err != nil {
 			return err
 		}
+		if lent := l.heldByOther(lease, request, now()); lent != nil {
+			return lent
+		}
 		return request.applyToLease(lease, now())
 	})
+}
+
+// OfferLease lets one node drain take a Lease that holder has.
+func (l leaseClient) OfferLease(ctx context.Context, namespace, name, holder string, now func() time.Time) error {
+	_, err := l.compareAndSwapLease(ctx, namespace, name, func(lease *coordinationv1.Lease) error {
+		if current := leaseHolder(toLeaseState(lease)); current != (drains.Holder{Run: holder}) {
+			return &LeaseLost{Cluster: l.name, Lease: namespace + "/" + name, Holder: current.String()}
+		}
+		lease.Spec.HolderIdentity = new(drains.Holder{Run: holder, Drain: drains.Offer}.String())
+		lease.Spec.LeaseDurationSeconds, lease.Spec.RenewTime = new(int32(drains.LeaseDuration/time.Second)), new(metav1.NewMicroTime(now()))
+		return nil
+	})
+	return err
+}
+
+func leaseHolder(state regions.LeaseState) drains.Holder {
+	return drains.Holder{Run: state.Holder, Drain: state.Drain}
 }
 
 // ReleaseLease clears the holder but keeps the transition count, so that the next epoch is higher. It returns a LeaseLost if holder no
@@ -153,16 +179,22 @@ func (l leaseClient) ReleaseLease(ctx context.Context, namespace, name, holder s
 			return err
 		}
 		stamp := metav1.NewMicroTime(now())
+		next := leaseHolder(toLeaseState(lease)).Release(holder)
 		lease.Spec.HolderIdentity, lease.Spec.RenewTime = nil, &stamp
-		delete(lease.Annotations, HolderAnnotation)
+		if next != (drains.Holder{}) {
+			lease.Spec.HolderIdentity = new(next.String())
+		}
+		if next.Run == "" {
+			delete(lease.Annotations, HolderAnnotation)
+		}
 		return nil
 	})
 	return err
 }
 
 func (l leaseClient) checkLeaseHolder(lease *coordinationv1.Lease, namespace, name, holder string) error {
-	if current := toLeaseState(lease).Holder; holder == "" || current != holder {
-		return &LeaseLost{Cluster: l.name, Lease: namespace + "/" + name, Holder: current}
+	if current := leaseHolder(toLeaseState(lease)); !current.Includes(holder) {
+		return &LeaseLost{Cluster: l.name, Lease: namespace + "/" + name, Holder: current.Owner()}
 	}
 	return nil
 }
@@ -237,7 +269,8 @@ func toLeaseState(lease *coordinationv1.Lease) regions.LeaseState {
 		HolderInfo: lease.Annotations[HolderAnnotation], ResourceVersion: lease.ResourceVersion, Term: parseLeaseTerm(lease),
 	}
 	if lease.Spec.HolderIdentity != nil {
-		state.Holder = *lease.Spec.HolderIdentity
+		holder := drains.ParseHolder(*lease.Spec.HolderIdentity)
+		state.Holder, state.Drain = holder.Run, holder.Drain
 	}
 	if lease.Spec.RenewTime != nil {
 		state.RenewTime = lease.Spec.RenewTime.Time

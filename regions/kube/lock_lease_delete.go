@@ -14,14 +14,16 @@ import (
 // observed its Lease unchanged for the whole duration.
 func (l leaseClient) heldByOther(lease *coordinationv1.Lease, request LeaseRequest, now time.Time) *LeaseHeldError {
 	state, key := toLeaseState(lease), lease.Namespace+"/"+lease.Name
-	if state.Holder == "" || state.Holder == request.Holder || state.Holder == request.Ended {
+	holder := leaseHolder(state)
+	_, wait := holder.Acquire(request.Holder, request.Ended, effectiveLeaseDuration(state, request))
+	if wait == 0 {
 		return nil
 	}
-	expires := l.clock.unchangedSince(key, state, now).Add(effectiveLeaseDuration(state, request))
+	expires := l.clock.unchangedSince(key, state, now).Add(wait)
 	if !now.Before(expires) {
 		return nil
 	}
-	return &LeaseHeldError{Cluster: l.name, Lease: key, Holder: state.Holder, Info: state.HolderInfo, Expires: expires}
+	return &LeaseHeldError{Cluster: l.name, Lease: key, Holder: holder.Owner(), Info: state.HolderInfo, Expires: expires}
 }
 
 // DeleteLease deletes a Lease, if it exists. Like AcquireLease, it returns a LeaseHeldError while another holder may still be alive.

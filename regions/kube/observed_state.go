@@ -55,6 +55,10 @@ type Scope struct {
 	LoadBalancers bool
 	// Proxies means that the deployment has proxies, which are read too.
 	Proxies bool
+	// Webhook describes the eviction webhook, like Authority. It is nil if there is none.
+	Webhook *DNSServerScope
+	// isWebhook makes the functions for the DNS server's Deployment and credentials act on those of the webhook.
+	isWebhook bool
 	// Holder is the cluster whose DNS server will use an issued token. If it is empty, the token is for the shared ServiceAccount.
 	Holder string
 }
@@ -96,7 +100,9 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	var memberList *regions.MemberList
 	var services loadBalancerServices
 	var proxies *appsv1.Deployment
+	var webhook *regions.EvictionWebhookState
 	err := runConcurrently(
+		func() (err error) { webhook, err = o.dnsServers.readWebhookState(ctx, scope); return err },
 		func() (err error) { proxies, err = o.getProxyDeployment(ctx, scope); return err },
 		func() (err error) {
 			memberList, err = memberListStore{o.connection}.readMemberList(ctx, scope)
@@ -132,6 +138,7 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	state.Record, state.Lease, state.Authority, state.Certificates = record, lease, dnsServer, certificates
 	state.ElsewhereNamespaces, state.Neighbours, state.MemberList = others.namespaces, others.neighbours, memberList
 	state.LoadBalancers, state.ForeignServices, state.Proxies = services.own, services.foreign, toProxiesState(scope, proxies, objects.pods)
+	state.Webhook = webhook
 	state.MarkRetainedInPlace()
 	recordUnreadableResources(&state, map[string]bool{
 		regions.UnreadOtherNamespaces: others.readable,

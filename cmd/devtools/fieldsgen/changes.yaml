@@ -34,6 +34,9 @@ spec.endpoints: {to: &endpoints {image: "registry.example.com/haproxy:3.2"}, wit
 spec.endpoints.image:
   {to: "registry.example.com/haproxy:3.3", with: {<<: *postgres, spec.endpoints: *endpoints}, later: free, but: but it restarts the proxies}
 spec.synchronousStandbys: {to: 2, with: *postgres, later: free}
+spec.evictionWebhook: {to: &webhook {image: "registry.example.com/quorate:v0.1.0"}, later: free}
+spec.evictionWebhook.image: {to: "registry.example.com/quorate:v0.2.0", with: {spec.evictionWebhook: *webhook}, later: free}
+spec.evictionWebhook.failurePolicy: {to: Fail, with: {spec.evictionWebhook: *webhook}, later: free}
 spec.logicalReplication: {to: enabled, with: *postgres, later: restarts}
 spec.archive: {to: &archive {secret: shop-archive, retentionDays: 14, repository: {type: s3, path: /shop}}, with: *postgres, later: restarts}
 spec.archive.repository: {to: {type: s3, path: /other}, with: &archived {<<: *postgres, spec.archive: *archive}, later: free}

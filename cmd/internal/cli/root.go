@@ -87,6 +87,7 @@ func (a *app) rootCommand() *cobra.Command {
 		certsCommand(a), historyCommand(a), rollbackCommand(a), drillCommand(a), regionCommand(a), destroyCommand(a), terraformCommand(a),
 		sqlCommand(a), volumesCommand(a), profileCommand(a),
 		backupCommand(a), recoverCommand(a), monitorCommand(a), switchoverCommand(a), logsCommand(a), supportBundleCommand(a),
+		evictionWebhookCommand(a),
 		explainCommand(a), importCommand(a),
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples

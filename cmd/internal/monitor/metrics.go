@@ -119,6 +119,7 @@ func deploymentMetrics(s Snapshot, check safety.SurvivalCheck) []*dto.MetricFami
 	m.addLeadership(s.Topology, s.Status.Leadership)
 	m.addDiagnosis(s.Status)
 	m.addEndpoints(s.Status)
+	m.addDrains(s.Status)
 	m.addLastBackup(s)
 	m.addArchive(s.Status)
 	m.addLastDrill(s)

@@ -112,7 +112,7 @@ func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 	options := kube.Options{Version: s.Version, Logger: s.Log, ExecGuard: w.profileGuard}
 	options, w.skipKubelets = s.Monitor.restrictClients(options), s.Monitor != nil && !s.Monitor.QueryKubelets
 	options, w.stragglers = s.StatusTimeouts.configureClients(options), s.StatusTimeouts.newDetector()
-	clusters, err := kube.Open(s.Kubeconfig, contexts, options)
+	clusters, err := s.openClients(contexts, options)
 	if err != nil {
 		return nil, failure.WithHint(failure.InvalidInput(err), "use contexts listed by `kubectl config get-contexts`, or specify the "+
 			"correct "+
@@ -123,6 +123,13 @@ func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 	w.configureDNSServerScopes()
 	w.removedClusters.connect = func(l regions.RemovedCluster) error { return w.connectRemovedCluster(l.Cluster, s.Kubeconfig, options) }
 	return w, nil
+}
+
+func (s *Session) openClients(contexts map[string]string, options kube.Options) (map[string]*kube.Cluster, error) {
+	if s.connect != nil {
+		return s.connect(contexts, options)
+	}
+	return kube.Open(s.Kubeconfig, contexts, options)
 }
 
 // connectRemovedCluster creates the client of a cluster that is being removed. If its context no longer exists, the cluster counts as
@@ -178,9 +185,9 @@ func (d *Deployment) certManagerFiles() []string {
 	return out
 }
 
-// configureDNSServerScopes adds to each scope the clusters that its in-cluster DNS server watches.
+// configureDNSServerScopes adds to each scope the clusters that its in-cluster DNS server and its eviction webhook access.
 func (w *Clusters) configureDNSServerScopes() {
-	if w.Topology.InClusterDNSServer() == nil {
+	if w.Topology.InClusterDNSServer() == nil && w.Topology.Spec.EvictionWebhook == nil {
 		return
 	}
 	var problems *multierror.Error
@@ -193,7 +200,12 @@ func (w *Clusters) configureDNSServerScopes() {
 	for name, scope := range w.Scopes {
 		watches := maps.Clone(endpoints)
 		delete(watches, name)
-		scope.Authority = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
+		if w.Topology.InClusterDNSServer() != nil {
+			scope.Authority = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
+		}
+		if w.Topology.Spec.EvictionWebhook != nil {
+			scope.Webhook = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
+		}
 		w.Scopes[name] = scope
 	}
 	w.EndpointsErr = problems.ErrorOrNil()
@@ -204,6 +216,9 @@ func (w *Clusters) EnableSecretReads() {
 	for name, scope := range w.Scopes {
 		if scope.Authority != nil {
 			scope.Authority.Published = false
+		}
+		if scope.Webhook != nil {
+			scope.Webhook.Published = false
 		}
 		if scope.Certificates != kube.CertificatesNone {
 			scope.Certificates = kube.CertificatesWithKeys
@@ -266,6 +281,6 @@ func (w *Clusters) enginePorts(dnsServer dnsservers.Client, lease leaseOptions) 
 		Own: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: objectDeletionPort{w}, Attacher: volumesPort{w},
 		Workspaces: w.newWorkspacesPort(), Services: loadBalancersPort{w}, Hairpin: loadBalancersPort{w},
 		Secrets: profilePort{w}, Images: profilePort{w}, Strategies: statefulSetsPort{w}, Proxies: proxiesPort{w},
-		Imports: w.NewImporter(),
+		Imports: w.NewImporter(), Webhooks: webhookPort{w}, Lender: leases,
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -15,6 +18,7 @@ type leaseOptions struct {
 	holderInfo  string // a human-readable description of the run
 	ttl         time.Duration
 	hasFinished func(holder string) bool // reports whether a run is known to have finished
+	isDrain     bool
 }
 
 type leasesPort struct {
@@ -36,12 +40,32 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, reportW
 	})
 }
 
+// Offer lends a Lease to a node drain.
+func (p leasesPort) Offer(ctx context.Context, cluster, holder string) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return c.OfferLease(ctx, scope.Namespace, p.leaseName(), holder, p.w.Now)
+}
+
+// waitForDrain returns an error once a run has waited longer than a drain's turn can take. That error is not one of another run.
+func waitForDrain(held *kube.LeaseHeldError, since *time.Time, reportWait func(string)) error {
+	if since.IsZero() {
+		*since = time.Now()
+		reportWait("waiting for a node drain, which holds the lock in " + held.Cluster + " (" + describeLeaseHolder(held) + ")")
+	}
+	if time.Since(*since) < drains.MaxTurn {
+		return nil
+	}
+	return leaseLostError{failure.WithHint(fmt.Errorf("%s has held the lock for more than %s", describeLeaseHolder(held), drains.MaxTurn),
+		"delete that webhook pod, then re-run the command"), held.Holder}
+}
+
 // retryUntilLeaseFree calls try until the Lease's holder is known to have finished or the Lease expires. It fails if the holder renews
-// the Lease.
+// the Lease, unless a run waits for a node drain.
 func (t leaseOptions) retryUntilLeaseFree(ctx context.Context, cluster string, reportWait func(string), try func(run string) error) error {
 	tick := time.NewTicker(leasePollInterval)
 	defer tick.Stop()
 	var first *kube.LeaseHeldError
+	var drainSince time.Time
 	run := ""
 	for {
 		err := try(run)
@@ -49,19 +73,23 @@ func (t leaseOptions) retryUntilLeaseFree(ctx context.Context, cluster string, r
 		if !errors.As(err, &held) {
 			return err
 		}
-		if run != held.Holder && t.hasFinished(held.Holder) {
+		switch {
+		case held.Holder == "": // a drain leaves a free Lease to the runs for a moment
+		case drains.IsDrain(held.Holder) && !t.isDrain:
+			if err := waitForDrain(held, &drainSince, reportWait); err != nil {
+				return err
+			}
+		case run != held.Holder && t.hasFinished(held.Holder):
 			reportWait(fmt.Sprintf("%s was locked by %s, which exited without releasing the lock; taking over the lock", cluster,
 				describeLeaseHolder(held)))
 			run = held.Holder
 			continue
-		}
-		if first == nil {
+		case first == nil:
 			first = held
 			reportWait(fmt.Sprintf("%s is locked by %s. If that run has crashed, the lock expires at %s", cluster,
 				describeLeaseHolder(held),
 				held.Expires.Format(time.TimeOnly)))
-		}
-		if held.Holder != first.Holder || held.Expires.After(first.Expires) {
+		case held.Holder != first.Holder || held.Expires.After(first.Expires):
 			return held // renewed, or acquired by another run
 		}
 		select {
@@ -81,6 +109,9 @@ func (p leasesPort) Renew(ctx context.Context, cluster, holder string) error {
 	_, err := c.RenewLease(ctx, scope.Namespace, p.leaseName(), p.leaseRequest(holder), p.w.Now)
 	if lost, ok := errors.AsType[*kube.LeaseLost](err); ok {
 		return leaseLostError{err, lost.Holder}
+	}
+	if errors.As(err, new(*kube.LeaseHeldError)) {
+		return rollout.ErrLeaseLent
 	}
 	return err
 }

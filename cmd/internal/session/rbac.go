@@ -38,6 +38,7 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 		Inside:          inClusterDNS, Others: others, Serves: !inClusterDNS && len(d.Topology.ExternalDNSServers()) == 0 ||
 			len(d.Topology.RFC2136Publishers()) > 0,
 		ListsMembers: d.Topology.HasDynamicMembership(), Leaves: c.Leaves, Proxies: d.Topology.Spec.Endpoints != nil,
+		Webhook:         d.Topology.Spec.EvictionWebhook != nil,
 		GeneratesSecret: len(d.Profile.GeneratedSecrets) > 0, ChecksImage: d.Profile.Upgrade.ImageCheck != nil,
 		ArchiveSecret: cmp.Or(d.Topology.Spec.Archive, &regions.Archive{}).Secret,
 		ImportSecret:  d.importSecret(),

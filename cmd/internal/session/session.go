@@ -11,11 +11,14 @@ import (
 
 	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions/kube"
 )
 
 // Session holds the settings and the external dependencies of one invocation.
 type Session struct {
 	skipsPreflight bool
+	// connect replaces the kubeconfig in the eviction webhook.
+	connect func(contexts map[string]string, options kube.Options) (map[string]*kube.Cluster, error)
 
 	File       string   // the topology file
 	AlsoRead   []string // directories outside the git work tree that may hold referenced files

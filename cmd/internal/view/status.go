@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/safety"
@@ -149,6 +150,8 @@ type ClusterStatus struct {
 	Pools     []PoolStatus `json:"pools"`
 	// Endpoint is omitted without spec.endpoints, and if the cluster is unreachable.
 	Endpoint *endpoints.Health `json:"endpoint,omitempty"`
+	// Drains is omitted without spec.evictionWebhook, and if the cluster is unreachable.
+	Drains *drains.Health `json:"drains,omitempty"`
 	// Evacuation is set while the cluster is evacuated.
 	Evacuation           *regions.Evacuation `json:"evacuation,omitempty"`
 	NamespaceTerminating bool                `json:"namespace_goes,omitempty"`
@@ -262,6 +265,7 @@ func (s *Status) newClusterStatus(c regions.Cluster, o planner.Observation) Clus
 		Version: o.State.ServerVersion, Lease: newLeaseStatus(o.State.Lease, s.Time), Pools: []PoolStatus{},
 		NamespaceTerminating: o.State.NamespaceTerminating, MemberList: memberListState(o.State), RetainedPVCs: retainedPVCsIn(o.State),
 	}
+	out.Drains = s.webhookHealth(o.State)
 	out.Fenced = o.State.Record.Restore != nil && o.State.Record.Restore.Phase == regions.RestoreFenced
 	if c.Leaves {
 		out.PendingRemoval, out.Context = true, c.Context

@@ -55,6 +55,7 @@ func (p statusPage) overviewRows() [][]string {
 		{"Synchronous:", p.describeFollowers(true)},
 		{"Asynchronous:", p.describeFollowers(false)},
 		{"Endpoints:", p.describeEndpoints()},
+		{"Node drains:", p.describeDrains()},
 		{"DNS zone:", p.Zone},
 		{"Survival goal:", describeSurvivalGoal(p.SurvivalGoal, p.WhileUpdating) + goalCondition(p.SurvivalGoal, p.Conditional)},
 		{"Non-voting pools:", strings.Join(p.topology.Spec.NonVotingPools, ", ")},

@@ -82,7 +82,7 @@ func (s *Status) firstOtherProblem(f condition.Facts) string {
 	if missing := s.describeMissingEvidence(); missing != "" {
 		return "the survival goal cannot be verified, because " + missing + "; re-run `quorate status` with a longer --timeout"
 	}
-	if text := cmp.Or(s.describeDNSMismatches(), cmp.Or(s.describeEndpointProblems()...)); text != "" {
+	if text := cmp.Or(s.describeDNSMismatches(), cmp.Or(s.describeEndpointProblems()...), cmp.Or(s.describeWebhookProblems()...)); text != "" {
 		return text
 	}
 	if f.CanRollBack {

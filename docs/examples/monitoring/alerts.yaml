@@ -145,6 +145,30 @@ groups:
           summary: A proxy in {{ $labels.quorate_cluster }} is missing, cannot be queried or has rejected its configuration.
           runbook_url: https://git.example.com/quorate/docs/guides/postgres-endpoints.md#troubleshooting
 
+      - alert: QuorateEvictionWebhookDown
+        expr: max by (quorate_deployment, quorate_cluster) (quorate_eviction_webhook_state{state="down"}) == 1
+        for: 2m
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: Node drains in {{ $labels.quorate_cluster }} are not coordinated with the other clusters.
+          runbook_url: https://git.example.com/quorate/docs/guides/node-upgrades.md#troubleshooting
+
+      - alert: QuorateEvictionWebhookDegraded
+        expr: max by (quorate_deployment, quorate_cluster) (quorate_eviction_webhook_state{state=~"degraded|unknown"}) == 1
+        for: 30m
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: The eviction webhook in {{ $labels.quorate_cluster }} lacks a pod, cannot be read, or has expiring credentials.
+          runbook_url: https://git.example.com/quorate/docs/guides/node-upgrades.md#troubleshooting
+
+      # EKS gives up after 15 minutes.
+      - alert: QuorateDrainWaiting
+        expr: max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_eviction_waiting_seconds) > 480
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: A node drain cannot evict {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }}, and may soon delete it anyway.
+          runbook_url: https://git.example.com/quorate/docs/guides/node-upgrades.md#when-a-drain-waits
+
       - alert: QuorateQuotaFilling
         expr: max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_quota_used_bytes / quorate_quota_limit_bytes) >= 0.8
         for: 15m

@@ -359,6 +359,27 @@ tests:
           - {value: 1, labels: '{alertname="QuorateEndpointDown", deployment="bank", quorate_cluster="use1"}'}
           - {value: 1, labels: '{alertname="QuorateEndpointDegraded", deployment="bank", quorate_cluster="usw1"}'}
 
+  - name: one eviction webhook is down, one is degraded, and two drains wait
+    interval: 1m
+    input_series:
+      - series: quorate_eviction_webhook_state{quorate_deployment="bank", quorate_cluster="use1", state="down"}
+        values: 0x30 1x10
+      - series: quorate_eviction_webhook_state{quorate_deployment="bank", quorate_cluster="usw1", state="degraded"}
+        values: 1x40
+      - series: quorate_eviction_waiting_seconds{quorate_deployment="bank", quorate_cluster="usw1", quorate_replica="bank-0"}
+        values: _x25 0+60x15
+      - series: quorate_eviction_waiting_seconds{quorate_deployment="bank", quorate_cluster="euw1", quorate_replica="bank-0"}
+        values: _x30 0+60x10
+      - series: quorate_monitor_data_current{quorate_deployment="bank"}
+        values: 1x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 35m
+        exp_samples:
+          - {value: 1, labels: '{alertname="QuorateEvictionWebhookDown", deployment="bank", quorate_cluster="use1"}'}
+          - {value: 1, labels: '{alertname="QuorateEvictionWebhookDegraded", deployment="bank", quorate_cluster="usw1"}'}
+          - {value: 1, labels: '{alertname="QuorateDrainWaiting", deployment="bank", quorate_cluster="usw1", quorate_replica="bank-0"}'}
+
   - name: one monitor is stale, and after 20 minutes the other one stops
     interval: 1m
     input_series:

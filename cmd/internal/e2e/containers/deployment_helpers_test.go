@@ -119,6 +119,9 @@ spec:
 {{- with .Network}}
   network: {{.}}
 {{- end}}
+{{- with .ExtraSpec}}
+  {{.}}
+{{- end}}
   patches:
 {{- with .Families}}
     - {target: {kind: Service, name: {{$.Name}}}, patch: '- {op: add, path: /spec/ipFamilyPolicy, value: {{.}}}'}

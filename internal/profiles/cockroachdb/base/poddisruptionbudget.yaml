@@ -14,10 +14,15 @@ metadata:
     app.kubernetes.io/managed-by: quorate
 spec:
   maxUnavailable: 1
+{{- if .Webhook}}
+  # The eviction webhook decides whether the database needs an unready replica.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+{{- else}}
   # A single unready replica can still be evicted, because the others satisfy the budget.
   # With two or more unready (quorum loss, network partition, before init), AlwaysAllow
   # would let a drain restart all of them while they are recovering.
   unhealthyPodEvictionPolicy: IfHealthyBudget
+{{- end}}
   selector:
     matchLabels:
       app.kubernetes.io/name: cockroachdb

@@ -15,6 +15,9 @@ resources:
 {{- if .Authority}}
   - authority
 {{- end}}
+{{- if .Webhook}}
+  - eviction-webhook
+{{- end}}
 {{- if .PerZone}}
 {{- range .Pools}}
   - {{scalar .Dir}}

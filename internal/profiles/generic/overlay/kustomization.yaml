@@ -17,6 +17,9 @@ resources:
 {{- if .Authority}}
   - authority
 {{- end}}
+{{- if .Webhook}}
+  - eviction-webhook
+{{- end}}
 {{- if or .Component .Components}}
 components:
 {{- if .Component}}

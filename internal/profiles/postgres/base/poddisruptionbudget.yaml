@@ -14,10 +14,15 @@ metadata:
     app.kubernetes.io/managed-by: quorate
 spec:
   maxUnavailable: 1
+{{- if .Webhook}}
+  # The eviction webhook decides whether the database needs an unready replica.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+{{- else}}
   # A single unready replica can still be evicted, because the others satisfy the budget.
   # With two or more unready, AlwaysAllow would let a drain evict members that are needed to
   # restore the quorum.
   unhealthyPodEvictionPolicy: IfHealthyBudget
+{{- end}}
   selector:
     matchLabels:
       app.kubernetes.io/name: postgres

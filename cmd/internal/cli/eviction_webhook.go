@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/webhook"
+	"quorate.dev/quorate/internal/evictions"
+	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube"
+)
+
+type evictionWebhookCmd struct {
+	*app
+	cluster string
+	scope   kube.Scope
+}
+
+func evictionWebhookCommand(a *app) *cobra.Command {
+	c := &evictionWebhookCmd{app: a}
+	cmd := &cobra.Command{
+		Use:   "eviction-webhook",
+		Short: "Run the admission webhook that coordinates node drains",
+		Long: "Serve the admission webhook for evictions of replicas on port 10250, until interrupted.\n\n" +
+			"You do not run this command yourself: spec.evictionWebhook runs it in every cluster. It reads no topology file. See " +
+			"docs/guides/node-upgrades.md.",
+		Example: "  quorate eviction-webhook --cluster use1 --namespace bank --deployment bank",
+		Args:    noArguments,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.serve(cmd.Context()) },
+	}
+	cmd.Flags().StringVar(&c.cluster, "cluster", "", "`name` of the cluster in which this pod runs")
+	cmd.Flags().StringVar(&c.scope.Namespace, "namespace", "", "the deployment's `namespace` in that cluster")
+	cmd.Flags().StringVar(&c.scope.Deployment, "deployment", "", "`name` of the deployment")
+	return cmd
+}
+
+func (c *evictionWebhookCmd) serve(ctx context.Context) error {
+	if c.cluster == "" || c.scope.Namespace == "" || c.scope.Deployment == "" {
+		return failure.WithHint(failure.InvalidInput(errors.New("--cluster, --namespace and --deployment are required")),
+			"set spec.evictionWebhook in the topology, and run `quorate apply`")
+	}
+	c.session.Narration = io.Discard
+	evictor := &session.Evictor{Session: c.session, Scope: c.scope, Profile: os.DirFS("/etc/quorate/profile")}
+	options := kube.Options{Version: Version, Logger: c.log, RequestTimeout: 10 * time.Second, SkipDiagnostics: true, ExecGuard: evictor}
+	local, err := kube.InCluster(c.cluster, options)
+	if err != nil {
+		return failure.WithHint(err, "set spec.evictionWebhook in the topology, and run `quorate apply`")
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", ":10250")
+	if err != nil {
+		return fmt.Errorf("cannot serve the webhook: %w", err)
+	}
+	evictor.Local, evictor.Peers = local, kube.OpenMountedCredentials(regions.CredentialsDir, nil, options)
+	go kube.NewTokenRenewer(local, evictor.Peers, kube.TokenRenewalScope{
+		Deployment: c.scope.Deployment, Namespace: c.scope.Namespace, Now: c.now, Webhook: true,
+	}).Run(ctx)
+	server := &webhook.Server{
+		Cluster: local, Scope: c.scope, Credentials: os.DirFS(regions.CredentialsDir), Queue: &evictions.Queue{Attempt: evictor.Attempt},
+		Now: c.now, Log: c.log,
+	}
+	if err := server.Serve(ctx, listener); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}

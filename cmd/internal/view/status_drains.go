@@ -1,0 +1,51 @@
+package view
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/regions"
+)
+
+// webhookHealth returns nil if the cluster has no eviction webhook, or no replica for it to protect yet.
+func (s *Status) webhookHealth(state regions.ClusterState) *drains.Health {
+	if state.Webhook == nil || !state.Webhook.Server.Exists && len(state.Pods) == 0 {
+		return nil
+	}
+	return new(drains.HealthOf(state, s.Time))
+}
+
+func (s *Status) describeDrains() string {
+	var parts []string
+	for _, c := range s.Clusters {
+		if c.Drains != nil {
+			parts = append(parts, c.Name+" "+string(c.Drains.State))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (s *Status) describeWebhookProblems() (out []string) {
+	for _, c := range s.Clusters {
+		if h := c.Drains; h != nil && h.Problem != "" {
+			out = append(out, fmt.Sprintf("the eviction webhook in %s is %s: %s; see docs/guides/node-upgrades.md#troubleshooting", c.Name,
+				h.State, regions.SafeLine(h.Problem)))
+		}
+	}
+	return out
+}
+
+func (s *Status) describeWaitingDrains() (out []string) {
+	for _, c := range s.Clusters {
+		if c.Drains == nil {
+			continue
+		}
+		for _, e := range c.Drains.Waiting {
+			out = append(out, fmt.Sprintf("a node drain has waited %s to evict %s/%s: %s", s.Time.Sub(e.Since).Round(time.Second), c.Name,
+				e.Pod, regions.SafeLine(e.Reason)))
+		}
+	}
+	return out
+}

@@ -1,0 +1,191 @@
+// Package webhook is the HTTPS server of `quorate eviction-webhook`. Package evictions decides when to answer, and the engine what.
+package webhook
+
+import (
+	"context"
+	"crypto/subtle"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/internal/evictions"
+	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube"
+)
+
+const (
+	probeDenial = "this name only shows that the webhook is called"
+	// A probe that has failed is repeated sooner.
+	probeInterval, probeRetryInterval = time.Minute, 3 * time.Second
+	// readTimeout and the queue's wait together stay below the admission timeout.
+	readTimeout     = 5 * time.Second
+	maxRequestBytes = 1 << 20
+)
+
+// Cluster is the part of [kube.Cluster] that the server uses.
+type Cluster interface {
+	Name() string
+	ReadPodMetadata(ctx context.Context, namespace, name string) (*metav1.ObjectMeta, error)
+	UpdateWebhookReport(ctx context.Context, scope kube.Scope, edit func(*regions.EvictionWebhookReport)) error
+	ProbeWebhook(ctx context.Context, scope kube.Scope, denial string) bool
+}
+
+// Server answers the API server's admission requests for the evictions of replicas.
+type Server struct {
+	Cluster Cluster
+	Scope   kube.Scope
+	// Credentials is the mounted Secret, which can change at any time.
+	Credentials fs.FS
+	Queue       *evictions.Queue
+	Now         func() time.Time
+	Log         *slog.Logger
+}
+
+// Serve returns once ctx is cancelled, and the queue has released the deployment lock.
+func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
+	server := &http.Server{
+		Handler: s, ReadTimeout: readTimeout, ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
+		TLSConfig: &tls.Config{
+			MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return s.certificate() },
+		},
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() { cancel(server.ServeTLS(listener, "", "")) }()
+	go s.probeUntilDone(ctx)
+	s.Queue.Publish = s.publish
+	s.Queue.Run(ctx)
+	err := context.Cause(ctx)
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), 2*readTimeout) // an unanswered request would be admitted
+	defer stop()
+	return errors.Join(err, server.Shutdown(ctx))
+}
+
+func (s *Server) certificate() (*tls.Certificate, error) {
+	certificate, _ := fs.ReadFile(s.Credentials, corev1.TLSCertKey)
+	key, _ := fs.ReadFile(s.Credentials, corev1.TLSPrivateKeyKey)
+	pair, err := tls.X509KeyPair(certificate, key)
+	if err != nil || s.Now().After(pair.Leaf.NotAfter) {
+		return nil, errors.New("the certificate is missing or has expired; run `quorate apply`")
+	}
+	return &pair, nil
+}
+
+// ServeHTTP answers every admission request with a decision, because the API server treats an error by the failure policy.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/readyz" { // the handshake has shown that there is a certificate
+		return
+	}
+	var review admissionv1.AdmissionReview
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&review); err != nil || review.Request == nil {
+		http.Error(w, "the request is not an AdmissionReview", http.StatusBadRequest)
+		return
+	}
+	denial := tooManyRequests("the webhook has not loaded its credentials yet")
+	if path, _ := fs.ReadFile(s.Credentials, kube.WebhookPathKey); subtle.ConstantTimeCompare(path, []byte(r.URL.Path)) == 1 {
+		denial = s.review(r.Context(), review.Request)
+	}
+	review.Request, review.Response = nil, &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: denial == nil, Result: denial}
+	w.Header().Set("Content-Type", "application/json")
+	if err := json.NewEncoder(w).Encode(review); err != nil {
+		s.Log.WarnContext(r.Context(), "failed to answer the API server", "error", err)
+	}
+}
+
+func tooManyRequests(reason string) *metav1.Status {
+	return &metav1.Status{Code: http.StatusTooManyRequests, Reason: metav1.StatusReasonTooManyRequests, Message: reason}
+}
+
+// review returns nil to admit the eviction.
+func (s *Server) review(ctx context.Context, r *admissionv1.AdmissionRequest) *metav1.Status {
+	if r.Name == drains.ProbeName(s.Scope.Deployment) {
+		return &metav1.Status{Code: http.StatusForbidden, Message: probeDenial}
+	}
+	id, isReplica := s.replicaOf(r)
+	if !isReplica {
+		return nil
+	}
+	readCtx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	switch pod, err := s.Cluster.ReadPodMetadata(readCtx, r.Namespace, r.Name); {
+	case err != nil:
+		return tooManyRequests("cannot read the pod: " + regions.SafeLine(err.Error()))
+	case pod == nil: // if it were admitted, the eviction could hit the next pod of this name
+		return &metav1.Status{Code: http.StatusNotFound, Reason: metav1.StatusReasonNotFound, Message: "the pod does not exist"}
+	case pod.DeletionTimestamp != nil:
+		return nil
+	case pod.Annotations[drains.AllowAnnotation] == "true":
+		s.Log.WarnContext(ctx, "admitted an eviction without checks, because of the pod's annotation", "pod", r.Name)
+		return nil
+	default:
+		return s.decide(ctx, id, string(pod.UID), isDryRun(r))
+	}
+}
+
+func (s *Server) decide(ctx context.Context, id regions.ReplicaID, uid string, isDryRun bool) *metav1.Status {
+	reason := s.Queue.Review(ctx, id, uid, isDryRun)
+	s.Log.InfoContext(ctx, "answered an eviction", "pod", id.Pod(), "admitted", reason == "", "dry_run", isDryRun, "reason", reason)
+	if reason == "" {
+		return nil
+	}
+	return tooManyRequests(fmt.Sprintf("%s cannot be evicted yet: %s", id, reason))
+}
+
+func (s *Server) replicaOf(r *admissionv1.AdmissionRequest) (regions.ReplicaID, bool) {
+	at := strings.LastIndexByte(r.Name, '-')
+	ordinal, err := strconv.Atoi(r.Name[at+1:])
+	id := regions.ReplicaID{Cluster: s.Cluster.Name(), Pool: r.Name[:max(at, 0)], Ordinal: ordinal}
+	return id, err == nil && id.Pod() == r.Name && r.Namespace == s.Scope.Namespace && r.SubResource == "eviction"
+}
+
+// isDryRun also reads the Eviction, because `kubectl drain --dry-run=server` sets the flag only there.
+func isDryRun(r *admissionv1.AdmissionRequest) bool {
+	var eviction policyv1.Eviction
+	return r.DryRun != nil && *r.DryRun ||
+		json.Unmarshal(r.Object.Raw, &eviction) == nil && eviction.DeleteOptions != nil && len(eviction.DeleteOptions.DryRun) > 0
+}
+
+// publish keeps the time of the first request, which the other pod may have received.
+func (s *Server) publish(ctx context.Context, e regions.WaitingEviction) error {
+	return s.Cluster.UpdateWebhookReport(ctx, s.Scope, func(r *regions.EvictionWebhookReport) {
+		r.Waiting = slices.DeleteFunc(r.Waiting, func(other regions.WaitingEviction) bool {
+			isOld := s.Now().Sub(other.Requested) > drains.ReportLifetime
+			if !isOld && other.UID == e.UID && other.Since.Before(e.Since) {
+				e.Since = other.Since
+			}
+			return isOld || other.Pod == e.Pod
+		})
+		r.Waiting = append(r.Waiting, e)
+	})
+}
+
+// probeUntilDone publishes whether the API server calls the webhook. With the failure policy Ignore, nothing else would show a firewall.
+func (s *Server) probeUntilDone(ctx context.Context) {
+	for pause := time.Duration(0); s.Queue.Clock.Wait(ctx, nil, pause); {
+		reached := s.Cluster.ProbeWebhook(ctx, s.Scope, probeDenial)
+		err := s.Cluster.UpdateWebhookReport(ctx, s.Scope, func(r *regions.EvictionWebhookReport) {
+			r.Probed, r.Reached = s.Now().UTC().Truncate(time.Second), reached
+			if pair, err := s.certificate(); err == nil {
+				r.CertificateExpires = pair.Leaf.NotAfter
+			}
+		})
+		if pause = probeInterval; err != nil || !reached {
+			s.Log.InfoContext(ctx, "the webhook is not known to work yet", "called_by_api_server", reached, "error", err)
+			pause = probeRetryInterval
+		}
+	}
+}

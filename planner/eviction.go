@@ -1,0 +1,120 @@
+package planner
+
+import (
+	"slices"
+
+	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// evictionRequest is the restart of one replica, whose pod the API server deletes.
+type evictionRequest struct{ Restart }
+
+func (e evictionRequest) build(in Input) *Plan { return BuildEviction(in, e.Replica) }
+
+// BuildEviction builds the plan by which the eviction webhook judges an eviction. It has the step and the checks of a restart, but records
+// nothing, and needs no other node.
+func BuildEviction(in Input, id regions.ReplicaID) *Plan {
+	in.ExpectNodes = true
+	e := evictionRequest{Restart{Cluster: id.Cluster, Replica: id, Instead: true}}
+	return runPlanningPasses(newPlanState(in), e, []planningPass{checkPreconditions(effectTakesDown), ensureMemberListsFirst, e.addStep})
+}
+
+func (e evictionRequest) addStep(ps *planState, b *planBuilder) {
+	progress := restartProgress{Restart: e.Restart}
+	for _, s := range ps.clusters {
+		if s.name == e.Cluster && !s.isUnavailable() {
+			progress.clusters = append(progress.clusters, s)
+			progress.classifyReplicas(ps, s, true)
+		}
+	}
+	switch progress.refuseIfUnsafe(ps, b); {
+	case len(b.plan.Refusals) > 0:
+	case len(progress.down) > 0:
+		step := ps.asRepair(ps.restartStep(progress.down[0]))
+		step.Payload.Condition = ConditionRunning
+		progress.addRestartStep(b, progress.down[0], step)
+	case len(progress.up) > 0 && awaitOtherDownReplicas(ps, b) == 0:
+		progress.addRestartStep(b, progress.up[0], ps.restartStep(progress.up[0]))
+	}
+}
+
+// EvictionStep returns the step of a plan from BuildEviction, or why the eviction has to wait.
+func (p *Plan) EvictionStep() (_ Step, reason string) {
+	switch {
+	case len(p.Refusals) > 0: // the hints are for the user of a command
+		return Step{}, p.Refusals[0].Message + " [" + p.Refusals[0].Code + "]"
+	case len(p.Held) > 0:
+		return Step{}, p.Held[0].Reason
+	case len(p.Steps) == 0:
+		return Step{}, "the pod is terminating, or is no longer a replica"
+	case p.Steps[0].Disruptive():
+		return p.Steps[0], ""
+	case len(p.Steps[0].Payload.Targets) > 0:
+		return Step{}, "waiting for " + joinIDs(p.Steps[0].Payload.Targets) + " to become ready"
+	}
+	return Step{}, "`quorate apply` must first run this step: " + p.Steps[0].Summary
+}
+
+// postponesWebhookObject keeps applyObjects from starting a webhook that has no credentials yet.
+func (ps *planState) postponesWebhookObject(s *targetCluster, ref regions.ObjectRef) bool {
+	return ps.Topology.Spec.EvictionWebhook != nil && (s.state.Webhook == nil || !s.state.Webhook.Server.Exists) &&
+		ref.IsBuiltinKind("Deployment") && drains.IsObject(ps.Topology.Metadata.Name, ref)
+}
+
+// WebhookTokensDue returns the token changes that the eviction webhooks need, like DNSCredentialsUpdates.
+func WebhookTokensDue(t *regions.Topology, states []regions.ClusterState) []DNSCredentialsUpdate {
+	return DNSCredentialsUpdates(t, lists.Map(states, func(s regions.ClusterState) regions.ClusterState {
+		out := regions.ClusterState{Cluster: s.Cluster}
+		if s.Webhook != nil {
+			out.Authority = &s.Webhook.Server
+		}
+		if s.Webhook != nil && s.Webhook.CredentialsUnknown {
+			out.NotLooked = []string{regions.UnreadDNSCredentials}
+		}
+		return out
+	}))
+}
+
+// startWebhooks follows the rollout, which a broken webhook must not delay. A pod starts after its Secret is complete, because a kubelet
+// takes about a minute to update a mounted one.
+func startWebhooks(ps *planState, b *planBuilder) {
+	if ps.Topology.Spec.EvictionWebhook == nil {
+		return
+	}
+	clusters := lists.Filter(ps.clusters, func(s *targetCluster) bool { return !s.isUnavailable() })
+	due := WebhookTokensDue(ps.Topology, lists.Map(clusters, func(s *targetCluster) regions.ClusterState { return s.state }))
+	var changed []*targetCluster
+	for _, s := range clusters {
+		refs := lists.Filter(objectsToApply(b, s), func(r regions.ObjectRef) bool { return drains.IsObject(ps.Topology.Metadata.Name, r) })
+		postponed := lists.Filter(refs, func(r regions.ObjectRef) bool { return ps.postponesWebhookObject(s, r) })
+		issue := Step{
+			ID: s.name + "/webhook/credentials", Kind: KindHook, Cluster: s.name, Region: s.region, Payload: Payload{Hook: HookWebhook},
+			Summary: "Issue the credentials of the eviction webhook in " + s.name,
+		}
+		at := slices.IndexFunc(due, func(u DNSCredentialsUpdate) bool { return u.Cluster == s.name })
+		if at >= 0 {
+			issue.Payload.Peers, issue.Why = due[at].Peers, due[at].Why
+		}
+		issues := at >= 0 || s.state.Webhook == nil || s.state.Webhook.CertificateDue != ""
+		if issues {
+			b.chainStep(issue)
+		}
+		if len(postponed) > 0 {
+			b.chainStep(Step{
+				ID: s.name + "/apply/webhook", Kind: KindApply, Cluster: s.name, Region: s.region, Payload: Payload{Objects: postponed},
+				Summary: "Start the eviction webhook in " + s.name,
+			})
+		}
+		if issues || len(refs) > 0 {
+			changed = append(changed, s)
+		}
+	}
+	for _, s := range changed {
+		b.chainStep(Step{
+			ID: s.name + "/webhook/ready", Kind: KindHook, Cluster: s.name, Region: s.region, Summary: "Check the eviction webhook in " + s.name,
+			Payload: Payload{Hook: HookWebhook, Condition: ConditionReady},
+		})
+	}
+}

@@ -1,0 +1,194 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/internal/evictions"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+func (w testTopology) withWebhook() testTopology {
+	edit := w.edit
+	w.edit = func(t *regions.Topology) {
+		if t.Spec.EvictionWebhook = (&regions.EvictionWebhook{Image: "example.com/quorate:1", FailurePolicy: "Fail"}); edit != nil {
+			edit(t)
+		}
+	}
+	return w
+}
+
+// drainSimulator adds one webhook process to each cluster, and the part of the API server that evicts pods.
+type drainSimulator struct {
+	*testSimulator
+	file      testTopology
+	processes map[string]*webhookProcess
+	running   sync.WaitGroup
+	turns     int
+	// landing returns how long an admitted eviction takes to happen, and false if a PodDisruptionBudget rejects it.
+	landing func() (time.Duration, bool)
+	// onAdmit is called with the simulator locked.
+	onAdmit func(cluster string)
+	evicted []regions.ReplicaID
+}
+
+type webhookProcess struct {
+	queue   *evictions.Queue
+	cancel  context.CancelFunc
+	attempt *simulatedRun
+	crashed bool
+}
+
+// withWebhooks installs the topology, and runs the scenario with the webhooks.
+func (f *testSimulator) withWebhooks(w testTopology, scenario func(*drainSimulator)) {
+	d := &drainSimulator{
+		testSimulator: f, file: w.withWebhook(), processes: map[string]*webhookProcess{}, onAdmit: func(string) {},
+		landing: func() (time.Duration, bool) { return 10 * time.Millisecond, true },
+	}
+	f.installWithLeader(d.file)
+	f.mutateLocked(func() {
+		for _, cluster := range f.clusterNames() {
+			d.startWebhook(cluster)
+		}
+	})
+	defer d.running.Wait()
+	defer f.mutateLocked(func() {
+		for _, p := range d.processes {
+			p.cancel()
+		}
+	})
+	scenario(d)
+}
+
+func (d *drainSimulator) startWebhook(cluster string) {
+	ctx, cancel := context.WithCancel(context.Background())
+	p := &webhookProcess{cancel: cancel}
+	p.queue = &evictions.Queue{
+		Attempt: func(ctx context.Context, e *evictions.Eviction) error { return d.attempt(ctx, p, e) },
+		Publish: func(_ context.Context, e regions.WaitingEviction) error {
+			d.mutateLocked(func() {
+				report := &d.clusters[cluster].webhook.waiting
+				*report = append(slices.DeleteFunc(*report, func(old regions.WaitingEviction) bool { return old.Pod == e.Pod }), e)
+			})
+			return nil
+		},
+	}
+	d.processes[cluster] = p
+	d.running.Go(func() { p.queue.Run(ctx) })
+}
+
+// crashWebhook kills a cluster's webhook, and starts another. The caller has locked the simulator.
+func (d *drainSimulator) crashWebhook(cluster string) {
+	p := d.processes[cluster]
+	d.logf("the webhook in %s crashes", cluster)
+	if p.crashed = true; p.attempt != nil {
+		p.attempt.crashed = true
+	}
+	p.cancel()
+	d.startWebhook(cluster)
+}
+
+// attempt corresponds to session.Evictor.Attempt.
+func (d *drainSimulator) attempt(ctx context.Context, p *webhookProcess, e *evictions.Eviction) error {
+	var text string
+	d.readLocked(func() {
+		var states []regions.ClusterState
+		for _, c := range d.clusters {
+			if !c.apiUnreachable {
+				states = append(states, c.observedState())
+			}
+		}
+		text = regions.NewStateQuorum(d.topology, nil).NewestTopologyText(states)
+	})
+	if text == "" {
+		return errors.New("no majority has recorded a topology")
+	}
+	topology, _ := regions.ParseWithProfile([]byte(text), "topology.yaml", openTestProfile)
+	in := d.Observe(planner.Input{Topology: topology, Profile: d.file.profileFor(topology)})
+	in.Desired = drains.LiveOverlays(planner.ReachableStates(in.Observed))
+	in, plan := PlanWithEvidence(ctx, d.Simulator, in, func(in planner.Input) *planner.Plan { return planner.BuildEviction(in, e.Replica) })
+	r := d.newRun(in, plan, "")
+	d.mutateLocked(func() {
+		d.turns++
+		r.id, r.crashed, p.attempt = fmt.Sprint(drains.Offer, e.Replica.Cluster, "-", d.turns), p.crashed, r
+		r.openSteps["evict"] = journal.Entry{} // a webhook has no journal
+	})
+	config := r.runConfig(in)
+	config.TopologyText = text
+	return rollout.Evict(ctx, r.enginePorts(), config, plan, e)
+}
+
+// requestEviction sends one request, and returns why it was denied, or "".
+func (d *drainSimulator) requestEviction(id regions.ReplicaID, isDryRun bool) string {
+	var p *webhookProcess
+	var uid string
+	d.readLocked(func() {
+		if c := d.clusters[id.Cluster]; !c.apiUnreachable && c.pods[id.Pod()] != nil && !c.pods[id.Pod()].terminating {
+			p, uid = d.processes[id.Cluster], c.pods[id.Pod()].uid
+		}
+	})
+	if p == nil {
+		return "the cluster is unreachable, or the pod is gone"
+	}
+	if reason := p.queue.Review(context.Background(), id, uid, isDryRun); reason != "" || isDryRun {
+		return reason
+	}
+	var delay time.Duration
+	var happens bool
+	d.mutateLocked(func() {
+		d.logf("the eviction of %s is admitted", id)
+		delay, happens = d.landing()
+		d.onAdmit(id.Cluster)
+	})
+	time.Sleep(delay)
+	d.mutateLocked(func() {
+		c := d.clusters[id.Cluster]
+		if pod := c.pods[id.Pod()]; happens && !c.apiUnreachable && pod != nil {
+			pod.terminatePod(pod, "hand")
+			d.evicted = append(d.evicted, id)
+		} else {
+			happens = false
+		}
+	})
+	if !happens {
+		return "the PodDisruptionBudget forbids it"
+	}
+	return ""
+}
+
+// drain retries as `kubectl drain` does, and returns the last reason if it gives up.
+func (d *drainSimulator) drain(id regions.ReplicaID, timeout time.Duration) (reason string) {
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(5 * time.Second) {
+		if reason = d.requestEviction(id, false); reason == "" {
+			return ""
+		}
+	}
+	return reason
+}
+
+func (d *drainSimulator) mustDrain(id regions.ReplicaID, timeout time.Duration) {
+	if reason := d.drain(id, timeout); reason != "" {
+		d.readLocked(func() { d.t.Errorf("%s was not evicted within %s: %s\n%s", id, timeout, reason, d.logTail()) })
+	}
+}
+
+// oneAtATime fails the test if two replicas are down at once while run executes, or if the database stops accepting writes.
+func (d *drainSimulator) oneAtATime(run func()) {
+	d.mutateLocked(func() { d.maxDown = 0 })
+	d.withoutOutage(run)
+	d.readLocked(func() {
+		if d.maxDown > 1 {
+			d.t.Errorf("%d replicas were down at once\n%s", d.maxDown, d.logTail())
+		}
+	})
+}
+
+func (d *drainSimulator) replicas() []regions.ReplicaID { return expectedUpdateOrder(d.file) }

@@ -1,0 +1,59 @@
+package rollout
+
+import (
+	"context"
+
+	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/regions"
+)
+
+// WebhookInstaller issues the credentials of the eviction webhooks. They never pass through the engine.
+type WebhookInstaller interface {
+	// IssueWebhookCredentials gives a cluster's webhook new tokens for the peers. It also issues and registers a certificate if that is due.
+	IssueWebhookCredentials(ctx context.Context, cluster string, peers []string) error
+}
+
+// webhookStep issues a webhook's credentials or, with a condition, waits for the webhook.
+type webhookStep struct{ stepBase }
+
+func newWebhookAction(b stepBase) stepAction {
+	if b.run.Webhooks == nil {
+		return nil
+	}
+	return webhookStep{b}
+}
+
+func (s webhookStep) performStep(ctx context.Context) error {
+	if s.step.Payload.Condition != "" {
+		return s.waitUntilCalled(ctx)
+	}
+	return s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
+		if err := s.journalIntent(ctx, s.step.Summary, seen); err != nil {
+			return err
+		}
+		if err := s.run.Webhooks.IssueWebhookCredentials(ctx, s.step.Cluster, s.step.Payload.Peers); err != nil {
+			return err
+		}
+		return s.journalWrite("Secret/"+drains.SecretName(s.run.plan.Deployment), "")
+	})
+}
+
+func (s webhookStep) waitUntilCalled(ctx context.Context) error {
+	err := s.waiter().pollUntil(ctx, waitSpec{
+		clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(), pollInterval: dnsServerPollInterval, interruptible: true,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			state, err := s.run.observeCluster(ctx, s.step.Cluster)
+			if err != nil || state.Webhook == nil {
+				return nil, err
+			}
+			for _, reason := range []string{state.Webhook.Server.NotReadyReason(), drains.DownReason(state.Webhook, s.run.Now())} {
+				if reason != "" {
+					return []string{"the eviction webhook in " + s.step.Cluster + " (" + reason + ")"}, nil
+				}
+			}
+			return nil, nil
+		},
+	})
+	return withHintIfTimedOut(err, "read the log of Deployment "+regions.EvictionWebhookName(s.run.plan.Deployment)+", and check that "+
+		"spec.evictionWebhook.image is this version of quorate. `quorate status` shows when the webhook works")
+}

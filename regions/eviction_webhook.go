@@ -1,0 +1,86 @@
+package regions
+
+import (
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+)
+
+// EvictionWebhook configures the admission webhook that coordinates node drains across the clusters.
+type EvictionWebhook struct {
+	// Image is an image of this quorate version, with a tag or digest.
+	Image string `yaml:"image" json:"image"`
+	// FailurePolicy decides about evictions while the webhook is down: Ignore leaves them to the PodDisruptionBudgets, and Fail rejects
+	// them. Default: Ignore.
+	FailurePolicy string `yaml:"failurePolicy,omitempty" json:"failurePolicy,omitempty"`
+}
+
+func webhookFailurePolicies() []string { return []string{"Ignore", "Fail"} }
+
+// EvictionWebhookComponent is the app.kubernetes.io/component label of the webhook's objects.
+const EvictionWebhookComponent = "eviction-webhook"
+
+// EvictionWebhookName returns the name of the webhook's Deployment, Service and ServiceAccount.
+func EvictionWebhookName(deployment string) string { return "quorate-drain-" + deployment }
+
+// EvictionWebhookState is the observed state of one cluster's webhook.
+type EvictionWebhookState struct {
+	// Server has the Deployment and the tokens, which work like those of a DNS server.
+	Server DNSServerState
+	Report EvictionWebhookReport
+	// CertificateDue is why a run must issue or register the certificate, or "". It is known only to a command that reads Secrets.
+	CertificateDue string
+	// CredentialsUnknown is set if Server has no tokens because they could not be read, and Forbidden if nothing could.
+	CredentialsUnknown, Forbidden bool
+}
+
+// EvictionWebhookReport is what a cluster's webhook pods publish. It permits nothing.
+type EvictionWebhookReport struct {
+	FormatVersion string `json:"format_version"`
+	// Probed is when a pod last requested an eviction as a dry run, and Reached is whether the API server called the webhook for it.
+	Probed             time.Time         `json:"probed,omitzero"`
+	Reached            bool              `json:"reached"`
+	CertificateExpires time.Time         `json:"certificate_expires,omitzero"`
+	Waiting            []WaitingEviction `json:"waiting,omitempty"`
+}
+
+// WaitingEviction is an eviction that the webhook has not admitted yet.
+type WaitingEviction struct {
+	Pod string `json:"pod"`
+	UID string `json:"uid"`
+	// Since and Requested are the times of the first and the latest request.
+	Since     time.Time `json:"since"`
+	Requested time.Time `json:"requested"`
+	Reason    string    `json:"reason"`
+	// NeedsLock is set if the safety checks have passed, so that a run should lend the lock.
+	NeedsLock bool `json:"needs_lock,omitempty"`
+}
+
+// NewestTopologyText returns the topology that a majority of the voters has recorded last, or "".
+func (v StateQuorum) NewestTopologyText(states []ClusterState) string {
+	text, _ := v.countVotes(states, func(r *StateConfigMap) string { return append(r.Topologies.Texts(), "")[0] }).majorityValue()
+	return text
+}
+
+func (c databaseValidator) validateEvictionWebhook() {
+	const path = "spec.evictionWebhook"
+	w := c.t.Spec.EvictionWebhook
+	if w == nil {
+		return
+	}
+	if c.t.Spec.Survive.Model == ModelNone {
+		c.errorf(path, codeNotForProfile, "set spec.survive.model, or remove the field", "without a quorum model, the webhook cannot "+
+			"tell which evictions are safe")
+	}
+	if w.Image == "" {
+		c.errorf(path+".image", codeMissingImage, "set it to an image of this quorate version", "%s.image is missing", path)
+	} else {
+		workloadValidator(c).validateImage(path+".image", w.Image)
+	}
+	c.validateEnum(path+".failurePolicy", w.FailurePolicy, webhookFailurePolicies())
+	if limit := validation.DNS1035LabelMaxLength - len(EvictionWebhookName("")); len(c.t.Metadata.Name) > limit {
+		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters", limit), "the eviction webhook's Service "+
+			"would have too long a name")
+	}
+}
