@@ -18,6 +18,7 @@ func harmlessSteps() map[string]string {
 	reasons := map[string]string{}
 	for reason, kinds := range map[string][]Kind{
 		"it only reads or waits":              {KindVerifyDNS, KindCheckConnectivity, KindWait, KindHealthCheck, KindSoak, HookConfigured},
+		"it only sets up the webhook":         {HookWebhook},
 		"it only reads the proxies":           {HookProxies},
 		"no plan contains it":                 {KindDNS, KindApprove, KindHook},
 		"it only creates what is missing":     {KindNamespace, KindCreateLoadBalancers},

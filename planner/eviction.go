@@ -77,18 +77,15 @@ func WebhookTokensDue(t *regions.Topology, states []regions.ClusterState) []DNSC
 	}))
 }
 
-// startWebhooks follows the rollout, which a broken webhook must not delay. A pod starts after its Secret is complete, because a kubelet
-// takes about a minute to update a mounted one.
+// startWebhooks runs beside the later steps, which a broken webhook must not delay. A pod starts after its Secret is complete, because a
+// kubelet takes about a minute to update a mounted one.
 func startWebhooks(ps *planState, b *planBuilder) {
 	if ps.Topology.Spec.EvictionWebhook == nil {
 		return
 	}
-	clusters := lists.Filter(ps.clusters, func(s *targetCluster) bool { return !s.isUnavailable() })
-	due := WebhookTokensDue(ps.Topology, lists.Map(clusters, func(s *targetCluster) regions.ClusterState { return s.state }))
-	var changed []*targetCluster
-	for _, s := range clusters {
-		refs := lists.Filter(objectsToApply(b, s), func(r regions.ObjectRef) bool { return drains.IsObject(ps.Topology.Metadata.Name, r) })
-		postponed := lists.Filter(refs, func(r regions.ObjectRef) bool { return ps.postponesWebhookObject(s, r) })
+	due := WebhookTokensDue(ps.Topology, ps.clusterStates)
+	for _, s := range lists.Filter(ps.clusters, func(s *targetCluster) bool { return !s.isUnavailable() }) {
+		needs := b.lastApplySteps()
 		issue := Step{
 			ID: s.name + "/webhook/credentials", Kind: KindHook, Cluster: s.name, Region: s.region, Payload: Payload{Hook: HookWebhook},
 			Summary: "Issue the credentials of the eviction webhook in " + s.name,
@@ -97,24 +94,39 @@ func startWebhooks(ps *planState, b *planBuilder) {
 		if at >= 0 {
 			issue.Payload.Peers, issue.Why = due[at].Peers, due[at].Why
 		}
-		issues := at >= 0 || s.state.Webhook == nil || s.state.Webhook.CertificateDue != ""
-		if issues {
-			b.chainStep(issue)
+		if at >= 0 || s.state.Webhook == nil || s.state.Webhook.CertificateDue != "" {
+			needs = []string{b.addStep(issue, needs...)}
 		}
-		if len(postponed) > 0 {
-			b.chainStep(Step{
-				ID: s.name + "/apply/webhook", Kind: KindApply, Cluster: s.name, Region: s.region, Payload: Payload{Objects: postponed},
+		if refs := lists.Filter(objectsToApply(b, s), func(r regions.ObjectRef) bool { return ps.postponesWebhookObject(s, r) }); len(refs) > 0 {
+			b.addStep(Step{
+				ID: s.name + "/apply/webhook", Kind: KindApply, Cluster: s.name, Region: s.region, Payload: Payload{Objects: refs},
 				Summary: "Start the eviction webhook in " + s.name,
-			})
-		}
-		if issues || len(refs) > 0 {
-			changed = append(changed, s)
+			}, needs...)
 		}
 	}
-	for _, s := range changed {
-		b.chainStep(Step{
+}
+
+// checkWebhooks waits for the webhooks that the plan changes.
+func checkWebhooks(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		needs := lists.Filter([]string{s.name + "/webhook/credentials", s.name + "/apply/webhook"}, func(id string) bool {
+			return b.plan.findStep(id) != nil
+		})
+		if len(needs) == 0 && !slices.ContainsFunc(b.plan.Objects, func(c ObjectChange) bool {
+			return c.Cluster == s.name && c.Action != ActionDelete && c.Object.IsBuiltinKind("Deployment") &&
+				c.Object.Name == regions.EvictionWebhookName(b.plan.Deployment)
+		}) {
+			continue
+		}
+		b.chainTail = []string{b.addStep(Step{
 			ID: s.name + "/webhook/ready", Kind: KindHook, Cluster: s.name, Region: s.region, Summary: "Check the eviction webhook in " + s.name,
 			Payload: Payload{Hook: HookWebhook, Condition: ConditionReady},
-		})
+		}, append(needs, b.chainDependencies()...)...)}
 	}
+}
+
+// hasOutdatedTopology reports whether the cluster's webhook would judge by another topology, although no object may differ.
+func (ps *planState) hasOutdatedTopology(s *targetCluster) bool {
+	return ps.Topology.Spec.EvictionWebhook != nil && ps.TopologyID != "" &&
+		regions.TopologyID(append(s.state.Record.Topologies.Texts(), "")[0]) != ps.TopologyID
 }

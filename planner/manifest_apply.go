@@ -138,7 +138,7 @@ func (ps *planState) isStateConfigMapOutdated(s *targetCluster) bool {
 	if ps.initialised && record.Database.Installed == "" || hasStaleReleasedPartition(s.state) || ps.hasOutdatedReplicaIDs(s) {
 		return true
 	}
-	return !ps.hasCurrentClusterUIDs(s) ||
+	return !ps.hasCurrentClusterUIDs(s) || ps.hasOutdatedTopology(s) ||
 		slices.ContainsFunc(ps.clusters, func(other *targetCluster) bool { return record.Clusters[other.name] == "" })
 }
 

@@ -52,6 +52,7 @@ func installPasses() []planningPass {
 		applyObjects,
 		noteOrderedReadyPolicy,
 		noteManifestPitfalls,
+		startWebhooks,
 		startDNSServers,
 		prepareLoadBalancers,
 		ensureCertificates,
@@ -61,7 +62,7 @@ func installPasses() []planningPass {
 		installDatabase,
 		pinPartitions,
 		startProxies,
-		startWebhooks,
+		checkWebhooks,
 		deleteUnusedLoadBalancers,
 		pruneObjects,
 	}
@@ -78,9 +79,9 @@ func existingDatabasePasses() []planningPass {
 func preparePhase() []planningPass {
 	return []planningPass{
 		scaleDownAt(scaleDownFirst), // before any template changes, while the other replicas still accept the departing ones
-		postponePeerListUpdates, postponeScripts, applyObjects, updateScripts, noteStatefulSetStates, startDNSServers, prepareLoadBalancers,
-		ensureCertificates, createGeneratedSecret, checkFirstImages, checkNow(checkUpgradeVersions, checkDataVersion, checkQuota),
-		checkRepository, recordDatabaseIDEarly,
+		postponePeerListUpdates, postponeScripts, applyObjects, updateScripts, noteStatefulSetStates, startWebhooks, startDNSServers,
+		prepareLoadBalancers, ensureCertificates, createGeneratedSecret, checkFirstImages,
+		checkNow(checkUpgradeVersions, checkDataVersion, checkQuota), checkRepository, recordDatabaseIDEarly,
 	}
 }
 
@@ -124,7 +125,7 @@ func scalePhase() []planningPass {
 func finishPhase() []planningPass {
 	return []planningPass{
 		noteUnplaceableData, noteRegionExpansionCosts, startProxies, finalizeUpgrade, recordDatabaseIDLate, deleteUnusedLoadBalancers,
-		startWebhooks, pruneObjects, noteRemovedProxies, awaitPlacementAfterRestore,
+		checkWebhooks, pruneObjects, noteRemovedProxies, awaitPlacementAfterRestore,
 	}
 }
 

@@ -39,8 +39,10 @@ type EvictionWebhookState struct {
 type EvictionWebhookReport struct {
 	FormatVersion string `json:"format_version"`
 	// Probed is when a pod last requested an eviction as a dry run, and Reached is whether the API server called the webhook for it.
-	Probed             time.Time         `json:"probed,omitzero"`
-	Reached            bool              `json:"reached"`
+	Probed  time.Time `json:"probed,omitzero"`
+	Reached bool      `json:"reached"`
+	// Problem is what kept that pod from reading the topology or a cluster.
+	Problem            string            `json:"problem,omitempty"`
 	CertificateExpires time.Time         `json:"certificate_expires,omitzero"`
 	Waiting            []WaitingEviction `json:"waiting,omitempty"`
 }

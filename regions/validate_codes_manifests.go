@@ -49,6 +49,8 @@ func crossClusterCodeDocs() []CodeDoc {
 			"every cluster"},
 		{CodePolicyBlocksPeers, SeverityWarning, "a NetworkPolicy blocks traffic between the replicas of different clusters"},
 		{CodePDBBlocksDrains, SeverityWarning, "a PodDisruptionBudget requires all of a cluster's replicas, so it blocks every node drain"},
+		{CodeDrainsBlocked, SeverityNote, "with `spec.evictionWebhook`, a PodDisruptionBudget lacks " +
+			"`unhealthyPodEvictionPolicy: AlwaysAllow`"},
 		{CodeDrainsLoseQuorum, SeverityNote, "the evictions that the clusters' PodDisruptionBudgets allow at the same time can lose " +
 			"quorum; see [node upgrades](../guides/node-upgrades.md)"},
 	}

@@ -80,8 +80,10 @@ func HealthOf(cluster regions.ClusterState, now time.Time) Health {
 		h.State, h.Problem = Unknown, "your RBAC role may not read it"
 	case down != "":
 		h.State, h.Problem = Down, down
+	case w.Report.Problem != "":
+		h.Problem = w.Report.Problem
 	case due >= 0:
-		h.Problem = fmt.Sprintf("its token for %s is due (%s)", w.Server.Credentials[due].Cluster, w.Server.Credentials[due].Due)
+		h.Problem = fmt.Sprintf("its token for %s needs renewal (%s)", w.Server.Credentials[due].Cluster, w.Server.Credentials[due].Due)
 	case h.CertificateExpires.Sub(now) < expiryWarning:
 		h.Problem = "its certificate expires on " + h.CertificateExpires.Format(time.DateOnly)
 	case w.Server.Ready < w.Server.Wanted:

@@ -5,6 +5,7 @@ package evictions
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -102,11 +103,23 @@ func (q *Queue) Run(ctx context.Context) {
 		e, arrival := q.next()
 		if e == nil {
 			q.Clock.Wait(ctx, arrival, clock.Forever)
-		} else if err := q.Attempt(ctx, e); e.finishAttempt(err) {
+		} else if err := q.attempt(ctx, e); e.finishAttempt(err) {
 			q.Clock.Wait(ctx, nil, attemptPause)
 		}
 	}
 	_ = reports.Wait() // it returns no error
+}
+
+// attempt turns a panic into a denial. If the process crashed instead, the failure policy could admit the eviction.
+func (q *Queue) attempt(ctx context.Context, e *Eviction) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("internal error: %v. Report this bug in quorate", cause)
+		} else if err != nil && ctx.Err() != nil {
+			err = errors.New("this webhook pod is terminating; the other one answers the next request")
+		}
+	}()
+	return q.Attempt(ctx, e)
 }
 
 // next moves the eviction that it returns to the end of the queue.
@@ -207,4 +220,12 @@ func (e *Eviction) Admit(permit func() bool) bool {
 	e.open, r.admitted = e.open[:len(e.open)-1], true
 	close(r.answered)
 	return true
+}
+
+// AdmitUnchecked admits the next request. Its result is that of an attempt.
+func (e *Eviction) AdmitUnchecked(ctx context.Context) error {
+	if _, err := e.Await(ctx); err != nil || e.Admit(func() bool { return true }) {
+		return err
+	}
+	return errors.New("waiting for the next eviction request")
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
 )
 
@@ -198,6 +199,8 @@ func (b *requirementsBuilder) addOverlayWrites(deletes bool) {
 		switch {
 		case p.kind == "Namespace" && !b.cluster.CreatesNamespace:
 			return []string{"patch"}
+		case !deletes && drains.IsClusterScopedObject(regions.ObjectRef{Kind: p.kind, Name: p.name}, b.cluster.Namespace):
+			return nil // write access to the webhook's configuration would expose every request to the API server
 		case deletes && b.mayPrune(p):
 			return []string{"create", "patch", "delete"}
 		}

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/drains"
@@ -48,6 +49,7 @@ func (p leasesPort) tryLease(c *fakeCluster, holder string) bool {
 func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
 	c := p.sim.clusters[cluster]
 	var first fakeLease
+	var reportDrain sync.Once
 	for {
 		free, current := false, fakeLease{}
 		err := p.sendWrite(ctx, c, "acquire", func() error {
@@ -63,7 +65,9 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 		switch owner := drains.ParseHolder(current.holder).Owner(); {
 		case err != nil || free:
 			return err
-		case owner == "", drains.IsDrain(owner) && !drains.IsDrain(holder):
+		case owner == "":
+		case drains.IsDrain(owner) && !drains.IsDrain(holder):
+			reportDrain.Do(func() { waiting("waiting for a node drain") })
 		case first.holder == "":
 			first = current
 			waiting(fmt.Sprintf("the lock in %s is held by %s; if that run has crashed, the lock expires in %s", cluster, owner, current.ttl))

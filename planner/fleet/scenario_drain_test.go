@@ -12,6 +12,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -151,6 +152,58 @@ func TestEndlessDrainsDoNotStarveRun(t *testing.T) {
 		assert.Check(d.t, d.prepareApply(next, "update").executePlan())
 		assert.Check(d.t, time.Since(began) < time.Hour)
 		all.Wait()
+	})
+}
+
+// However many drains there are, each gets its turn during a soak, and none starts the soak again.
+func TestDrainsOnlySuspendSoak(t *testing.T) {
+	runWithWebhooks(t, postgresTopology(), func(d *drainSimulator) {
+		next := withCure(postgresTopology()).withEdit(func(t *regions.Topology) { t.Spec.Rollout.Canary.Soak = "3h" }).withWebhook()
+		var all sync.WaitGroup
+		began := time.Now()
+		all.Go(func() { assert.Check(d.t, d.prepareApply(next, "update").executePlan()) })
+		for range 5 {
+			time.Sleep(25 * time.Minute)
+			d.mustDrain(north0, 5*time.Minute)
+		}
+		all.Wait()
+		assert.Check(d.t, time.Since(began) > 3*time.Hour && time.Since(began) < 4*time.Hour, time.Since(began))
+	})
+}
+
+func TestRunKeepsItsTurnAfterDrain(t *testing.T) {
+	runWithWebhooks(t, cockroachTopology(imageV1), func(d *drainSimulator) {
+		run := d.prepareEvacuate(d.file, "r-east", "evacuate")
+		var all sync.WaitGroup
+		d.onAdmit = func(string) { all.Go(func() { assert.Check(d.t, run.executePlan()) }) }
+		d.mustDrain(west0, 5*time.Minute)
+		all.Wait()
+	})
+}
+
+func TestEvictedReplicaThatStaysDownIsNotBlamedOnRun(t *testing.T) {
+	runWithWebhooks(t, postgresTopology(), func(d *drainSimulator) {
+		next := withCure(postgresTopology()).withEdit(func(t *regions.Topology) { t.Spec.Rollout.Canary.Soak = "1h" }).withWebhook()
+		var all sync.WaitGroup
+		all.Go(func() {
+			assert.Check(d.t, errors.Is(d.prepareApply(next, "update").executePlan(), rollout.ErrEvictedReplicaDown))
+		})
+		time.Sleep(30 * time.Minute)
+		uid := d.podUIDs()[north0]
+		d.sickenWhile(func(p *fakePod) bool { return p.uid != uid }, map[regions.ReplicaID]sickness{north0: unreadyAndDown})
+		d.mustDrain(north0, 5*time.Minute)
+		all.Wait()
+	})
+}
+
+// The webhooks judge by the recorded topology, so a change that touches no object needs a run too.
+func TestApplyRecordsTopologyForWebhooks(t *testing.T) {
+	runWithWebhooks(t, postgresTopology(), func(d *drainSimulator) {
+		in := d.observeInput(d.file, "plan")
+		in.TopologyID = regions.TopologyID(marshalTopology(d.t, in.Topology))
+		assert.Check(d.t, planner.Build(in).Empty())
+		in.TopologyID = regions.TopologyID("another")
+		assert.Check(d.t, !planner.Build(in).Empty())
 	})
 }
 

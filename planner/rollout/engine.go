@@ -90,6 +90,8 @@ type planExecution struct {
 	// hasProgressed is set if a step has finished since the plan was last built again.
 	hasProgressed atomic.Bool
 	runningSteps  atomic.Int32
+	waitedForLock atomic.Bool
+	loans         lockLoans
 	// isDrain is set if the eviction webhook runs the guard.
 	isDrain bool
 
@@ -176,6 +178,7 @@ func (x *planExecution) runPlan(parent context.Context) error {
 	background.Go(func() error { x.emitHealthEvents(ctx); return nil })
 	background.Go(func() error { x.wakeWaitersOnStop(ctx); return nil })
 	defer func() { cancel(); wait(); _ = background.Wait() }()
+	x.awaitEvictedReplicas(ctx)
 	if err := x.recheckPlanUnderLock(ctx); err != nil {
 		return x.newStoppedError(ctx, err) // the history has no entry for a run that changed nothing
 	}
@@ -187,7 +190,7 @@ func (x *planExecution) runPlan(parent context.Context) error {
 		err = x.markVerificationPending(ctx)
 	}
 	if err == nil {
-		err = x.runStepGraph(ctx)
+		err = x.attributeToDrain(x.runStepGraph(ctx))
 	}
 	if err == nil {
 		err = x.verifyFinalState(ctx)

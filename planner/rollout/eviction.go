@@ -22,6 +22,8 @@ type EvictionRequests interface {
 	Await(ctx context.Context) (isOpen bool, err error)
 	// Admit admits an open request, if there is one and if permit returns true afterwards.
 	Admit(permit func() bool) bool
+	// AdmitUnchecked admits the next request, or returns why there is none.
+	AdmitUnchecked(ctx context.Context) error
 }
 
 const (
@@ -67,10 +69,7 @@ func Evict(ctx context.Context, ports Ports, config RunConfig, plan *planner.Pla
 	if _, isDryRun := requests.Target(); !isDryRun {
 		return t.admitUnderLock(ctx)
 	}
-	if _, err := requests.Await(ctx); err != nil || requests.Admit(func() bool { return true }) {
-		return err
-	}
-	return errors.New("waiting for " + string(errNoOpenRequest))
+	return requests.AdmitUnchecked(ctx)
 }
 
 // checkWithoutLock makes the guard's checks once, so that an eviction that has to wait does not keep the lock from others.

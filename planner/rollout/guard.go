@@ -110,7 +110,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 			if awaits, _ := g.pendingApproval(fresh, targets); awaits != "" {
 				return nil, errNeedsApproval
 			}
-			missing = append(g.lendLockBeforeStep(ctx, fresh, check, missing, &lent), missing...)
+			missing = append(g.lendLockBeforeStep(ctx, fresh, check, len(missing) > 0, &lent), missing...)
 			if len(missing) == 0 && waited && g.needsHealthCheck(fresh, targets) {
 				return nil, errRecheckAfterWait
 			}

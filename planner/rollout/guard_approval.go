@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -96,7 +95,7 @@ func (g disruptionGuard) waitForApproval(ctx context.Context, targets []regions.
 			if err := g.stopIfPaused(fresh); err != nil {
 				return nil, err
 			}
-			missing = append(g.lendLock(ctx, fresh, math.MaxInt, new(bool)), fresh.describeUnreachable(g.run.activeClusters())...)
+			missing = append(g.lendLock(ctx, fresh, true), fresh.describeUnreachable(g.run.activeClusters())...)
 			var reason string
 			if awaits, reason = g.pendingApproval(fresh, targets); awaits != "" {
 				missing, waited = append(missing, reason), true

@@ -22,16 +22,15 @@ type deploymentLock struct {
 	now func() time.Time
 	ttl time.Duration
 
-	mu           sync.Mutex
-	quorum       regions.EffectiveLockQuorum
-	epoch        int                  // 0 if the run has none
-	renewed      map[string]time.Time // cluster → when the last successful renewal was sent
-	lostLeases   map[string]error     // Leases that another run took or that were deleted
-	lostErr      error                // set once the lock is permanently lost
-	validUntil   time.Time            // the lock is certainly held until then, unless a Lease is lost
-	lentAt       time.Time            // earlier renewals do not count
-	awaitsReturn bool                 // see isLent
-	unanimous    bool                 // every Lease of the lock quorum is needed
+	mu         sync.Mutex
+	quorum     regions.EffectiveLockQuorum
+	epoch      int                  // 0 if the run has none
+	renewed    map[string]time.Time // cluster → when the last successful renewal was sent
+	lostLeases map[string]error     // Leases that another run took or that were deleted
+	lostErr    error                // set once the lock is permanently lost
+	validUntil time.Time            // the lock is certainly held until then, unless a Lease is lost
+	lentAt     time.Time            // earlier renewals do not count
+	unanimous  bool                 // every Lease of the lock quorum is needed
 	leaseRetirement
 }
 
@@ -192,6 +191,7 @@ func (x *planExecution) acquireLeases(ctx, renewCtx context.Context, leases *acq
 		group.Go(func() error {
 			sent := x.Now()
 			err := x.Leases.Acquire(ctx, cluster, x.Run, func(text string) {
+				x.waitedForLock.Store(true)
 				x.emitEvent(Event{Type: EventNote, Cluster: cluster, Message: text})
 			})
 			if err != nil {

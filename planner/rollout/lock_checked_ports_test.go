@@ -35,6 +35,7 @@ func uncheckedPortMethods() map[string]string {
 		"Fence.Mark":            locking,
 		"Leases.Acquire":        locking,
 		"Leases.Renew":          locking,
+		"Lender.Offer":          locking,
 		"Leases.Release":        locking,
 		"Faults.End":            "a run may always revert a failure that it injected",
 		"Journal.Append":        "writes only the run's own journal",
@@ -46,7 +47,7 @@ func uncheckedPortMethods() map[string]string {
 func callPort(l *deploymentLock, port, method string) (reached bool, err error) {
 	wrapped := lockCheckedPorts{Ports{
 		Retention: struct{ RetainedPVManager }{}, Secrets: struct{ GeneratedSecrets }{}, Images: struct{ ImageRunner }{},
-		Strategies: struct{ UpdateStrategySwitcher }{}, Imports: struct{ Importer }{},
+		Strategies: struct{ UpdateStrategySwitcher }{}, Imports: struct{ Importer }{}, Webhooks: struct{ WebhookInstaller }{},
 	}, l}.wrapWriters()
 	field := reflect.ValueOf(wrapped).FieldByName(port)
 	if field.IsNil() {

@@ -3,7 +3,10 @@ package rollout
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/drains"
@@ -20,38 +23,59 @@ type LockLender interface {
 // ErrLeaseLent is the error of a renewal while a node drain has the run's Lease, or may still take it.
 var ErrLeaseLent = errors.New("the Lease is lent to a node drain")
 
-// lendLockBeforeStep gives the drains one turn before a step that could proceed, and one per replica while it is blocked, perhaps by the
-// drain itself. A repair does not wait for a drain.
-func (g disruptionGuard) lendLockBeforeStep(ctx context.Context, v clusterSnapshot, check planner.StepCheck, blockers []string, lent *bool,
+// ErrEvictedReplicaDown matches the error of a run that timed out while a replica was down that a node drain had evicted. The run's own
+// change is then not known to be at fault.
+var ErrEvictedReplicaDown = errors.New("a node drain has evicted a replica that has not returned")
+
+// loanInterval is how long a run keeps the lock between two loans, so that it progresses.
+const loanInterval = time.Minute
+
+// lockLoans is what a run remembers of the drains' turns.
+type lockLoans struct {
+	mu       sync.Mutex
+	isOut    bool
+	returned time.Time
+	replicas []regions.ReplicaID
+}
+
+// lendLockBeforeStep gives the drains one turn before a step that could proceed, and more while it is blocked, perhaps by the drain itself.
+// A repair does not wait for a drain. It sets extendsTimeout for as many loans as there are replicas.
+func (g disruptionGuard) lendLockBeforeStep(ctx context.Context, v clusterSnapshot, check planner.StepCheck, isBlocked bool,
+	extendsTimeout *bool,
 ) []string {
-	switch {
-	case check.RestoresService || g.step.Traits().Calm || g.policy.ignorePause:
-		return g.lendLock(ctx, v, 0, lent)
-	case len(blockers) > 0:
-		return g.lendLock(ctx, v, len(g.run.Topology.MemberReplicas()), lent)
-	}
-	return g.lendLock(ctx, v, 1, lent)
+	loans := g.updatePermit(nil).loans
+	mayLend := !check.RestoresService && !g.step.Traits().Calm && !g.policy.ignorePause && (isBlocked || loans == 0)
+	missing := g.lendLock(ctx, v, mayLend)
+	*extendsTimeout = *extendsTimeout || len(missing) > 0 && loans <= len(g.run.Topology.MemberReplicas())
+	return missing
 }
 
-// lendLock lets an eviction that lacks only the lock have its turn, unless the step has lent the lock so many times. The drain finds the
-// deployment as after a crash at this point. lendLock sets lent, and returns a wait message until the lock is back.
-func (b stepBase) lendLock(ctx context.Context, v clusterSnapshot, limit int, lent *bool) []string {
-	x := b.run
-	if !x.lock.isLent() {
-		pod := evictionNeedingLock(v, x.Now())
-		if pod == "" || !x.mayLendLock() || b.updatePermit(nil).loans >= limit {
-			return nil
-		}
-		*lent = true
-		b.offerLeases(ctx, pod)
+// lendLock lets an eviction that lacks only the lock have its turn. The drain finds the deployment as after a crash at this point. It
+// returns a wait message until the lock is back, and once more, because v may be older than that.
+func (b stepBase) lendLock(ctx context.Context, v clusterSnapshot, mayLend bool) []string {
+	x, loans, missing := b.run, &b.run.loans, []string{"a node drain to return the deployment lock"}
+	id, isWaiting := evictionNeedingLock(v, x.Now())
+	loans.mu.Lock()
+	wasOut := loans.isOut
+	lends := !wasOut && mayLend && isWaiting && x.Now().Sub(loans.returned) >= loanInterval && x.mayLendLock()
+	if wasOut {
+		loans.isOut, loans.returned = x.lock.checkHeld() != nil, x.Now()
+	} else if lends {
+		loans.isOut, loans.replicas = true, append(loans.replicas, id)
 	}
-	return []string{"a node drain to return the deployment lock"}
+	loans.mu.Unlock()
+	if lends {
+		b.offerLeases(ctx, id)
+	} else if !wasOut {
+		return nil
+	}
+	return missing
 }
 
-func (b stepBase) offerLeases(ctx context.Context, pod string) {
+func (b stepBase) offerLeases(ctx context.Context, id regions.ReplicaID) {
 	x := b.run
 	b.updatePermit(func(p *stepPermit) { p.loans++ })
-	b.emitNote("lending the deployment lock to a node drain, which is waiting to evict " + pod)
+	b.emitNote("lending the deployment lock to a node drain, which is waiting to evict " + id.String())
 	x.history.waitForStepRecorded(b.step.ID)
 	x.releaseEvictionBlock(ctx)
 	x.lock.discardRenewalsBefore(x.Now().Add(time.Hour))
@@ -70,29 +94,48 @@ func (x *planExecution) mayLendLock() bool {
 		x.lock.checkHeld() == nil
 }
 
-func evictionNeedingLock(v clusterSnapshot, now time.Time) string {
+func evictionNeedingLock(v clusterSnapshot, now time.Time) (regions.ReplicaID, bool) {
 	for _, state := range v.sortedStates() {
-		waiting := drains.Waiting(state, now)
-		if at := slices.IndexFunc(waiting, func(e regions.WaitingEviction) bool { return e.NeedsLock }); at >= 0 {
-			return state.Cluster + "/" + waiting[at].Pod
+		for _, e := range drains.Waiting(state, now) {
+			if at := slices.IndexFunc(state.Pods, func(p regions.PodState) bool { return p.UID == e.UID }); e.NeedsLock {
+				return state.Pods[at].ID, true
+			}
 		}
 	}
-	return ""
+	return regions.ReplicaID{}, false
 }
 
 // discardRenewalsBefore stops all writes until a majority of the Leases has accepted a renewal that was sent after t.
 func (l *deploymentLock) discardRenewalsBefore(t time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lentAt, l.validUntil, l.awaitsReturn = t, time.Time{}, true
+	l.lentAt, l.validUntil = t, time.Time{}
 }
 
-// isLent reports whether the lock was lent at the previous call. A caller whose read preceded the lock's return therefore reads again.
-func (l *deploymentLock) isLent() bool {
-	isBack := l.checkHeld() == nil
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	was := l.awaitsReturn
-	l.awaitsReturn = was && !isBack
-	return was
+// attributeToDrain marks a timeout that an eviction during the run may have caused. No step is running any more.
+func (x *planExecution) attributeToDrain(err error) error {
+	v, _ := x.watchCache.latestSnapshot()
+	at := slices.IndexFunc(x.loans.replicas, func(id regions.ReplicaID) bool { return !isReady(v, id) })
+	if at < 0 || !errors.As(err, new(waitTimeoutError)) {
+		return err
+	}
+	return hintedError{
+		fmt.Errorf("%w (%w)", err, ErrEvictedReplicaDown),
+		"uncordon or add a node for " + x.loans.replicas[at].String() + ", then re-run the command",
+	}
+}
+
+// awaitEvictedReplicas lets a run that has waited for a drain keep its turn. The plan would be refused while that replica is down.
+func (x *planExecution) awaitEvictedReplicas(ctx context.Context) {
+	if x.Topology.Spec.EvictionWebhook == nil || !x.waitedForLock.Load() || x.plan.Recovery != nil || x.plan.Destroys {
+		return
+	}
+	b := stepBase{run: x, step: planner.Step{ID: "recheck", Summary: "Wait for evicted replicas"}}
+	_ = b.pollAllClusters(ctx, x.waitTimeout(), func(_ context.Context, seen clusterSnapshot) error { // the checks judge a timeout
+		down := downReplicaReasons(seen)
+		if maps.DeleteFunc(down, func(id regions.ReplicaID, _ string) bool { return slices.Contains(x.plan.Down, id) }); len(down) > 0 {
+			return pendingError(summarisePending(sortedReasons(down)))
+		}
+		return nil
+	})
 }

@@ -12,7 +12,17 @@ import (
 type stabilityTimer struct {
 	since       time.Time
 	pods        []podInstance
-	interrupted bool // the timer was reset after it had started
+	interrupted bool          // the timer was reset after it had started
+	credit      time.Duration // what had elapsed when it was suspended
+}
+
+// suspend stops the timer until the next observePods, which continues it with any pods.
+func (c *stabilityTimer) suspend(now time.Time) {
+	if !c.since.IsZero() {
+		elapsed := now.Sub(c.since)
+		c.resetTimer()
+		c.credit = elapsed
+	}
 }
 
 func (c *stabilityTimer) resetTimer() {
@@ -26,7 +36,7 @@ func (c *stabilityTimer) observePods(now time.Time, pods []podInstance) time.Dur
 		c.resetTimer()
 	}
 	if c.since.IsZero() {
-		c.since, c.pods = now, pods
+		c.since, c.pods, c.credit = now.Add(-c.credit), pods, 0
 	}
 	return now.Sub(c.since)
 }

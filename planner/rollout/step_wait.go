@@ -39,7 +39,8 @@ func (n waitForDNSRecordsStep) verifyStep(ctx context.Context) error {
 const steadyStatePollInterval = 2 * time.Second
 
 // soakStep waits until all replicas have stayed ready for the whole duration. The timer starts at the first healthy read, and restarts
-// after an unhealthy read or a pod restart. In that case, database health is checked again at the end.
+// after an unhealthy read or a pod restart. A node drain's turn only suspends it. In both cases, database health is checked again at the
+// end.
 type soakStep struct{ stepBase }
 
 func (s soakStep) performStep(context.Context) error { return nil }
@@ -64,7 +65,9 @@ func (s soakStep) verifyStep(ctx context.Context) error {
 			if err := s.stopIfPaused(v); err != nil {
 				return nil, err
 			}
-			if missing := s.lendLock(ctx, v, len(s.run.Topology.MemberReplicas()), &lent); len(missing) > 0 {
+			if missing := s.lendLock(ctx, v, true); len(missing) > 0 {
+				lent = true
+				timer.suspend(s.run.Now())
 				return missing, nil
 			}
 			targets, down := observeSoakTargets(v, s.step.Payload.Targets)

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 
 	"quorate.dev/quorate/internal/drains"
@@ -46,12 +47,14 @@ func (s webhookStep) waitUntilCalled(ctx context.Context) error {
 			if err != nil || state.Webhook == nil {
 				return nil, err
 			}
-			for _, reason := range []string{state.Webhook.Server.NotReadyReason(), drains.DownReason(state.Webhook, s.run.Now())} {
-				if reason != "" {
-					return []string{"the eviction webhook in " + s.step.Cluster + " (" + reason + ")"}, nil
-				}
+			reason := cmp.Or(state.Webhook.Server.NotReadyReason(), drains.DownReason(state.Webhook, s.run.Now()))
+			if len(s.run.plan.UnavailableClusters())+len(s.run.plan.Leavers) == 0 {
+				reason = cmp.Or(reason, regions.SafeLine(state.Webhook.Report.Problem))
 			}
-			return nil, nil
+			if reason == "" {
+				return nil, nil
+			}
+			return []string{"the eviction webhook in " + s.step.Cluster + " (" + reason + ")"}, nil
 		},
 	})
 	return withHintIfTimedOut(err, "read the log of Deployment "+regions.EvictionWebhookName(s.run.plan.Deployment)+", and check that "+

@@ -2,12 +2,14 @@ package kube
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
 )
 
@@ -30,7 +32,12 @@ type objectComparer struct {
 // A rejected dry run is part of the result. An error means that there is no result: Unreachable, Forbidden, or several of them.
 func (c objectComparer) Compare(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.ObjectState, error) {
 	return c.compareAll(ctx, scope, objects, func(ctx context.Context, t resolvedObject) (regions.ObjectState, error) {
-		return c.compareObject(ctx, t, scope.TakeFrom)
+		state, err := c.compareObject(ctx, t, scope.TakeFrom)
+		if _, forbidden := errors.AsType[*Forbidden](err); forbidden && drains.IsClusterScopedObject(t.ref, scope.Namespace) {
+			state, err = c.compareClientSide(ctx, t) // a dry run needs write access, which only an apply has
+			state.ClientSide = "no permission for a dry run"
+		}
+		return state, err
 	})
 }
 

@@ -65,7 +65,7 @@ func (c *evictionWebhookCmd) serve(ctx context.Context) error {
 	}).Run(ctx)
 	server := &webhook.Server{
 		Cluster: local, Scope: c.scope, Credentials: os.DirFS(regions.CredentialsDir), Queue: &evictions.Queue{Attempt: evictor.Attempt},
-		Now: c.now, Log: c.log,
+		SelfTest: evictor.SelfTest, Now: c.now, Log: c.log,
 	}
 	if err := server.Serve(ctx, listener); ctx.Err() == nil {
 		return err

@@ -110,7 +110,7 @@ func (a *app) confirmUnverifiedRun(ctx context.Context, target regions.RollbackT
 func failureCauseOf(runErr error) safety.FailureCause {
 	lost, isLost := errors.AsType[*rollout.NoQuorumError](runErr)
 	switch {
-	case !hasErrorType[*rollout.StoppedError](runErr) || exitCode(runErr) != ExitError:
+	case !hasErrorType[*rollout.StoppedError](runErr) || exitCode(runErr) != ExitError, errors.Is(runErr, rollout.ErrEvictedReplicaDown):
 		return safety.OtherCause
 	case !isLost:
 		return safety.StepFailed

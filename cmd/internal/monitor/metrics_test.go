@@ -47,6 +47,12 @@ func newSampleState(t *testing.T, name string, others []string) regions.ClusterS
 		Pods: []regions.PodState{{
 			ID: regions.ReplicaID{Cluster: name, Pool: "db"}, Phase: "Running", Ready: true, IPs: []string{"10.0.0.1"},
 		}},
+		Webhook: &regions.EvictionWebhookState{
+			Server: regions.DNSServerState{Exists: true, Wanted: 2, Ready: 2}, Report: regions.EvictionWebhookReport{
+				Probed: now, Reached: true, CertificateExpires: now.AddDate(1, 0, 0),
+				Waiting: []regions.WaitingEviction{{Pod: "db-0", Since: now.Add(-time.Minute), Requested: now}, {Pod: "forged", Requested: now}},
+			},
+		},
 		Lease:        &regions.LeaseState{Holder: "run", RenewTime: now, DurationSeconds: 30},
 		Certificates: &regions.CertificatesState{Chains: map[string]string{"peer": string(pair.Certificate)}},
 		Authority: &regions.DNSServerState{Credentials: lists.Map(append(others, "not-in-the-topology"), func(c string) regions.Credential {

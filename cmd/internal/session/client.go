@@ -120,7 +120,9 @@ func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 	}
 	w.ByName, w.tombstones = clusters, tombstoneAccess{kubeconfig: s.Kubeconfig, options: options}
 	w.IsMaintenance = s.PlanOptions.LoseDisk != regions.ReplicaID{} || s.PlanOptions.ChangesTombstones() // the run does nothing else
-	w.configureDNSServerScopes()
+	if s.connect == nil {
+		w.configureDNSServerScopes()
+	}
 	w.removedClusters.connect = func(l regions.RemovedCluster) error { return w.connectRemovedCluster(l.Cluster, s.Kubeconfig, options) }
 	return w, nil
 }

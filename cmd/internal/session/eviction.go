@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strings"
 	"sync/atomic"
 
 	"quorate.dev/quorate/cmd/internal/dnsservers"
@@ -54,18 +55,19 @@ func (e *Evictor) AuthorizeExec(ctx context.Context, cluster string) error {
 
 // Attempt is [evictions.Queue.Attempt].
 func (e *Evictor) Attempt(ctx context.Context, eviction *evictions.Eviction) error {
-	w, observed, text, err := e.observeRecordedTopology(ctx)
+	w, observed, text, err := e.observeRecordedTopology(ctx, func(w *Clusters) {
+		EnableVoterQuery(w)
+		e.guard.Store(w.profileGuard)
+	})
 	if err != nil {
 		return err
 	}
 	defer w.CloseTunnels()
-	if w.Topology.Spec.EvictionWebhook == nil || !isStillRecorded(observed, e.Local.Name()) { // only the webhook's deletion is left
-		if _, err := eviction.Await(ctx); err != nil || eviction.Admit(func() bool { return true }) {
-			return err
-		}
-	}
 	w.Desired = drains.LiveOverlays(planner.ReachableStates(observed))
 	plan := w.BuildPlan(ctx, observed, func(in planner.Input) *planner.Plan { return planner.BuildEviction(in, eviction.Replica) })
+	if w.Topology.Spec.EvictionWebhook == nil || !plan.Promise.InForce || !isStillRecorded(observed, e.Local.Name()) {
+		return eviction.AdmitUnchecked(ctx) // the webhook is about to be deleted, or the database does not exist yet
+	}
 	id, err := e.Session.NewRunID()
 	if err != nil {
 		return err
@@ -87,6 +89,18 @@ func (e *Evictor) Attempt(ctx context.Context, eviction *evictions.Eviction) err
 	}, plan, eviction)
 }
 
+// SelfTest reads the clusters as an attempt does, and runs no command.
+func (e *Evictor) SelfTest(ctx context.Context) error {
+	w, observed, _, err := e.observeRecordedTopology(ctx, func(*Clusters) {})
+	if err != nil {
+		return err
+	}
+	if clusters := w.ClustersWithoutProfileApproval(observed); len(clusters) > 0 {
+		return errors.New("its copy of the profile is not approved in " + strings.Join(clusters, ", "))
+	}
+	return UnreachableError(observed)
+}
+
 type discardedJournal struct{ io.Writer }
 
 func (discardedJournal) Sync() error { return nil }
@@ -102,7 +116,9 @@ func isStillRecorded(observed []planner.Observation, cluster string) bool {
 }
 
 // observeRecordedTopology starts from this cluster's record, which is outdated if the cluster has missed a run.
-func (e *Evictor) observeRecordedTopology(ctx context.Context) (_ *Clusters, _ []planner.Observation, text string, _ error) {
+func (e *Evictor) observeRecordedTopology(ctx context.Context, prepare func(*Clusters)) (
+	_ *Clusters, _ []planner.Observation, text string, _ error,
+) {
 	record, err := e.Local.ReadState(ctx, e.Scope.Namespace, e.Scope.Deployment)
 	if err != nil {
 		return nil, nil, "", err
@@ -113,6 +129,7 @@ func (e *Evictor) observeRecordedTopology(ctx context.Context) (_ *Clusters, _ [
 		if err != nil {
 			return nil, nil, "", err
 		}
+		prepare(w)
 		observed, err := w.Observe(ctx, false)
 		if err != nil {
 			return nil, nil, "", err
@@ -145,11 +162,9 @@ func (e *Evictor) openClusters(text string) (*Clusters, error) {
 		return nil, err
 	}
 	for name, scope := range w.Scopes {
-		scope.Authority, scope.Webhook, scope.Proxies = nil, nil, false
+		scope.Proxies = false
 		w.Scopes[name] = scope
 	}
-	EnableVoterQuery(w)
-	e.guard.Store(w.profileGuard)
 	return w, nil
 }
 

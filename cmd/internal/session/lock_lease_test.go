@@ -1,6 +1,7 @@
 package session
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,6 +71,26 @@ func TestStaleLeaseOfFinishedRunIsTakenOver(t *testing.T) {
 			})
 			if taken := err == nil; taken != c.finished {
 				t.Errorf("%s: the Lease was acquired immediately: %t (%v)", name, taken, err)
+			}
+		})
+	}
+}
+
+// A run outwaits drains that renew and pass on the lock. Only another run makes it fail with the error that means exit code 11.
+func TestRunWaitsForDrains(t *testing.T) {
+	t.Parallel()
+	options := leaseOptions{hasFinished: func(string) bool { return false }}
+	for holder, want := range map[string][2]bool{"drain:1": {true, false}, "drain:stuck": {false, false}, "run": {false, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			err := options.retryUntilLeaseFree(t.Context(), "one", func(string) {}, func(string) error {
+				if holder != "drain:stuck" && time.Since(began) > 3*time.Minute {
+					return nil
+				}
+				return &kube.LeaseHeldError{Cluster: "one", Holder: holder, Expires: time.Now()}
+			})
+			if got := [2]bool{err == nil, errors.As(err, new(*kube.LeaseHeldError))}; got != want {
+				t.Errorf("%s: %v", holder, err)
 			}
 		})
 	}

@@ -69,6 +69,10 @@ func clustersLockedBy(observed []planner.Observation, run string) []regions.Clus
 func (w *Clusters) verifyLeasesNotRenewed(ctx context.Context, locked []regions.ClusterState, run string) error {
 	before := map[string]time.Time{}
 	for _, state := range locked {
+		if state.Lease.Drain != "" { // the run does not renew it meanwhile
+			return failure.WithHint(fmt.Errorf("cannot tell whether run %s is active, because it has lent the lock to a node drain", run),
+				"re-run the command later. If the run has crashed, its lock expires by itself")
+		}
 		before[state.Cluster] = state.Lease.RenewTime
 	}
 	tick := time.NewTicker(unlockPollInterval)

@@ -102,10 +102,7 @@ func (s *Session) prepareRunRecord(w *Clusters, plan *planner.Plan) (record regi
 	if w.IsMaintenance {
 		return s.newRunRecord(), "", nil
 	}
-	if topology, err = regions.StripComments(w.topologyFile.Data); err == nil {
-		topology, _, err = regions.RedactSecrets(topology)
-	}
-	if err != nil {
+	if topology, err = w.topologyFile.recordedText(); err != nil {
 		return record, "", fmt.Errorf("cannot prepare the topology for the run history: %w", err)
 	}
 	record = s.newRunRecord()

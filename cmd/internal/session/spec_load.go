@@ -58,6 +58,15 @@ type TopologyFile struct {
 	editRendering func(kustomize.Rendering) // set only by BuildScratchDeployment
 }
 
+// recordedText returns the topology as a run records it.
+func (d TopologyFile) recordedText() (string, error) {
+	text, err := regions.StripComments(d.Data)
+	if err == nil {
+		text, _, err = regions.RedactSecrets(text)
+	}
+	return text, err
+}
+
 // ReadTopology reads and validates the topology file. On failure, the result holds whatever could be read.
 func (s *Session) ReadTopology(ctx context.Context) (TopologyFile, error) {
 	file := s.File
@@ -279,5 +288,10 @@ func (d *Deployment) OfflinePlanInput() planner.Input { return d.OfflinePlanInpu
 func (d *Deployment) OfflinePlanInputWith(options planner.Input) planner.Input {
 	options.Topology, options.Profile, options.Desired, options.ReplicasAt = d.Topology, d.Profile, d.Desired, d.ReplicaSourceLines
 	options.CheckManifests, options.FindingSources = true, d.findingSources
+	if d.Topology.Spec.EvictionWebhook != nil {
+		if text, err := d.topologyFile.recordedText(); err == nil { // otherwise the run fails
+			options.TopologyID = regions.TopologyID(text)
+		}
+	}
 	return options
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -16,10 +17,12 @@ type LockReport struct {
 	Clusters      []ClusterLock `json:"clusters"`
 }
 
-// ClusterLock is the lock of one cluster. Run is empty if the lock is free.
+// ClusterLock is the lock of one cluster. Run and Drain are empty if the lock is free.
 type ClusterLock struct {
-	Cluster string    `json:"cluster"`
-	Run     string    `json:"run,omitempty"`
+	Cluster string `json:"cluster"`
+	Run     string `json:"run,omitempty"`
+	// Drain identifies the node drain that holds the lock, possibly for the run.
+	Drain   string    `json:"drain,omitempty"`
 	Holder  string    `json:"holder,omitempty"`
 	Renewed time.Time `json:"renewed,omitzero"`
 	// Expires is when another run may take the lock, unless it is renewed before.
@@ -31,9 +34,9 @@ func NewLockReport(deployment string, states []regions.ClusterState) LockReport 
 	out := LockReport{FormatVersion: planner.FormatVersion, Deployment: deployment, Clusters: []ClusterLock{}}
 	for _, state := range states {
 		lock := ClusterLock{Cluster: state.Cluster}
-		if lease := state.Lease; lease != nil && lease.Holder != "" {
+		if lease := state.Lease; lease != nil && lease.Holder+lease.Drain != "" {
 			lock.Run, lock.Holder, lock.Renewed = lease.Holder, lease.HolderInfo, lease.RenewTime.UTC()
-			lock.Expires = lease.Expires().UTC()
+			lock.Drain, lock.Expires = lease.Drain, lease.Expires().UTC()
 		}
 		out.Clusters = append(out.Clusters, lock)
 	}
@@ -46,7 +49,7 @@ func (l LockReport) WriteText(w io.Writer, now time.Time) {
 	for _, c := range l.Clusters {
 		state := ""
 		switch {
-		case c.Run == "":
+		case c.Run+c.Drain == "":
 			rows = append(rows, []string{c.Cluster, "not locked"})
 			continue
 		case c.Expires.After(now):
@@ -54,7 +57,7 @@ func (l LockReport) WriteText(w io.Writer, now time.Time) {
 		default:
 			state = "expired " + c.Expires.Format(time.RFC3339) + "; the next quorate command that needs the lock acquires it automatically"
 		}
-		rows = append(rows, []string{c.Cluster, c.Run, cmp.Or(c.Holder, "unknown"), state})
+		rows = append(rows, []string{c.Cluster, drains.Holder{Run: c.Run, Drain: c.Drain}.String(), cmp.Or(c.Holder, "unknown"), state})
 	}
 	writePlainTable(w, rows)
 }

@@ -52,14 +52,16 @@ type Server struct {
 	// Credentials is the mounted Secret, which can change at any time.
 	Credentials fs.FS
 	Queue       *evictions.Queue
-	Now         func() time.Time
-	Log         *slog.Logger
+	// SelfTest returns what would keep the webhook from judging an eviction.
+	SelfTest func(context.Context) error
+	Now      func() time.Time
+	Log      *slog.Logger
 }
 
 // Serve returns once ctx is cancelled, and the queue has released the deployment lock.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	server := &http.Server{
-		Handler: s, ReadTimeout: readTimeout, ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
+		Handler: s, ReadTimeout: readTimeout, ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelWarn),
 		TLSConfig: &tls.Config{
 			MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return s.certificate() },
 		},
@@ -175,17 +177,23 @@ func (s *Server) publish(ctx context.Context, e regions.WaitingEviction) error {
 
 // probeUntilDone publishes whether the API server calls the webhook. With the failure policy Ignore, nothing else would show a firewall.
 func (s *Server) probeUntilDone(ctx context.Context) {
-	for pause := time.Duration(0); s.Queue.Clock.Wait(ctx, nil, pause); {
-		reached := s.Cluster.ProbeWebhook(ctx, s.Scope, probeDenial)
+	for pause, failures := time.Duration(0), 0; s.Queue.Clock.Wait(ctx, nil, pause); {
+		reached, problem := s.Cluster.ProbeWebhook(ctx, s.Scope, probeDenial), ""
+		if err := s.SelfTest(ctx); err != nil {
+			problem = regions.SafeLine(err.Error())
+		}
 		err := s.Cluster.UpdateWebhookReport(ctx, s.Scope, func(r *regions.EvictionWebhookReport) {
-			r.Probed, r.Reached = s.Now().UTC().Truncate(time.Second), reached
+			r.Probed, r.Reached, r.Problem = s.Now().UTC().Truncate(time.Second), reached, problem
 			if pair, err := s.certificate(); err == nil {
 				r.CertificateExpires = pair.Leaf.NotAfter
 			}
 		})
-		if pause = probeInterval; err != nil || !reached {
-			s.Log.InfoContext(ctx, "the webhook is not known to work yet", "called_by_api_server", reached, "error", err)
-			pause = probeRetryInterval
+		if pause = probeInterval; err != nil || !reached || problem != "" {
+			s.Log.InfoContext(ctx, "the self-test has failed", "called_by_api_server", reached, "problem", problem, "report_error", err)
+			failures++
+			pause = min(time.Duration(failures)*probeRetryInterval, probeInterval)
+		} else {
+			failures = 0
 		}
 	}
 }

@@ -34,6 +34,9 @@ func newDrainDeployment(t *testing.T, name string) *etcdDeployment {
 	t.Cleanup(sandbox.stop)
 	assert.NilError(t, sandbox.startClusters())
 	d := newEtcdDeploymentIn(t, sandbox, name)
+	for i, c := range d.settings.Clusters { // the first node's range is the start of the cluster's
+		d.settings.Clusters[i].PodCIDR = strings.Replace(c.PodCIDR, "/24", "/22", 1)
+	}
 	t.Cleanup(func() {
 		for _, cluster := range clusterNames {
 			if t.Failed() {
@@ -150,9 +153,11 @@ func (d *etcdDeployment) compareDrains(client *workloadClient) {
 	client.waitForWrites(20)
 	pods := d.podAndContainerIDs()
 	d.writeTopology(func(s *topologySettings) { s.ExtraSpec = webhookSpec })
-	d.restrictNamespaces("apply", "monitor")
+	d.restrictNamespaces("plan", "apply", "monitor")
+	d.withRoles("plan").expectExit(0, "plan")
 	d.withRoles("apply").mustRunAndLog("apply", "--auto-approve")
 	d.expectEmptyPlan()
+	d.withRoles("plan").expectEmptyPlan()
 	assert.Equal(d.t, d.podAndContainerIDs(), pods)
 	d.withRoles("monitor").waitUntilCoordinated()
 	client.beginPhase("coordinated drains")
