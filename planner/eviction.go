@@ -97,7 +97,8 @@ func startWebhooks(ps *planState, b *planBuilder) {
 		if at >= 0 || s.state.Webhook == nil || s.state.Webhook.CertificateDue != "" {
 			needs = []string{b.addStep(issue, needs...)}
 		}
-		if refs := lists.Filter(objectsToApply(b, s), func(r regions.ObjectRef) bool { return ps.postponesWebhookObject(s, r) }); len(refs) > 0 {
+		refs := lists.Filter(objectsToApply(b, s), func(r regions.ObjectRef) bool { return ps.postponesWebhookObject(s, r) })
+		if len(refs) > 0 {
 			b.addStep(Step{
 				ID: s.name + "/apply/webhook", Kind: KindApply, Cluster: s.name, Region: s.region, Payload: Payload{Objects: refs},
 				Summary: "Start the eviction webhook in " + s.name,
@@ -119,8 +120,8 @@ func checkWebhooks(ps *planState, b *planBuilder) {
 			continue
 		}
 		b.chainTail = []string{b.addStep(Step{
-			ID: s.name + "/webhook/ready", Kind: KindHook, Cluster: s.name, Region: s.region, Summary: "Check the eviction webhook in " + s.name,
-			Payload: Payload{Hook: HookWebhook, Condition: ConditionReady},
+			ID: s.name + "/webhook/ready", Kind: KindHook, Cluster: s.name, Region: s.region,
+			Summary: "Check the eviction webhook in " + s.name, Payload: Payload{Hook: HookWebhook, Condition: ConditionReady},
 		}, append(needs, b.chainDependencies()...)...)}
 	}
 }

@@ -64,9 +64,8 @@ func (q *Queue) Review(ctx context.Context, id regions.ReplicaID, uid string, is
 	q.mu.Lock()
 	at := slices.IndexFunc(q.waiting, func(e *Eviction) bool { return e.Replica == id && e.report.UID == uid && e.isDryRun == isDryRun })
 	if at < 0 {
-		at, q.waiting = len(q.waiting), append(q.waiting, &Eviction{Replica: id, queue: q, isDryRun: isDryRun, report: regions.WaitingEviction{
-			Pod: id.Pod(), UID: uid, Since: q.Clock.Now(), Reason: "the safety checks are still running",
-		}})
+		report := regions.WaitingEviction{Pod: id.Pod(), UID: uid, Since: q.Clock.Now(), Reason: "the safety checks are still running"}
+		at, q.waiting = len(q.waiting), append(q.waiting, &Eviction{Replica: id, queue: q, isDryRun: isDryRun, report: report})
 	}
 	e := q.waiting[at]
 	e.open, e.report.Requested = append(e.open, r), q.Clock.Now()
@@ -116,7 +115,7 @@ func (q *Queue) attempt(ctx context.Context, e *Eviction) (err error) {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("internal error: %v. Report this bug in quorate", cause)
 		} else if err != nil && ctx.Err() != nil {
-			err = errors.New("this webhook pod is terminating; the other one answers the next request")
+			err = errors.New("this webhook pod is terminating. Retry the eviction")
 		}
 	}()
 	return q.Attempt(ctx, e)

@@ -26,5 +26,6 @@ func (b *requirementsBuilder) addWebhookSecretAccess(optional bool, verbs ...str
 
 // isWithheldFromPlans reports whether a user who only plans goes without a permission that a Role of the overlay grants.
 func (b *requirementsBuilder) isWithheldFromPlans(role regions.ObjectRef, group, resource string) bool {
-	return group == coreGroup && (resource == "secrets" || resource == "serviceaccounts/token") || drains.IsObject(b.cluster.Deployment, role)
+	return group == coreGroup && (resource == "secrets" || resource == "serviceaccounts/token") ||
+		drains.IsObject(b.cluster.Deployment, role)
 }

@@ -70,7 +70,8 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 			reportDrain.Do(func() { waiting("waiting for a node drain") })
 		case first.holder == "":
 			first = current
-			waiting(fmt.Sprintf("the lock in %s is held by %s; if that run has crashed, the lock expires in %s", cluster, owner, current.ttl))
+			waiting(fmt.Sprintf("the lock in %s is held by %s; if that run has crashed, the lock expires in %s",
+				cluster, owner, current.ttl))
 		case current != first:
 			return leaseHeldError{owner}
 		}

@@ -191,7 +191,8 @@ func (t *drainTurn) awaitTermination(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the eviction was admitted, but did not happen within %s. Check the pod's PodDisruptionBudget", drains.AdmissionWindow)
+	return fmt.Errorf("the eviction was admitted, but did not happen within %s. Check the pod's PodDisruptionBudget",
+		drains.AdmissionWindow)
 }
 
 // renewOnce ignores a failure, which the renewal loop handles.

@@ -10,7 +10,7 @@ import (
 
 // WebhookInstaller issues the credentials of the eviction webhooks. They never pass through the engine.
 type WebhookInstaller interface {
-	// IssueWebhookCredentials gives a cluster's webhook new tokens for the peers. It also issues and registers a certificate if that is due.
+	// IssueWebhookCredentials gives a cluster's webhook new tokens for the peers. It also renews the certificate if that is due.
 	IssueWebhookCredentials(ctx context.Context, cluster string, peers []string) error
 }
 

@@ -32,7 +32,9 @@ var wellKnownKinds = map[schema.GroupVersionKind]restResource{ //nolint:gocheckn
 	{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"}: {"customresourcedefinitions", false},
 	{Group: "autoscaling", Version: "v2", Kind: "HorizontalPodAutoscaler"}:           {"horizontalpodautoscalers", true},
 
-	{Group: "admissionregistration.k8s.io", Version: "v1", Kind: "ValidatingWebhookConfiguration"}: {"validatingwebhookconfigurations", false},
+	{Group: "admissionregistration.k8s.io", Version: "v1", Kind: "ValidatingWebhookConfiguration"}: {
+		"validatingwebhookconfigurations", false,
+	},
 }
 
 type restResource struct {

@@ -161,7 +161,8 @@ func (l leaseClient) OfferLease(ctx context.Context, namespace, name, holder str
 			return &LeaseLost{Cluster: l.name, Lease: namespace + "/" + name, Holder: current.String()}
 		}
 		lease.Spec.HolderIdentity = new(drains.Holder{Run: holder, Drain: drains.Offer}.String())
-		lease.Spec.LeaseDurationSeconds, lease.Spec.RenewTime = new(int32(drains.LeaseDuration/time.Second)), new(metav1.NewMicroTime(now()))
+		lease.Spec.LeaseDurationSeconds = new(int32(drains.LeaseDuration / time.Second))
+		lease.Spec.RenewTime = new(metav1.NewMicroTime(now()))
 		return nil
 	})
 	return err

@@ -59,7 +59,8 @@ func (s credentialStore) StoreWebhookCredentials(ctx context.Context, scope Scop
 		return cmp.Or(err, fmt.Errorf("cluster %s: the eviction webhook has no ServiceAccount. Apply the overlay first", s.name))
 	}
 	next := map[string][]byte{
-		corev1.TLSCertKey: data[corev1.TLSCertKey], corev1.TLSPrivateKeyKey: data[corev1.TLSPrivateKeyKey], WebhookPathKey: data[WebhookPathKey],
+		corev1.TLSCertKey: data[corev1.TLSCertKey], corev1.TLSPrivateKeyKey: data[corev1.TLSPrivateKeyKey],
+		WebhookPathKey: data[WebhookPathKey],
 	}
 	if len(next[WebhookPathKey]) == 0 {
 		next[WebhookPathKey] = bytes.ToLower([]byte("/" + rand.Text()))

@@ -48,7 +48,8 @@ func newWebhookScope(t *testing.T, c *Cluster, namespace string, now func() time
 	scope := newInClusterDNSScope(t, c, namespace, now)
 	scope.Webhook, scope.Authority = scope.Authority, nil
 	for _, object := range [][2]string{
-		{"ServiceAccount", regions.EvictionWebhookName("bank")}, {"ServiceAccount", drains.QualifiedName("bank", "c1")},
+		{"ServiceAccount", regions.EvictionWebhookName("bank")},
+		{"ServiceAccount", drains.QualifiedName("bank", "c1")},
 		{"ConfigMap", drains.StatusName("bank")},
 	} {
 		metadata := map[string]any{"name": object[1], "namespace": namespace}

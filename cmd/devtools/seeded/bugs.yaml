@@ -3,8 +3,8 @@
 
 - bug: an expired lock counts as held
   file: planner/rollout/lock.go
-  was: "return has && l.now().Sub(renewed) < l.ttl-l.ttl/6"
-  is: "return has && !renewed.IsZero()"
+  was: "return has && !renewed.Before(l.lentAt) && l.now().Sub(renewed) < l.ttl-l.ttl/6"
+  is: "return has && !renewed.Before(l.lentAt)"
   tests: [planner/fleet]
 - bug: the guard does not check that the other replicas are reachable through their load balancers
   file: planner/rollout/guard.go

@@ -50,7 +50,9 @@ func newSampleState(t *testing.T, name string, others []string) regions.ClusterS
 		Webhook: &regions.EvictionWebhookState{
 			Server: regions.DNSServerState{Exists: true, Wanted: 2, Ready: 2}, Report: regions.EvictionWebhookReport{
 				Probed: now, Reached: true, CertificateExpires: now.AddDate(1, 0, 0),
-				Waiting: []regions.WaitingEviction{{Pod: "db-0", Since: now.Add(-time.Minute), Requested: now}, {Pod: "forged", Requested: now}},
+				Waiting: []regions.WaitingEviction{
+					{Pod: "db-0", Since: now.Add(-time.Minute), Requested: now}, {Pod: "forged", Requested: now},
+				},
 			},
 		},
 		Lease:        &regions.LeaseState{Holder: "run", RenewTime: now, DurationSeconds: 30},

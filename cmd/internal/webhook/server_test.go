@@ -34,7 +34,8 @@ func (fakeCluster) ReadPodMetadata(_ context.Context, _, name string) (*metav1.O
 	}
 	return map[string]*metav1.ObjectMeta{
 		"safe-0": {UID: "1"}, "unsafe-0": {UID: "2"}, "slow-0": {UID: "3"}, "dry-0": {UID: "4"}, "buggy-0": {UID: "5"},
-		"terminating-0": {DeletionTimestamp: new(metav1.Now())}, "allowed-0": {Annotations: map[string]string{drains.AllowAnnotation: "true"}},
+		"terminating-0": {DeletionTimestamp: new(metav1.Now())},
+		"allowed-0":     {Annotations: map[string]string{drains.AllowAnnotation: "true"}},
 	}[name], nil
 }
 
