@@ -54,8 +54,8 @@ end:	atomic {
 		runner = (drainer != 0 -> runner : 0); drainer = id; left = DRAIN_TTL
 	};
 	safe = (down == 0);
-	request[id - 1] = WINDOW;
 	atomic { if :: drainer == id -> left = DRAIN_TTL :: else -> safe = false fi }; /* renew */
+	request[id - 1] = WINDOW;                                                     /* it may be newer than the renewal */
 	atomic { safe = safe && drainer == id && left > WINDOW };                     /* wasRenewedWithin */
 	if
 	:: safe -> pending[id - 1] = request[id - 1]
