@@ -26,6 +26,7 @@ func checkedOperations() []commandCase {
 	out = slices.DeleteFunc(out, func(k commandCase) bool { // without a running database, there is no quorum to protect
 		return strings.Contains(k.name, "install") || slices.Contains([]string{"founding", "restart", "restart-static", "recovery"}, k.name)
 	})
+	out = slices.DeleteFunc(out, func(k commandCase) bool { return k.name == "webhook" }) // it stops no replica
 	old, next := withRollbackWindow(fiveNodeCockroachAt(cockroachV25Image)), withRollbackWindow(fiveNodeCockroachAt(cockroachV26Image))
 	upgraded := func(f *testSimulator) { f.mustApply(old, "install"); f.mustApply(next, "upgrade") }
 	etcd := restorable(threeMemberEtcd())

@@ -50,6 +50,7 @@ func applyCases() []commandCase {
 	bigger.replicas = map[string]int{"east": 3, "west": 2, "north": 2}
 	one := func(f *testSimulator) { f.mustApply(small(imageV1), "install") }
 	unchecked, uncheckedBigger := withoutHealthChecks(small(imageV1)), withoutHealthChecks(bigger)
+	postgres := postgresTopology()
 	return []commandCase{
 		{name: "install", setup: func(*testSimulator) {}, target: small(imageV1)},
 		{name: "install-inside", setup: func(*testSimulator) {}, target: cockroachWithInClusterDNS(imageV1)},
@@ -64,6 +65,7 @@ func applyCases() []commandCase {
 			f.deleteStatefulSetsAndWait("east", "west")
 		}, target: etcdTopology(etcdImageV1)},
 		{name: "recovery", setup: func(f *testSimulator) { one(f); _ = f.runApply(small(imageBroken), "bad") }, target: small(imageV3)},
+		{name: "webhook", setup: func(f *testSimulator) { f.installWithLeader(postgres) }, target: postgres.withWebhook()},
 	}
 }
 

@@ -17,13 +17,9 @@ import (
 )
 
 func (w testTopology) withWebhook() testTopology {
-	edit := w.edit
-	w.edit = func(t *regions.Topology) {
-		if t.Spec.EvictionWebhook = (&regions.EvictionWebhook{Image: "example.com/quorate:1", FailurePolicy: "Fail"}); edit != nil {
-			edit(t)
-		}
-	}
-	return w
+	return w.withEdit(func(t *regions.Topology) {
+		t.Spec.EvictionWebhook = &regions.EvictionWebhook{Image: "example.com/quorate:1", FailurePolicy: "Fail"}
+	})
 }
 
 // drainSimulator adds one webhook process to each cluster, and the part of the API server that evicts pods.

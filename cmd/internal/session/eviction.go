@@ -149,7 +149,7 @@ func (e *Evictor) observeRecordedTopology(ctx context.Context, prepare func(*Clu
 func (e *Evictor) openClusters(text string) (*Clusters, error) {
 	t, problems := regions.ParseWithProfile([]byte(text), "topology", func(string) (fs.FS, error) { return e.Profile, nil })
 	if errs := problems.Errors(); len(errs) > 0 {
-		return nil, fmt.Errorf("the webhook cannot read the recorded topology, so spec.evictionWebhook.image may be too old: %w", errs[0])
+		return nil, fmt.Errorf("the webhook cannot read the recorded topology, so spec.evictionWebhook.image may be too old: %s", errs[0])
 	}
 	profile, err := kustomize.ProfileOf(t)
 	if err != nil {
