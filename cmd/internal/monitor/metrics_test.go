@@ -170,7 +170,8 @@ func TestAllMetrics(t *testing.T) {
 	t.Parallel()
 	text := formatMetrics(t, newSnapshot(t, unchanged))
 	golden.Assert(t, text, "metrics.golden")
-	assert.DeepEqual(t, metricNamesIn(text), metricNamesIn(readFile(t, "metrics.go"))) // the sample omits no metric
+	// The sample omits no metric.
+	assert.DeepEqual(t, metricNamesIn(text), metricNamesIn(readFile(t, "metrics.go")+readFile(t, "metrics_drains.go")))
 }
 
 func TestDocsAndRulesNameExportedMetrics(t *testing.T) {
