@@ -48,7 +48,8 @@ func (h *faultInjector) deleteRandomPVCOrNamespace() {
 	}
 	c := h.clusters[h.clusterNames()[h.rng.IntN(len(h.clusters))]]
 	for _, other := range h.clusters {
-		if len(other.terminatingPVCs) > 0 || other.statefulSets["bank"] == nil || len(other.downReplicas()) > 0 {
+		s := other.statefulSets["bank"]
+		if len(other.terminatingPVCs) > 0 || s == nil || s.spec.replicas == 0 || len(other.downReplicas()) > 0 {
 			return
 		}
 	}
