@@ -77,6 +77,24 @@ func TestAdmittedEvictionOutlivesItsWebhook(t *testing.T) {
 	})
 }
 
+// The webhook keeps the lock until the eviction has happened, so a drain that is already waiting cannot be admitted before that.
+func TestAdmittedEvictionKeepsLockUntilItHappens(t *testing.T) {
+	runWithWebhooks(t, postgresTopology(), func(d *drainSimulator) {
+		var admitted []time.Time
+		d.onAdmit = func(string) { admitted = append(admitted, d.now()) }
+		d.landing = func() (time.Duration, bool) { return drains.AdmissionWindow - time.Second, true }
+		d.oneAtATime(func() {
+			var all sync.WaitGroup
+			for _, id := range []regions.ReplicaID{west0, north0} {
+				all.Go(func() { d.mustDrain(id, time.Hour) })
+			}
+			all.Wait()
+		})
+		assert.Equal(d.t, len(admitted), 2)
+		assert.Check(d.t, admitted[1].Sub(admitted[0]) >= drains.AdmissionWindow-time.Second, admitted)
+	})
+}
+
 func TestDrainWaitsOnlyForNeededReplicas(t *testing.T) {
 	t.Parallel()
 	etcd := withoutUpdateSurvivalGoal(threeMemberEtcd())
