@@ -190,7 +190,7 @@ func (e *Eviction) Report(reason string, needsLock bool) {
 	e.report.Reason, e.report.NeedsLock = shorten(reason), needsLock
 }
 
-// Await waits for an open request, for about as long as a client pauses. It fails once the client has given up.
+// Await waits for an open request, for about as long as a client pauses. It fails once the client has stopped retrying.
 func (e *Eviction) Await(ctx context.Context) (bool, error) {
 	q := e.queue
 	ctx, cancel := q.Clock.WithTimeout(ctx, retryWait)

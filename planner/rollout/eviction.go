@@ -18,7 +18,7 @@ type EvictionRequests interface {
 	Target() (uid string, isDryRun bool)
 	// Report says why the eviction is waiting. needsLock means that the safety checks have passed.
 	Report(reason string, needsLock bool)
-	// Await waits briefly for an open request. It returns an error once the client has given up.
+	// Await waits briefly for an open request. It returns an error once the client has stopped retrying.
 	Await(ctx context.Context) (isOpen bool, err error)
 	// Admit admits an open request, if there is one and if permit returns true afterwards.
 	Admit(permit func() bool) bool
