@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+	"github.com/spf13/pflag"
 
 	"quorate.dev/quorate/cmd/internal/failure"
 )
@@ -57,10 +58,11 @@ func writeReferencePages(root *cobra.Command, dir string, markdown bool) error {
 			return err
 		}
 	}
+	reference := markdownReference{sharedFlags: findSharedFlags(root)}
 	for _, cmd := range visibleCommands(root) {
 		page, name, err := renderManPage, strings.ReplaceAll(cmd.CommandPath(), " ", "-")+".1", error(nil)
 		if markdown {
-			page, name = renderMarkdownPage, markdownPageName(cmd)
+			page, name = reference.renderPage, markdownPageName(cmd)
 		}
 		cmd.DisableAutoGenTag = true
 		content, err := page(cmd)
@@ -102,22 +104,77 @@ func markdownPageName(cmd *cobra.Command) string {
 	return strings.ReplaceAll(cmd.CommandPath(), " ", "_") + ".md"
 }
 
-// renderMarkdownPage links to the global flags, which cobra's generator would repeat on every page.
-func renderMarkdownPage(cmd *cobra.Command) ([]byte, error) {
+// findSharedFlags returns the flags whose long description many commands repeat. A short description is quicker to read than a link.
+func findSharedFlags(root *cobra.Command) *pflag.FlagSet {
+	const minCommands, minLength = 5, 70
+	shared := pflag.NewFlagSet("shared", pflag.ContinueOnError)
+	commands := map[string]int{}
+	for _, cmd := range visibleCommands(root) {
+		cmd.NonInheritedFlags().VisitAll(func(flag *pflag.Flag) {
+			help := flagHelpLine(flag)
+			commands[help]++
+			if !flag.Hidden && commands[help] >= minCommands && len(flag.Usage) >= minLength && shared.Lookup(flag.Name) == nil {
+				shared.AddFlag(flag)
+			}
+		})
+	}
+	return shared
+}
+
+func flagHelpLine(flag *pflag.Flag) string {
+	set := pflag.NewFlagSet(flag.Name, pflag.ContinueOnError)
+	set.AddFlag(flag)
+	return set.FlagUsages()
+}
+
+// markdownReference describes the global and shared flags once, on the root's page. cobra's generator would repeat them on every page.
+type markdownReference struct{ sharedFlags *pflag.FlagSet }
+
+// splitFlags returns the help for a command's own flags, and the names of its shared flags.
+func (r markdownReference) splitFlags(cmd *cobra.Command) (help string, sharedNames []string) {
+	own := pflag.NewFlagSet("own", pflag.ContinueOnError)
+	cmd.NonInheritedFlags().VisitAll(func(flag *pflag.Flag) {
+		if shared := r.sharedFlags.Lookup(flag.Name); shared != nil && flagHelpLine(shared) == flagHelpLine(flag) {
+			sharedNames = append(sharedNames, "`--"+flag.Name+"`")
+		} else {
+			own.AddFlag(flag)
+		}
+	})
+	return own.FlagUsages(), sharedNames
+}
+
+// markdownTitle returns the command's path, with links to the pages of its ancestors.
+func markdownTitle(cmd *cobra.Command) string {
+	title := cmd.Name()
+	cmd.VisitParents(func(parent *cobra.Command) {
+		title = fmt.Sprintf("[%s](%s) %s", parent.Name(), markdownPageName(parent), title)
+	})
+	return title
+}
+
+func (r markdownReference) renderPage(cmd *cobra.Command) ([]byte, error) {
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "# %s\n\n%s\n", cmd.CommandPath(), cmp.Or(cmd.Long, cmd.Short))
+	fmt.Fprintf(&out, "# %s\n\n%s\n", markdownTitle(cmd), cmp.Or(cmd.Long, cmd.Short))
 	block := func(heading, text string) {
 		if text != "" {
 			fmt.Fprintf(&out, "\n%s```\n%s\n```\n", heading, strings.TrimRight(text, "\n"))
 		}
 	}
-	block("", cmd.UseLine())
-	block("## Examples\n\n", cmd.Example)
+	if cmd.Use != cmd.Name() { // without arguments, the usage line repeats the title
+		block("", cmd.UseLine())
+	}
+	if isGroup := cmd.HasSubCommands() && cmd.Long == cmd.Short+"."; !isGroup { // setGroupHelp copies the subcommands' examples
+		block("## Examples\n\n", cmd.Example)
+	}
 	if cmd.HasParent() {
-		block("## Flags\n\n", cmd.NonInheritedFlags().FlagUsages())
-		out.WriteString("\nSee also the [global flags](quorate.md#global-flags).\n")
+		help, sharedNames := r.splitFlags(cmd)
+		block("## Flags\n\n", help)
+		if len(sharedNames) > 0 {
+			fmt.Fprintf(&out, "\n[Shared flags](quorate.md#shared-flags):\n%s.\n", strings.Join(sharedNames, ", "))
+		}
 	} else {
 		block("## Global flags\n\n", cmd.PersistentFlags().FlagUsages())
+		block("## Shared flags\n\nEach command's page lists those that it accepts.\n\n", r.sharedFlags.FlagUsages())
 	}
 	heading := "\n## Commands\n\n"
 	for _, child := range cmd.Commands() {
