@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/participation"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
@@ -34,6 +35,9 @@ func (c Client) Participation(ctx context.Context, p kustomize.Profile, states [
 	c.RunConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
 		state := states[slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == pods[i].ID.Cluster })]
 		reports[i] = c.forNodeOf(pods[i], states).queryParticipation(ctx, p.Hooks, pods[i])
+		if reports[i].Votes == participation.Yes {
+			reports[i].MayLackData = c.describeMissingData(ctx, p, pods[i], states)
+		}
 		observed := regions.FindPod(state, pods[i].ID)
 		reports[i].PodUID, reports[i].Restarts = observed.UID, observed.Restarts
 	})
@@ -67,6 +71,22 @@ func (c Client) queryParticipation(ctx context.Context, h kustomize.Hooks, pod P
 		report.Problem = cmp.Or(readAcknowledgements(outputs[2], &report), report.Problem)
 	}
 	return report
+}
+
+// describeMissingData detects a replica of a range-based database that has restarted with an empty volume. It answers queries at once, as
+// a new member, while its previous member keeps the votes until they are re-replicated. Only that member's removal proves that they are.
+func (c Client) describeMissingData(ctx context.Context, p kustomize.Profile, pod Pod, states []regions.ClusterState) string {
+	if c.Topology.Spec.Survive.Model != regions.ModelRanges || p.Members.List == nil {
+		return ""
+	}
+	run := func(hook kustomize.Hook) (string, error) { return c.query(ctx, pod, hook) }
+	switch members, err := planner.QueryMembers(c.Topology, p.Members, run, states...); {
+	case err != nil:
+		return "cannot list the members: " + err.Error()
+	case len(members.ForReplica(pod.ID)) > 1:
+		return "it has a new volume; decommission its previous member with `quorate replace " + pod.ID.String() + "`"
+	}
+	return ""
 }
 
 // readAcknowledgements returns why the output of hooks.acknowledgements is unusable.

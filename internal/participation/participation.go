@@ -45,6 +45,8 @@ type Report struct {
 	Role  Role
 	// Acknowledgers are the followers that can acknowledge a leader's commits. The value is false for one that lags.
 	Acknowledgers map[regions.ReplicaID]bool
+	// MayLackData is the reason why a replica that answers queries may not have its share of a range-based database's votes and data.
+	MayLackData string
 	// Problem is the reason why a query failed. It may contain untrusted text.
 	Problem string
 }
@@ -90,6 +92,7 @@ type Evidence struct {
 type replica struct {
 	votes        Answer
 	awaitsQuorum bool // its voter runs, and reports that it has no quorum
+	mayLackData  string
 	// commits is whether it is the leader or can acknowledge the leader's commits. isCurrent is set if both sides and the voters
 	// confirm that.
 	commits   Answer
@@ -136,7 +139,8 @@ func (e Evidence) currentReports() map[regions.ReplicaID]Report {
 			if state.Cluster == r.Replica.Cluster && !isStopped(state, pod, "") && pod.UID == r.PodUID && pod.Restarts == r.Restarts {
 				out[r.Replica] = r
 			} else if state.Cluster == r.Replica.Cluster && pod != nil && pod.UID == r.PodUID && e.Hooks.Voting != nil {
-				out[r.Replica] = Report{Replica: r.Replica, Votes: r.Votes, Problem: r.Problem} // the voter is another process
+				// The voter is another process.
+				out[r.Replica] = Report{Replica: r.Replica, Votes: r.Votes, MayLackData: r.MayLackData, Problem: r.Problem}
 			}
 		}
 	}
@@ -145,7 +149,7 @@ func (e Evidence) currentReports() map[regions.ReplicaID]Report {
 
 func (e Evidence) observeReplica(state regions.ClusterState, id regions.ReplicaID, report Report) replica {
 	pod := regions.FindPod(state, id)
-	r := replica{votes: report.Votes, problem: report.Problem, isStopped: isStopped(state, pod, "")}
+	r := replica{votes: report.Votes, mayLackData: report.MayLackData, problem: report.Problem, isStopped: isStopped(state, pod, "")}
 	if r.isStopped {
 		r.commits = No
 	}

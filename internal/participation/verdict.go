@@ -125,14 +125,29 @@ func (v View) judgeVotes(targets []regions.ReplicaID) Verdict {
 	works := len(v.selectIDs(votesWithout(nil))) > 0
 	// A database with many ranges may serve some of them while others have no quorum.
 	isLost := !v.MayHaveQuorum() && (v.layout.Model != regions.ModelRanges || !works)
-	if v.layout.Model == regions.ModelNone || len(voting) == 0 || isLost || v.hasQuorumOf(votesWithout(targets)) {
+	if v.layout.Model == regions.ModelNone || len(voting) == 0 || isLost {
 		return Verdict{Needed: No}
+	}
+	if v.hasQuorumOf(votesWithout(targets)) {
+		return v.judgeWithoutEmptyReplicas(targets, "a quorum may depend on its vote")
 	}
 	lacking := v.selectIDs(func(id regions.ReplicaID, r replica) bool { return !slices.Contains(targets, id) && r.votes != Yes })
 	if !works {
 		return Verdict{Unknown, "a quorum may depend on its vote" + v.describeProblems(slices.Concat(voting, lacking)), lacking}
 	}
 	return Verdict{Yes, "the quorum needs its vote" + describeLacking(lacking, "to vote") + v.describeProblems(lacking), lacking}
+}
+
+// judgeWithoutEmptyReplicas is for targets whose loss leaves a quorum of replicas. That quorum must not need one that may lack its data.
+func (v View) judgeWithoutEmptyReplicas(targets []regions.ReplicaID, risk string) Verdict {
+	empty := v.selectIDs(func(id regions.ReplicaID, r replica) bool {
+		return r.mayLackData != "" && !slices.Contains(targets, id)
+	})
+	if len(empty) == 0 || v.hasQuorumOf(votesWithout(slices.Concat(targets, empty))) {
+		return Verdict{Needed: No}
+	}
+	cause := " (" + empty[0].String() + ": " + regions.SafeLine(v.replicas[empty[0]].mayLackData) + ")"
+	return Verdict{Unknown, risk + describeLacking(empty, "to hold data") + cause, empty}
 }
 
 func (v View) judgeCommits(targets []regions.ReplicaID) Verdict {
@@ -166,13 +181,14 @@ func (v View) leaders() []regions.ReplicaID {
 // JudgeVolumes reports whether the targets' volumes may have acknowledged writes that no other replica has. Needed is never Yes, because
 // only the opposite can be shown. Without targets, it judges a volume that no replica uses.
 func (v View) JudgeVolumes(targets []regions.ReplicaID) Verdict {
+	const risk = "no other replica is known to have every acknowledged write"
 	if v.hasCompleteCopyWithout(targets) {
-		return Verdict{Needed: No}
+		return v.judgeWithoutEmptyReplicas(targets, risk)
 	}
 	lacking := v.selectIDs(func(id regions.ReplicaID, r replica) bool {
 		return !slices.Contains(targets, id) && (r.votes != Yes || v.countsCommits && !r.isCurrent)
 	})
-	return Verdict{Unknown, "no other replica is known to have every acknowledged write" + v.describeProblems(lacking), lacking}
+	return Verdict{Unknown, risk + v.describeProblems(lacking), lacking}
 }
 
 func (v View) hasCompleteCopyWithout(targets []regions.ReplicaID) bool {
