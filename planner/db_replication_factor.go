@@ -38,12 +38,12 @@ func raiseReplicationBeforeUpdate(ps *planState, b *planBuilder) {
 	updates := len(ps.outdatedReplicas().update) > 0
 	switch {
 	case !ps.isReplicationFactorTooLow(), ps.expandingRegions:
-	case (updates || ps.addsReplicas()) && deferIfClusterUnavailable(ps, b, replicationFactorStep(want,
+	case (updates || ps.mayFinishScaleUp()) && deferIfClusterUnavailable(ps, b, replicationFactorStep(want,
 		regions.VotersOfRule(ps.Replication, ps.Profile.Hooks.Replication.Default))):
 	case updates && len(b.members.Layout.Members) >= want:
 		raiseReplicationFactor(ps, b)
 		assumeRaisedReplication(ps, b)
-	case !updates && !ps.addsReplicas():
+	case !updates && !ps.mayFinishScaleUp():
 		b.addNote(fmt.Sprintf("the database keeps %d voting replicas of %s, but survive.voters is %d. The next update or scale-up raises "+
 			"the replication factor", regions.VotersOfRule(ps.Replication,
 			ps.Profile.Hooks.Replication.Default), ps.Profile.Hooks.Replication.Default, want))
@@ -63,11 +63,14 @@ func raiseReplicationForNewRegions(ps *planState, b *planBuilder) {
 // raiseReplicationAfterScaling raises it once the plan has added enough replicas.
 func raiseReplicationAfterScaling(ps *planState, b *planBuilder) {
 	early := b.plan.runsHook(HookReplication)
-	if ps.isReplicationFactorTooLow() && !ps.hasUnavailableCluster() && !early && ps.addsReplicas() &&
+	if ps.isReplicationFactorTooLow() && !ps.hasUnavailableCluster() && !early && ps.mayFinishScaleUp() &&
 		len(ps.desiredReplicas()) >= ps.Topology.Spec.Survive.Voters {
 		raiseReplicationFactor(ps, b)
 	}
 }
+
+// mayFinishScaleUp is also true after an interrupted run, which may have been an installation or a scale-up that started its last replica.
+func (ps *planState) mayFinishScaleUp() bool { return ps.addsReplicas() || ps.unverifiedRun() != "" }
 
 func (ps *planState) addsReplicas() bool {
 	return slices.ContainsFunc(ps.allPools(), func(p *pool) bool { return !p.cluster.isUnavailable() && p.want > p.members })

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 
 	"quorate.dev/quorate/regions"
@@ -9,13 +10,24 @@ import (
 
 // configureUnsetSettings changes database settings whose defaults do not suit Kubernetes, unless the user has set them.
 func configureUnsetSettings(ps *planState, b *planBuilder) {
-	if len(ps.Profile.Settings) == 0 {
+	if len(ps.Profile.Settings) == 0 || b.plan.runsHook(HookSettings) {
 		return
 	}
 	b.chainStep(Step{
 		ID: "settings", Kind: KindHook, Summary: "Configure unset database settings",
 		Why: "the database's defaults are not suited to Kubernetes", Payload: Payload{Hook: HookSettings},
 	})
+}
+
+// configureInterruptedInstallation sets the settings if the run that installed the database may have stopped before it did.
+func configureInterruptedInstallation(ps *planState, b *planBuilder) {
+	isUnfinished := func(s regions.ClusterState) bool {
+		d := s.Record.Database
+		return d.Unverified != "" && (d.Installed == "" || d.Unverified == d.IntentRun)
+	}
+	if slices.ContainsFunc(ps.clusterStates, isUnfinished) {
+		configureUnsetSettings(ps, b)
+	}
 }
 
 // listSettingChanges lists every database setting that the steps change, so that no change is hidden from the user.

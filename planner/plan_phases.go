@@ -101,8 +101,8 @@ func updatePhase() []planningPass {
 	return []planningPass{
 		verifyRepairedLoadBalancers, changeLoadBalancers,
 		checkNow(checkUserSecrets), reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
-		raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization, suggestDynamicMembership,
-		restartForConfiguration, updateReadyReadReplicas, updateReplicas,
+		configureInterruptedInstallation, raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization,
+		suggestDynamicMembership, restartForConfiguration, updateReadyReadReplicas, updateReplicas,
 		refusePartialHostnameChange, pinPartitions, disarmQuotaAlarmAfterUpdate, distributeCertificatesAfterRestart,
 	}
 }
