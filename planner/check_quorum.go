@@ -72,7 +72,7 @@ func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 		if reason := b.plan.DisruptionViolation(tolerance); reason != "" {
 			b.addRefusal(Refusal{
 				Code: codeBreaksGoal, Cluster: s.Cluster, Step: s.ID,
-				Message: s.Summary + ": " + reason + at.describeWeakestRule(), Hint: at.survivalGoalHint(tolerance),
+				Message: s.Summary + ": " + reason + at.describeWeakestRule(), Hint: at.survivalGoalHint(s, tolerance),
 			})
 		}
 	}

@@ -56,8 +56,10 @@ func refuseSplitBrain(ps *planState, b *planBuilder) {
 	}
 }
 
-// refuseSplitBrain puts the refusal first, because the others may be its symptoms.
+// refuseSplitBrain puts the refusal first, because the others may be its symptoms. It drops those about fault tolerance, which is
+// computed from the voters of only one side.
 func (p *Plan) refuseSplitBrain(a quorum.Assessment) {
+	p.Refusals = slices.DeleteFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeBreaksGoal })
 	if !slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeSplitBrain }) {
 		refusal := Refusal{Code: codeSplitBrain, Check: checkSplitBrain, Message: a.DescribeSplitBrain(), Hint: a.SplitBrainHint()}
 		p.Refusals, p.Outlook = slices.Insert(p.Refusals, 0, refusal), nil

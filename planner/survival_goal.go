@@ -120,10 +120,11 @@ func (b *planBuilder) checkSurvivalGoal(s Step) bool {
 	return false
 }
 
-func (b *planBuilder) survivalGoalHint(e regions.FaultTolerance) string {
+func (b *planBuilder) survivalGoalHint(s Step, e regions.FaultTolerance) string {
 	limiting, isLimited := b.members.Layout.WeakestRule()
 	weakest, found := b.members.Layout.Baseline().WeakestRule()
-	down := lists.Map(lists.Filter(b.plan.Down, func(id regions.ReplicaID) bool { return b.members.Down[id] }), regions.ReplicaID.String)
+	others := lists.Difference(b.plan.Down, s.Disrupts)
+	down := lists.Map(lists.Filter(others, func(id regions.ReplicaID) bool { return b.members.Down[id] }), regions.ReplicaID.String)
 	switch {
 	case isLimited && e.LimitedBy != "" && (e.IsLimitedBelow(b.plan.Promise.WhileUpdating) || !e.HasQuorum()):
 		return "restore any replicas that are down, lower rollout.maxUnavailable, or " + limitingRuleHint(b.members.Layout, limiting)

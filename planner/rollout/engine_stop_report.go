@@ -123,12 +123,28 @@ func (x *planExecution) replaceHint(v clusterSnapshot, cause error) string {
 		if reason := regions.LostVolumeReason(state, id); reason != "" {
 			return fmt.Sprintf("%s. Run `quorate replace %s` to give the replica a new volume, then re-run the command", reason, id)
 		}
-		if pod := planner.FindPod(state, id); pod != nil && pod.IsCrashLooping() && x.Topology.HasDynamicMembership() {
+		pod := planner.FindPod(state, id)
+		if pod != nil && !pod.IsUp() && x.hasGivenEmptyVolume(state, id) {
+			return fmt.Sprintf("find out why %s is not ready with its new volume: `quorate logs %s`. If its pod template is the cause, "+
+				"correct the topology and run `quorate apply`, which updates this replica first. Then re-run this command", id, id)
+		}
+		if pod != nil && pod.IsCrashLooping() && x.Topology.HasDynamicMembership() {
 			return fmt.Sprintf("fix the error shown in the logs of pod %s. If the pod's volume is empty or corrupt, run `quorate "+
 				"replace %s`. Then re-run the command", id, id)
 		}
 	}
 	return ""
+}
+
+// hasGivenEmptyVolume reports whether the plan replaces or discards the replica's volume, and the previous volume is gone.
+func (x *planExecution) hasGivenEmptyVolume(state regions.ClusterState, id regions.ReplicaID) bool {
+	change := state.Record.MembershipChangeOf(id)
+	isReplaced := change != nil &&
+		!slices.ContainsFunc(change.Disks, func(old regions.RetainedVolumeRef) bool { return old.FindPVC(state) != nil })
+	return slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
+		return slices.Contains(s.Payload.Targets, id) &&
+			(s.Payload.Replaces && isReplaced || s.Payload.LoseDisk && planner.VolumeAtRiskReason(state, id) == "")
+	})
 }
 
 // stalePlanError describes a change since planning that invalidates a step.

@@ -50,9 +50,10 @@ func (b stepBase) recoveryGuard() disruptionGuard {
 	return g
 }
 
-// errRecheckAfterWait means that the step is no longer blocked, but had to wait.
-var errRecheckAfterWait = errors.New("the step's safety checks must be repeated, because the clusters may have changed while the step " +
-	"was waiting")
+// recheckError means that the step had to wait, so that the full health check must be repeated. It says what the step last waited for.
+type recheckError string
+
+func (e recheckError) Error() string { return "waiting for " + string(e) }
 
 // guardPollInterval is how often a blocked guard re-reads all clusters.
 const guardPollInterval = defaultHeartbeat / 10
@@ -75,7 +76,7 @@ func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []re
 ) error {
 	g.settlePermit()
 	act = g.withVolumeLossCheck(targets, act)
-	for began := g.run.Now(); ; {
+	for began, previous := g.run.Now(), ""; ; {
 		err := g.attemptWhenSafe(ctx, targets, prepare, act)
 		if errors.Is(err, errNeedsApproval) {
 			g.run.releaseEvictionBlock(ctx) // the wait may take days
@@ -86,12 +87,16 @@ func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []re
 			g.run.reachability.forgetProofs()
 			continue
 		}
-		if !errors.Is(err, errRecheckAfterWait) {
+		if !errors.As(err, new(recheckError)) {
 			return err
 		}
 		if g.run.Now().Sub(began) > 2*g.waitTimeout() {
-			return fmt.Errorf("timed out after %s: replicas keep alternating between ready and not ready", 2*g.waitTimeout())
+			return waitTimeoutError(fmt.Sprintf("timed out after %s %s", 2*g.waitTimeout(), err))
 		}
+		if err.Error() == previous { // each of these waits is too short to be reported
+			g.run.emitEvent(g.run.newStepEvent(EventStepWait, g.step, previous))
+		}
+		previous = err.Error()
 		if err := g.healthChecker().waitUntilHealthy(ctx); err != nil {
 			return err
 		}
@@ -101,7 +106,7 @@ func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []re
 func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.ReplicaID, prepare, act func(context.Context,
 	clusterSnapshot) error,
 ) error {
-	waited, lent := false, false
+	waitedFor, lent := "", false
 	return g.pollWhileAdvancing(ctx, waitSpec{
 		clusters: g.run.activeClusters(), timeout: g.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
@@ -111,8 +116,8 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 				return nil, errNeedsApproval
 			}
 			missing = append(g.lendLockBeforeStep(ctx, fresh, check, len(missing) > 0, &lent), missing...)
-			if len(missing) == 0 && waited && g.needsHealthCheck(fresh, targets) {
-				return nil, errRecheckAfterWait
+			if len(missing) == 0 && waitedFor != "" && g.needsHealthCheck(fresh, targets) {
+				return nil, recheckError(waitedFor)
 			}
 			if len(missing) == 0 {
 				var err error
@@ -121,7 +126,7 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 				}
 			}
 			if len(missing) > 0 {
-				waited = true
+				waitedFor = summarisePending(missing)
 				g.run.releaseEvictionBlock(ctx) // the wait may be long
 				return missing, nil
 			}
