@@ -136,6 +136,8 @@ func sortedFieldNames(object *schemaField) []string {
 		case slices.Contains([]string{"apiVersion", "kind", "metadata", "name", "profile"}, name):
 			return 0
 		case name == "regions" || name == "clusters":
+			return 4
+		case name == "readReplicaResources": // the first field of a type gets its section, which must be spec.resources
 			return 3
 		case len(f.Properties) > 0 || f.Items != nil && len(f.Items.Properties) > 0:
 			return 2
