@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -34,6 +35,24 @@ func ensureCertificates(ps *planState, b *planBuilder) {
 		b.addNote("the CA expires on " + expiry.UTC().Format(time.DateOnly) + ", and no certificate is valid beyond that date. Rotate " +
 			"the CA " +
 			"with `quorate certs rotate --ca`")
+	}
+}
+
+// refuseMissingCertificates refuses to recreate a pod that could not mount its certificates. A running pod keeps those of a deleted Secret.
+func refuseMissingCertificates(ps *planState, b *planBuilder, steps []Step) {
+	mountsSecret := func(sts regions.StatefulSetState) bool {
+		direct, _ := certificateSecretMounts(ps.Topology, NewestTemplate(sts))
+		return direct
+	}
+	clusters := lists.FlatMap(steps, func(s Step) []string { return append(ClustersOfReplicas(s.Disrupts), s.Cluster) })
+	for _, s := range ps.clusterStates {
+		if s.Certificates != nil && s.Certificates.Gone && slices.ContainsFunc(s.StatefulSets, mountsSecret) &&
+			!b.plan.runsHook(HookCertificates) && slices.Contains(clusters, s.Cluster) {
+			b.addRefusal(Refusal{
+				Code: "secret-missing", Cluster: s.Cluster, Hint: "issue the certificates first: quorate apply",
+				Message: s.Cluster + ": Secret " + regions.CertificatesName(b.plan.Deployment) + " is missing, so a new pod cannot start",
+			})
+		}
 	}
 }
 

@@ -108,6 +108,15 @@ func safetyChecks() []safetyCheck {
 		},
 		{name: "dns", effects: effectAppliesTopology, precondition: true, evaluate: ignoringSteps(refuseUnresolvableNames)},
 		{name: "certificates", effects: effectAppliesTopology, precondition: true, evaluate: whenOnline(refuseUnsafeTLSChanges)},
+		{
+			name: "certificate-secret", effects: effectStartsPods | effectPlannedOutage, evaluate: refuseMissingCertificates,
+			exemptions: []exemption{
+				{isApplyOfTopology, "an apply issues the certificates first"},
+				{isRecovery, "a restore or recovery issues the certificates first"},
+				{func(_ *Plan, s Step) bool { return !s.Disruptive() && !s.Payload.Replaces }, "the step only starts a missing pod"},
+				{func(_ *Plan, s Step) bool { return s.Traits().Calm && s.Payload.Fault == "" }, "an evacuation starts no pod"},
+			},
+		},
 		{name: "network", effects: effectAppliesTopology, precondition: true, evaluate: ignoringSteps(checkNetwork)},
 		{
 			name: "gitops-sync", effects: effectAppliesTopology, precondition: true, evaluate: ignoringSteps(refuseUnsyncableChanges),

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"crypto/rand"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
@@ -103,7 +104,8 @@ func (f *Simulator) checkClustersTrusted(changed string) {
 	checked := map[pair]bool{}
 	for _, c := range f.clusters {
 		for _, p := range c.pods {
-			if !p.mountsSecret(regions.CertificatesName(f.topology.Metadata.Name)) {
+			neverStarted := p.waiting != "" && p.trustedAtStart == ""
+			if neverStarted || !p.mountsSecret(regions.CertificatesName(f.topology.Metadata.Name)) {
 				continue
 			}
 			trusts := p.trustedAtStart
@@ -140,4 +142,9 @@ func (f *Simulator) checkCertificatesAccepted(by regions.ReplicaID, trusts, clus
 				reason)
 		}
 	}
+}
+
+// hasIssuedCertificates reports whether any cluster has certificates from quorate.
+func (f *Simulator) hasIssuedCertificates() bool {
+	return slices.ContainsFunc(f.clusterNames(), func(name string) bool { return f.clusters[name].certificates != nil })
 }

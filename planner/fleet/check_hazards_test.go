@@ -441,6 +441,19 @@ func hazardsByCheck() map[string]hazard {
 			},
 			impossible: func(s hazardScene) string { return unless(s.isEtcd(), "the profile knows no destructive flag") },
 		},
+		"certificate-secret": {
+			introduce: func(s hazardScene) {
+				s.editState(func(state *regions.ClusterState) {
+					if state.Certificates != nil {
+						state.Certificates = new(*state.Certificates)
+						state.Certificates.Gone = true
+					}
+				})
+			},
+			impossible: func(s hazardScene) string {
+				return unless(s.work.Topology.IssuesCertificates(), "quorate issues no certificates")
+			},
+		},
 		"volume-retention": {
 			introduce: func(s hazardScene) {
 				s.editStatefulSets(func(sts *regions.StatefulSetState) { sts.DropsClaims, sts.TakesClaims = true, true })

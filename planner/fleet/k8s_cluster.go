@@ -198,6 +198,9 @@ func (c *fakeCluster) observedState() regions.ClusterState {
 	}
 	state.Record, state.Authority, state.Certificates = c.stateConfigMap, c.dnsServerState(), c.withIssuedCertificates(c.certificates)
 	state.Proxies, state.Webhook = c.proxiesState(), c.webhookState()
+	if state.Certificates == nil && c.sim.topology.IssuesCertificates() && c.sim.hasIssuedCertificates() {
+		state.Certificates = &regions.CertificatesState{Gone: true}
+	}
 	if state.Certificates == nil && c.sim.topology.Secure() && c.isSecretMounted(regions.CertificatesName(c.sim.topology.Metadata.Name)) {
 		state.Certificates = &regions.CertificatesState{OfOthers: true} // user-provided; their content is not simulated
 	}

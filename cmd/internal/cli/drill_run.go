@@ -173,7 +173,8 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 	err = a.planAndRun(ctx, changeRequest{
 		approvalOptions: o.approvalOptions, prompt: prompt, confirmByName: o.fullRestart,
 		buildPlan: func(ctx context.Context) (_ preparedPlan, err error) {
-			if p.clusters, p.observed, err = a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery); err != nil {
+			p.clusters, p.observed, err = a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery, session.EnableCertMountChecks)
+			if err != nil {
 				return p, err
 			}
 			p.clusters.IsMaintenance, p.clusters.Drill = true, &result

@@ -59,7 +59,7 @@ func replaceCommand(a *app) *cobra.Command {
 
 // planReplaceAll builds the plan that migrates all replicas to the topology's StorageClass and volume size.
 func (a replaceCmd) planReplaceAll(ctx context.Context) (preparedPlan, error) {
-	w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery)
+	w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery, session.EnableCertMountChecks)
 	if err != nil {
 		return preparedPlan{}, err
 	}
@@ -82,7 +82,7 @@ func (a replaceCmd) replaceReplica(ctx context.Context, args []string, declaredL
 		if err != nil {
 			return preparedPlan{}, err
 		}
-		w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery)
+		w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery, session.EnableCertMountChecks)
 		if err != nil {
 			return preparedPlan{}, err
 		}

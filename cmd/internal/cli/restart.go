@@ -53,7 +53,7 @@ func (a restartCmd) restartReplicas(ctx context.Context, args []string, abandonP
 			return preparedPlan{}, err
 		}
 		request.Instead = abandonPrevious
-		w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery) // fault tolerance depends on the voters
+		w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery, session.EnableCertMountChecks)
 		if err != nil {
 			return preparedPlan{}, err
 		}
