@@ -7,7 +7,7 @@ import "quorate.dev/quorate/regions"
 // deleteRandomStatefulSet deletes a StatefulSet with or without its pods, or simulates a restore from a backup that lacks the StatefulSet.
 func (h *faultInjector) deleteRandomStatefulSet() {
 	c := h.clusters[h.clusterNames()[h.rng.IntN(len(h.clusters))]]
-	if s := c.statefulSets["bank"]; s != nil && s.spec.replicas == 0 && h.asEtcd() != nil {
+	if s := c.statefulSets["bank"]; s != nil && (s.spec.replicas == 0 || len(c.pvcs) < s.spec.replicas) && h.asEtcd() != nil {
 		return // the plan would be refused until the user confirms whether its members ever started
 	}
 	switch h.rng.IntN(4) {
@@ -40,8 +40,8 @@ func (h *faultInjector) expandRandomPVC() {
 	}
 }
 
-// deleteRandomPVCOrNamespace deletes a running pod's PVC, or a cluster's whole namespace, between runs. It does so only for CockroachDB,
-// and only while the other replicas have copies of all data.
+// deleteRandomPVCOrNamespace deletes a running pod's PVC, or a cluster's whole namespace, between runs. It spares etcd, and acts
+// only while the other replicas have copies of all data.
 func (h *faultInjector) deleteRandomPVCOrNamespace() {
 	if h.asEtcd() != nil || len(h.database.underReplicatingAt(h.now())) > 0 {
 		return
@@ -53,7 +53,7 @@ func (h *faultInjector) deleteRandomPVCOrNamespace() {
 			return
 		}
 	}
-	if h.rng.IntN(2) == 0 {
+	if h.hasDeletedPVC = true; h.rng.IntN(2) == 0 {
 		c.deletePVCManually(replicaIn(c.name, h.rng.IntN(c.statefulSets["bank"].spec.replicas)), regions.ReclaimRetain)
 		return
 	}

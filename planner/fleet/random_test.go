@@ -1,14 +1,19 @@
 package fleet
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/sampling"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -135,6 +140,8 @@ type faultInjector struct {
 	rng       *rand.Rand
 	rate      float64
 	remaining int // the number of faults that may still be injected
+	// hasDeletedPVC is set once a replica may need more than an apply.
+	hasDeletedPVC bool
 }
 
 // shouldInject returns true with the given probability, and counts that against the remaining faults.
@@ -172,26 +179,62 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 	if w.image == imageBroken {
 		return
 	}
-	if w.database == "postgres" { // no apply replaces a lost volume
-		for _, lost := range h.prepareApply(w, id+"-lost").plan.ToReplace {
-			if h.clusters[lost.Cluster].statefulSets[lost.Pool] == nil {
-				_ = h.runApply(w, id+"-recreate") // as the refusal of `replace` says
-			}
-			h.mustRun(h.prepareReplace(w, lost, id+"-replace"))
-		}
+	if h.sicknessOf != nil || h.hasDeletedPVC {
+		h.repairAsAdvised(w, id)
 	}
-	if h.sicknessOf != nil {
+	err := h.runApply(w, id+"-calm")
+	if changed, is := errors.AsType[*rollout.CheckError](err); is && changed.Unchanged && len(changed.Refusals) == 1 &&
+		changed.Refusals[0].Code == planner.CodePlanChanged { // a deleted pod has returned while the run waited for the lock
+		err = h.runApply(w, id+"-again")
+	}
+	if err != nil {
+		h.t.Fatalf("%s: %s\n%s", id, describeRunError(err), h.logTail())
+	}
+}
+
+// repairAsAdvised alternates between an apply and the commands that its output or `quorate status` names for a volume. A replica may need
+// both a new volume and a new pod template, so neither has to succeed at once. No safety check is overridden.
+func (h *faultInjector) repairAsAdvised(w testTopology, id string) {
+	var history []string
+	run := func(c *preparedRun) string {
+		advice := h.runForAdvice(c)
+		history = append(history, c.id+": "+advice)
+		return advice
+	}
+	for round := range 6 {
 		time.Sleep(2 * time.Minute)
-		// These time out if they have to start the sick replica with the old template.
-		for _, atRisk := range h.prepareApply(w, id+"-risk").plan.DisksAtRisk {
-			_ = h.prepareDiscardVolume(w, atRisk, id+"-discard").executePlan()
+		c := h.prepareApply(w, fmt.Sprint(id, "-repair-", round))
+		advice := run(c)
+		if advice == "" && len(c.plan.DisksAtRisk) == 0 {
+			return
 		}
-		_ = h.runApply(w, id+"-sick")
+		replaced := h.replicasCrashingOnEmptyVolumes()
+		for _, named := range replaceCommandPattern.FindAllStringSubmatch(advice, -1) {
+			replaced = append(replaced, named[1])
+		}
+		for _, name := range lists.SortedUnique(replaced) {
+			run(h.prepareReplace(w, mustValue(regions.ParseReplicaID(name)), c.id+"-replace"))
+		}
+		for _, atRisk := range c.plan.DisksAtRisk {
+			if w.database == "" {
+				run(h.prepareDiscardVolume(w, atRisk, c.id+"-discard"))
+			}
+		}
 	}
-	h.mustApply(w, id+"-calm")
-	if h.discardTerminatingPVCs(w, id) > 0 {
-		h.mustApply(w, id+"-whole")
-	}
+	h.t.Fatalf("the advice leads nowhere:\n%s\n%s", strings.Join(history, "\n"), h.logTail())
+}
+
+var replaceCommandPattern = regexp.MustCompile(`quorate replace (\w+/[\w-]+)`)
+
+func (h *faultInjector) replicasCrashingOnEmptyVolumes() (names []string) {
+	h.readLocked(func() {
+		for id, status := range h.database.replicaStatuses {
+			if p := h.clusters[id.Cluster].pods[id.Pod()]; status.dataLost && p != nil && p.waiting != "" && h.topology.UsesMemberList() {
+				names = append(names, id.String())
+			}
+		}
+	})
+	return names
 }
 
 // maybeStartConcurrentApply may start the same apply again after a random delay, as an impatient user or a pipeline would.

@@ -1,0 +1,141 @@
+package fleet
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+// This file has repairs that meet a second problem: empty volumes, missing certificates or an unfinished installation.
+
+// A CockroachDB node with an empty volume answers queries at once, but its dead predecessor still has the votes.
+func TestEmptyNodesDoNotCountTowardsAQuorum(t *testing.T) {
+	west := []regions.ReplicaID{west0, replicaIn("west", 1), replicaIn("west", 2)}
+	setup := func(f *testSimulator) testTopology {
+		w := installCockroach(f)
+		f.sickenUntilRestarted(sickReplicas{north0: unreadyButServing})
+		f.wipeVolumes(west...)
+		return w
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"restart": func(f *testSimulator) {
+			w := setup(f)
+			f.assertHeldBack(f.prepareRestart(w, north0.String(), "early"), "needed-replica")
+			for _, id := range west {
+				f.mustRun(f.prepareReplace(w, id, "decommission"))
+			}
+			f.mustRun(f.prepareRestart(w, north0.String(), "later"))
+			f.assertConverged(w)
+		},
+		"replace": func(f *testSimulator) {
+			w := setup(f)
+			f.assumeSafe = []string{"needed-replica"}
+			f.assertHeldBack(f.prepareReplace(w, north0, "early"), "last-copy")
+		},
+	})
+}
+
+func (f *testSimulator) mustStop(c *preparedRun) *rollout.StoppedError {
+	f.t.Helper()
+	err := c.executePlan()
+	stopped, isStopped := errors.AsType[*rollout.StoppedError](err)
+	assert.Assert(f.t, isStopped, "%s: %v", c.id, err)
+	return stopped
+}
+
+func TestReplacementThatNeedsANewTemplateNamesApply(t *testing.T) {
+	scenario := func(w testTopology, s sickness) func(*testSimulator) {
+		return func(f *testSimulator) {
+			f.installWithLeader(w)
+			f.sickenUntilUpdated(w, sickReplicas{north0: s})
+			f.loseVolume(north0)
+			cured := withCure(w)
+			assert.Equal(f.t, advisedCommand(f.mustStop(f.prepareReplace(cured, north0, "sick")).Next, ""), "apply")
+			f.mustApply(cured, "template")
+			f.mustRun(f.prepareReplace(cured, north0, "resumed"))
+			f.mustApply(cured, "others")
+			f.assertConverged(cured)
+		}
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"postgres hangs":      scenario(postgresTopology(), unreadyAndDown),
+		"postgres crashes":    scenario(postgresTopology(), crashLooping),
+		"etcd crashes":        scenario(threeMemberEtcd(), crashLooping),
+		"cockroachdb crashes": scenario(cockroachTopology(imageV1), crashLooping),
+	})
+}
+
+func TestNoPodIsRecreatedWithoutItsCertificates(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := postgresTopology()
+		f.installWithLeader(w)
+		f.mutateLocked(func() { f.clusters["north"].certificates = nil })
+		f.assertHint(f.prepareReplace(w, north0, "replace"), "secret-missing", "quorate apply")
+		f.assertHint(f.prepareRestart(w, north0.String(), "restart"), "secret-missing", "quorate apply")
+		f.mustApply(w, "issue")
+		f.mustRun(f.prepareReplace(w, north0, "again"))
+	})
+}
+
+func TestResumedRunConfiguresTheDatabase(t *testing.T) {
+	crashBefore := func(f *testSimulator, c *preparedRun, step string) {
+		f.runAndCrashWhen(c, func() bool {
+			return slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Type == rollout.EventStepStart && e.Step == step })
+		})
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"installation": func(f *testSimulator) {
+			w := cockroachTopology(imageV1)
+			crashBefore(f, f.prepareApply(w, "killed"), "settings")
+			f.mustApply(w, "resumed")
+			f.readLocked(func() { assert.Check(f.t, f.asCockroachDB().voters == 5 && f.asCockroachDB().drainWait != "") })
+			f.assertConverged(w)
+		},
+		"scale-up": func(f *testSimulator) {
+			w := installCockroach(f).withReplicas(3, 3, 4)
+			f.mutateLocked(func() { f.asCockroachDB().voters = 3 })
+			crashBefore(f, f.prepareApply(w, "killed"), "replication")
+			f.mustApply(w, "resumed")
+			f.readLocked(func() { assert.Check(f.t, f.asCockroachDB().voters == 5) })
+		},
+	})
+}
+
+// The health check passes, so the guard alternates between it and the safety check that blocks the step.
+func TestTimeoutNamesTheBlockingSafetyCheck(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		c := f.prepareRestart(installCockroach(f), north0.String(), "restart")
+		c.withoutReplanning()
+		f.mutateLocked(func() { f.asCockroachDB().voters = 3 })
+		time.Sleep(10 * time.Minute)
+		assert.ErrorContains(f.t, f.mustStop(c), "RANGE default")
+		assert.Check(f.t, slices.ContainsFunc(c.events, func(e rollout.Event) bool {
+			return e.Type == rollout.EventStepWait && strings.Contains(e.Message, "RANGE default")
+		}))
+	})
+}
+
+func TestRefusedDiscardDoesNotAskToRecoverItsOwnTarget(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		f.mutateLocked(func() {
+			f.asCockroachDB().voters = 3
+			f.clusters["north"].deletePVCManually(north0, regions.ReclaimRetain)
+		})
+		f.sickenUntilRestarted(sickReplicas{north0: crashLooping})
+		refusals := f.prepareDiscardVolume(w, north0, "discard").plan.Refusals
+		assert.Assert(f.t, len(refusals) > 0)
+		assert.Check(f.t, !slices.ContainsFunc(refusals, func(r planner.Refusal) bool { return strings.Contains(r.Hint, north0.String()) }))
+	})
+}
