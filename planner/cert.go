@@ -49,7 +49,7 @@ func refuseMissingCertificates(ps *planState, b *planBuilder, steps []Step) {
 		if s.Certificates != nil && s.Certificates.Gone && slices.ContainsFunc(s.StatefulSets, mountsSecret) &&
 			!b.plan.runsHook(HookCertificates) && slices.Contains(clusters, s.Cluster) {
 			b.addRefusal(Refusal{
-				Code: "secret-missing", Cluster: s.Cluster, Hint: "issue the certificates first: quorate apply",
+				Code: "secret-missing", Cluster: s.Cluster, Hint: "delete no pod, and issue the certificates first: quorate apply",
 				Message: s.Cluster + ": Secret " + regions.CertificatesName(b.plan.Deployment) + " is missing, so a new pod cannot start",
 			})
 		}

@@ -84,7 +84,7 @@ func (c Client) describeMissingData(ctx context.Context, p kustomize.Profile, po
 	case err != nil:
 		return "cannot list the members: " + err.Error()
 	case len(members.ForReplica(pod.ID)) > 1:
-		return "it has a new volume; decommission its previous member with `quorate replace " + pod.ID.String() + "`"
+		return "restarted with an empty volume: run `quorate replace " + pod.ID.String() + "`"
 	}
 	return ""
 }

@@ -146,8 +146,10 @@ func (v View) judgeWithoutEmptyReplicas(targets []regions.ReplicaID, risk string
 	if len(empty) == 0 || v.hasQuorumOf(votesWithout(slices.Concat(targets, empty))) {
 		return Verdict{Needed: No}
 	}
-	cause := " (" + empty[0].String() + ": " + regions.SafeLine(v.replicas[empty[0]].mayLackData) + ")"
-	return Verdict{Unknown, risk + describeLacking(empty, "to hold data") + cause, empty}
+	causes := lists.Map(empty, func(id regions.ReplicaID) string {
+		return id.String() + " " + regions.SafeLine(v.replicas[id].mayLackData)
+	})
+	return Verdict{Unknown, risk + ", because other replicas may lack their data (" + strings.Join(causes, "; ") + ")", empty}
 }
 
 func (v View) judgeCommits(targets []regions.ReplicaID) Verdict {

@@ -208,17 +208,15 @@ func (h *faultInjector) repairAsAdvised(w testTopology, id string) {
 		if advice == "" && len(c.plan.DisksAtRisk) == 0 {
 			return
 		}
+		for _, atRisk := range c.plan.DisksAtRisk {
+			advice += run(h.prepareDiscardVolume(w, atRisk, c.id+"-discard")) // for PostgreSQL, its refusal names `quorate replace`
+		}
 		replaced := h.replicasCrashingOnEmptyVolumes()
 		for _, named := range replaceCommandPattern.FindAllStringSubmatch(advice, -1) {
 			replaced = append(replaced, named[1])
 		}
 		for _, name := range lists.SortedUnique(replaced) {
 			run(h.prepareReplace(w, mustValue(regions.ParseReplicaID(name)), c.id+"-replace"))
-		}
-		for _, atRisk := range c.plan.DisksAtRisk {
-			if w.database == "" {
-				run(h.prepareDiscardVolume(w, atRisk, c.id+"-discard"))
-			}
 		}
 	}
 	h.t.Fatalf("the advice leads nowhere:\n%s\n%s", strings.Join(history, "\n"), h.logTail())

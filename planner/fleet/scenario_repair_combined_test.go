@@ -35,6 +35,15 @@ func TestEmptyNodesDoNotCountTowardsAQuorum(t *testing.T) {
 			f.mustRun(f.prepareRestart(w, north0.String(), "later"))
 			f.assertConverged(w)
 		},
+		"they count once the health check has passed": func(f *testSimulator) {
+			w := installCockroach(f)
+			f.wipeVolumes(west...)
+			f.waitForReReplication()
+			f.mutateLocked(func() { f.clusters["north"].deletePVCManually(north0, regions.ReclaimRetain) })
+			f.mustRun(f.prepareDiscardVolume(w, north0, "discard"))
+			f.mustRun(f.prepareRestart(w, east0.String(), "restart"))
+			f.mustRun(f.prepareReplace(w, east0, "replace"))
+		},
 		"replace": func(f *testSimulator) {
 			w := setup(f)
 			f.assumeSafe = []string{"needed-replica"}

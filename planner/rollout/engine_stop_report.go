@@ -126,7 +126,8 @@ func (x *planExecution) replaceHint(v clusterSnapshot, cause error) string {
 		pod := planner.FindPod(state, id)
 		if pod != nil && !pod.IsUp() && x.hasGivenEmptyVolume(state, id) {
 			return fmt.Sprintf("find out why %s is not ready with its new volume: `quorate logs %s`. If its pod template is the cause, "+
-				"correct the topology and run `quorate apply`, which updates this replica first. Then re-run this command", id, id)
+				"correct the topology and run `quorate apply`, which updates this replica before any healthy one. After the fix, "+
+				"re-run the command that failed", id, id)
 		}
 		if pod != nil && pod.IsCrashLooping() && x.Topology.HasDynamicMembership() {
 			return fmt.Sprintf("fix the error shown in the logs of pod %s. If the pod's volume is empty or corrupt, run `quorate "+

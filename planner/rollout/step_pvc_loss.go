@@ -79,6 +79,7 @@ func (s restartWithEmptyVolumeStep) performStep(ctx context.Context) error {
 		// The guard treats a replica that is down as a repair, but its data will be lost.
 		check := s.newStepCheck()
 		check.TakesDown = s.step.Disrupts
+		check.PassedHealthCheck = !s.step.Payload.Repairs && s.disruptionGuard().needsHealthCheck(seen, s.step.Disrupts)
 		if missing, err := s.evaluateChecks(check, s.collectEvidence(ctx, check, seen)); err != nil || len(missing) > 0 {
 			return cmp.Or(err, error(pendingError(summarisePending(missing))))
 		}
