@@ -86,6 +86,9 @@ func isRepair(p *Plan, s Step) bool {
 // isCoveredByHealthCheck reports whether the health check and `quorum` show that the other replicas are healthy and sufficient. A plan
 // assumes that for a healthy target, because its run waits for both.
 func (ps *planState) isCoveredByHealthCheck(s Step) bool {
+	if ps.placesVoters() && ps.hasUnavailableCluster() { // the health check then tolerates missing copies, even those of an empty replica
+		return false
+	}
 	if ps.running != nil {
 		return ps.running.PassedHealthCheck
 	}

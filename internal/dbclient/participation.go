@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"quorate.dev/quorate/internal/participation"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -80,11 +81,16 @@ func (c Client) describeMissingData(ctx context.Context, p kustomize.Profile, po
 		return ""
 	}
 	run := func(hook kustomize.Hook) (string, error) { return c.query(ctx, pod, hook) }
-	switch members, err := planner.QueryMembers(c.Topology, p.Members, run, states...); {
-	case err != nil:
+	members, err := planner.QueryMembers(c.Topology, p.Members, run, states...)
+	if err != nil {
 		return "cannot list the members: " + err.Error()
-	case len(members.ForReplica(pod.ID)) > 1:
+	}
+	if len(members.ForReplica(pod.ID)) > 1 {
 		return "restarted with an empty volume: run `quorate replace " + pod.ID.String() + "`"
+	}
+	own := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return m.Replica == pod.ID && !m.Gone })
+	if older := replicas.Unidentified(members[:max(own, 0)]); len(older) > 0 { // the newest member is listed last
+		return "may have replaced dead member " + older[0].ID + ": decommission that member with `quorate client`"
 	}
 	return ""
 }

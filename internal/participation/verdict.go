@@ -32,7 +32,9 @@ func (v View) With(recovered ...regions.ReplicaID) View {
 		}
 		recovered = v.selectIDs(isRunning)
 	}
-	return v.edited(recovered, func(r *replica) { *r = replica{votes: Yes, commits: Yes, isCurrent: true, isLeader: r.isLeader} })
+	return v.edited(recovered, func(r *replica) {
+		*r = replica{votes: Yes, commits: Yes, isCurrent: true, isLeader: r.isLeader, mayLackData: r.mayLackData}
+	})
 }
 
 // Doubting returns a view that does not rely on some replicas, which may stop at any moment.

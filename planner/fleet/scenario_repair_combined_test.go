@@ -44,6 +44,27 @@ func TestEmptyNodesDoNotCountTowardsAQuorum(t *testing.T) {
 			f.mustRun(f.prepareRestart(w, east0.String(), "restart"))
 			f.mustRun(f.prepareReplace(w, east0, "replace"))
 		},
+		"the dead nodes have lost their addresses": func(f *testSimulator) {
+			w := setup(f)
+			f.mutateLocked(func() { f.asCockroachDB().stalled, f.asCockroachDB().dropsAddresses = true, true })
+			time.Sleep(3 * time.Hour)
+			f.assertHeldBack(f.prepareRestart(w, north0.String(), "restart"), "needed-replica")
+		},
+		"the members cannot be listed": func(f *testSimulator) {
+			w := setup(f)
+			f.failCommands(w.loadProfile(f.t).Members.List.Hook)
+			f.assertHeldBack(f.prepareRestart(w, north0.String(), "restart"), "needed-replica")
+		},
+		"a healthy target during a region outage": func(f *testSimulator) {
+			f.withWebhooks(fiveNodeCockroach(), func(d *drainSimulator) {
+				f.mutateLocked(func() { f.asCockroachDB().stalled = true })
+				f.loseRegion(d.file, "north")
+				f.wipeVolumes(west0)
+				assert.Check(f.t, d.drain(east0, time.Minute) != "")
+				f.assertHeldBack(f.prepareRestart(d.file, east0.String(), "restart"), "needed-replica")
+				f.withoutOutage(func() { _ = f.runWithPatience(f.prepareApply(withCure(d.file), "update")) })
+			})
+		},
 		"replace": func(f *testSimulator) {
 			w := setup(f)
 			f.assumeSafe = []string{"needed-replica"}
