@@ -20,7 +20,7 @@ func (r *simulatedRun) applyKeepingQuorum(op string, apply func() error) error {
 	if !d.initialised || !f.hasQuorumModel() || op == "renew" || op == "record" || r.acceptsOutage() {
 		return apply()
 	}
-	wasAvailable, wasLive := f.hadQuorumAtDecision(), make([]bool, len(d.members))
+	wasAvailable, wasLive := f.hasQuorum() && f.hadQuorumAtDecision(), make([]bool, len(d.members))
 	wasCommitting := f.acceptsCommits() && f.hadStandbyAtDecision()
 	for i, e := range d.members {
 		wasLive[i] = e.wasLive
