@@ -107,13 +107,15 @@ func startWebhooks(ps *planState, b *planBuilder) {
 	}
 }
 
-// checkWebhooks waits for the webhooks that the plan changes.
+// checkWebhooks waits for the webhooks that the plan changes, or that a GitOps controller or an earlier run has begun to update.
 func checkWebhooks(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
 		needs := lists.Filter([]string{s.name + "/webhook/credentials", s.name + "/apply/webhook"}, func(id string) bool {
 			return b.plan.findStep(id) != nil
 		})
-		if len(needs) == 0 && !slices.ContainsFunc(b.plan.Objects, func(c ObjectChange) bool {
+		w := s.state.Webhook
+		isUpdating := ps.Topology.Spec.EvictionWebhook != nil && !s.isUnavailable() && w != nil && w.Server.Total > w.Server.Updated
+		if len(needs) == 0 && !isUpdating && !slices.ContainsFunc(b.plan.Objects, func(c ObjectChange) bool {
 			return c.Cluster == s.name && c.Action != ActionDelete && c.Object.IsBuiltinKind("Deployment") &&
 				c.Object.Name == regions.EvictionWebhookName(b.plan.Deployment)
 		}) {

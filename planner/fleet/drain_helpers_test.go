@@ -119,7 +119,20 @@ func (d *drainSimulator) attempt(ctx context.Context, p *webhookProcess, e *evic
 	})
 	config := r.runConfig(in)
 	config.TopologyText = text
-	return rollout.Evict(ctx, r.enginePorts(), config, plan, e)
+	ports := r.enginePorts()
+	ports.Authority = noDNSServers{r}
+	return rollout.Evict(ctx, ports, config, plan, e)
+}
+
+// noDNSServers fails every lookup, because a webhook has no access to the DNS servers.
+type noDNSServers struct{ *simulatedRun }
+
+var errNoDNSServer = errors.New("the webhook has no DNS server")
+
+func (noDNSServers) Lookup(context.Context, string) ([]string, error) { return nil, errNoDNSServer }
+
+func (noDNSServers) LookupByViewer(context.Context, string) (map[string][]string, error) {
+	return nil, errNoDNSServer
 }
 
 // requestEviction sends one request, and returns why it was denied, or "".

@@ -297,3 +297,29 @@ func (d *drainSimulator) setAPIUnreachable(cluster string, is bool) {
 		d.clusters[cluster].recordChange()
 	})
 }
+
+func TestDrainsWithOtherFeatures(t *testing.T) {
+	t.Parallel()
+	for name, w := range map[string]testTopology{
+		"etcd behind load balancers":        withLoadBalancers(withoutUpdateSurvivalGoal(threeMemberEtcd())),
+		"cockroachdb behind load balancers": withLoadBalancers(cockroachTopology(imageV1)),
+		"read replicas":                     postgresTopology().withReaders(1, 1),
+		"proxies and an archive":            postgresTopology().withProxies("1").withArchive(),
+		"logical replication":               logicalTopology(),
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithWebhooks(t, w, func(d *drainSimulator) {
+				d.mustDrain(west0, 10*time.Minute)
+				d.mustDrain(east0, 10*time.Minute)
+			})
+		})
+	}
+}
+
+// The previous pods of a Deployment stay ready while a synced image fails to start.
+func TestApplyChecksAWebhookThatIsStillUpdating(t *testing.T) {
+	runWithWebhooks(t, cockroachTopology(imageV1), func(d *drainSimulator) {
+		d.mutateLocked(func() { d.queries.editState = func(s *regions.ClusterState) { s.Webhook.Server.Total++ } })
+		d.assertFailsAtStep(d.prepareApply(d.file, "synced"), "west/webhook/ready")
+	})
+}

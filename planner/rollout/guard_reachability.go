@@ -164,6 +164,9 @@ func (r reachabilityChecker) checkReplica(ctx context.Context, v clusterSnapshot
 	if r.run.reachability.isProven(id, path) {
 		return ""
 	}
+	if r.run.isDrain { // the webhook has no access to the DNS servers, but the proof resolves the name in another replica
+		return r.proveReachable(ctx, v, id, path)
+	}
 	if mismatch := r.dnsChecker().describeRecordMismatch(ctx, state, *pod); mismatch != "" {
 		return mismatch
 	}

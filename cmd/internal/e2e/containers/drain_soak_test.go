@@ -85,12 +85,12 @@ func (n nodeDrain) finish() {
 }
 
 // drainAllClusters returns the most replicas that were down at once. A replica is down from its eviction until its next pod is ready.
-func (d *etcdDeployment) drainAllClusters() (mostDown int) {
+func (d *etcdDeployment) drainAllClusters(flags ...string) (mostDown int) {
 	d.t.Helper()
 	uids, isBack := map[string][]types.UID{}, map[string]bool{}
 	var running []nodeDrain
 	for _, cluster := range clusterNames {
-		uids[cluster], running = []types.UID{d.replicaPod(cluster).UID}, append(running, d.startDrain(cluster))
+		uids[cluster], running = []types.UID{d.replicaPod(cluster).UID}, append(running, d.startDrain(cluster, flags...))
 	}
 	for deadline := time.Now().Add(9 * time.Minute); len(running) > 0 || len(isBack) < len(uids); time.Sleep(300 * time.Millisecond) {
 		assert.Assert(d.t, time.Now().Before(deadline), "replicas that are back: %v", isBack)
@@ -149,8 +149,10 @@ func (d *etcdDeployment) waitUntilCoordinated() {
 // compareDrains drains all clusters without the webhook, installs it with the least role, and drains them again.
 func (d *etcdDeployment) compareDrains(client *workloadClient) {
 	d.t.Helper()
+	client.beginPhase("plain drains")
 	assert.Assert(d.t, d.drainAllClusters() > 1)
 	client.waitForWrites(20)
+	client.beginPhase("installation")
 	pods := d.podAndContainerIDs()
 	d.writeTopology(func(s *topologySettings) { s.ExtraSpec = webhookSpec })
 	d.restrictNamespaces("plan", "apply", "monitor")
@@ -176,7 +178,7 @@ func TestDrainsOfPostgres(t *testing.T) {
 	client.waitForWrites(5)
 	phases := client.stopAndCollectResults()
 	t.Logf("%+v", phases)
-	assertNoWriteLossOrStall(t, phases[len(phases)-1:])
+	assertNoWriteLossOrStall(t, phases)
 }
 
 func TestDrainsOfEtcd(t *testing.T) {
@@ -184,7 +186,6 @@ func TestDrainsOfEtcd(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) { s.CPU, s.PodSecurity = "100m", "restricted" })
 	d.mustApply()
 	client := d.startWorkload()
-	client.beginPhase("plain drains")
 	d.compareDrains(client)
 	d.checkDrainDuringOutage()
 	d.checkDrainOfCrashingReplica()
@@ -202,6 +203,36 @@ func TestDrainsOfEtcd(t *testing.T) {
 			return strings.TrimSpace(left)
 		})
 	}
+}
+
+// onlyReplicas keeps the DNS servers and the webhook running in a cluster with one node.
+const onlyReplicas = "--pod-selector=statefulset.kubernetes.io/pod-name"
+
+func TestDrainsWithLoadBalancers(t *testing.T) {
+	d := newNetworkDeployment(t, "drained", "--pod-network", "isolated", "--load-balancer", "simulated")
+	d.setNetwork("mode: loadBalancer, loadBalancer: {preset: aws}")
+	d.writeTopology(func(s *topologySettings) { s.CPU, s.ExtraSpec = "100m", webhookSpec })
+	d.mustRunAndLog("apply", "--auto-approve")
+	d.waitUntilCoordinated()
+	assert.Equal(t, d.drainAllClusters(onlyReplicas), 1)
+	d.waitUntilGoalIsMet()
+
+	d.mustKubectl("eu1", "delete", "secret", regions.CertificatesName(d.settings.Name))
+	assert.DeepEqual(t, d.refusalCodes("restart", "eu1/"+d.firstPodName(), "--auto-approve"), []string{"secret-missing"})
+	d.mustRunAndLog("apply", "--auto-approve")
+	d.mustRunAndLog("restart", "eu1/"+d.firstPodName(), "--auto-approve")
+}
+
+func TestDrainsWithAProfileFromADirectory(t *testing.T) {
+	nats := newNATSDeployment(t)
+	nats.editFile("topology.yaml", "spec:\n", "spec:\n  "+webhookSpec+"\n")
+	nats.mustRunAndLog("apply", "--auto-approve")
+	nats.startPublisher()
+	d := &etcdDeployment{workspace: nats.workspace, settings: topologySettings{Name: natsNamespace}}
+	d.waitUntilCoordinated()
+	assert.Equal(t, d.drainAllClusters(onlyReplicas), 1)
+	nats.waitForAcknowledgements()
+	d.expectExit(0, "destroy", "--auto-approve") // the sandbox is shared, and the webhook has cluster-scoped objects
 }
 
 func (d *etcdDeployment) checkDrainDuringOutage() {
