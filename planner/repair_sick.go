@@ -35,8 +35,8 @@ func (ps *planState) restartsWithoutHealthCheck() bool {
 
 // changesMemberAddresses reports whether restarted replicas reach the others only if the database can first update its member list.
 func (ps *planState) changesMemberAddresses() bool {
-	changesTLS := func(p *pool) bool {
-		return p.live != nil && p.anyPodRunsTemplate(func(running map[string]any) bool {
+	changesTLS := func(p *pool) bool { // in a run, the template is nil until the controller has observed it
+		return p.live != nil && p.template != nil && p.anyPodRunsTemplate(func(running map[string]any) bool {
 			return tlsLevelOf(ps.Topology, running) != tlsLevelOf(ps.Topology, p.template)
 		})
 	}

@@ -169,3 +169,32 @@ func TestRefusedDiscardDoesNotAskToRecoverItsOwnTarget(t *testing.T) {
 		assert.Check(f.t, !slices.ContainsFunc(refusals, func(r planner.Refusal) bool { return strings.Contains(r.Hint, north0.String()) }))
 	})
 }
+
+// The repair cures what fails the health check, so it must not wait for that check because one read has missed the sickness.
+func TestRepairSurvivesFailedReads(t *testing.T) {
+	t.Parallel()
+	for failures := range 6 {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			w := postgresTopology()
+			f.installWithLeader(w)
+			f.sickenUntilRestarted(sickReplicas{north0: lagging})
+			c, remaining := f.prepareRestart(w, north0.String(), "restart"), 0
+			c.onEvent = func(e rollout.Event) {
+				if e.Type == rollout.EventStepStart && c.steps[e.Step].Payload.Repairs {
+					remaining = failures
+				}
+			}
+			ports := c.enginePorts()
+			ports.Observer = failingObserver{ports.Observer, func(cluster string) (fails bool) {
+				f.readLocked(func() {
+					if fails = cluster == "west" && remaining > 0; fails {
+						remaining--
+					}
+				})
+				return fails
+			}}
+			defer c.cancel()
+			assert.NilError(f.t, rollout.Run(c.ctx, ports, c.work, c.plan), "after %d failed reads", failures)
+		})
+	}
+}

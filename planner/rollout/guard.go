@@ -96,7 +96,9 @@ func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []re
 		if err.Error() == previous { // each of these waits is too short to be reported
 			g.run.emitEvent(g.run.newStepEvent(EventStepWait, g.step, previous))
 		}
-		previous = err.Error()
+		if previous = err.Error(); g.isTargetUnhealthy(ctx) {
+			continue // a read has missed the sickness, and the health check cannot pass before the repair
+		}
 		if err := g.healthChecker().waitUntilHealthy(ctx); err != nil {
 			return err
 		}
