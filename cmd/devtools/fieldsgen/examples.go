@@ -16,8 +16,6 @@ func fallbackExamples() map[string]any {
 		"spec.patches[].target.version":            "v1",
 		"spec.regions[].clusters[].pools":          map[string]int{"meta": 1, "store": 3},
 		"spec.regions[].clusters[].replicaIDBases": map[string]int{"meta": 10, "store": 20},
-		"spec.readReplicaResources.requests":       map[string]string{"cpu": "2"},
-		"spec.readReplicaResources.limits":         map[string]string{"memory": "4Gi"},
 		"spec.nonVotingPools":                      []string{"store"},
 		"spec.peerList.entry":                      "{id}@{host}:7000",
 		"spec.peerList.pools":                      []string{"meta"},

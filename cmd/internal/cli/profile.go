@@ -26,7 +26,7 @@ func profileShowCommand(a *app) *cobra.Command {
 		Long: "Print the profile.yaml of a built-in profile: " + strings.Join(profiles.Names(), ", ") + ".\n\n" +
 			"A profile defines the commands with which quorate operates a database. Save the output in a directory, edit it, and set " +
 			"spec.profile to that directory. The copy has no manifests, so also set spec.base.",
-		Example:   "  mkdir -p profiles/mydb && quorate profile show " + profiles.Generic + " > profiles/mydb/profile.yaml",
+		Example:   "  mkdir -p profiles/mydb \\\n    && quorate profile show " + profiles.Generic + " > profiles/mydb/profile.yaml",
 		Args:      exactlyOneArg("the name of a built-in profile"),
 		ValidArgs: profiles.Names(),
 		RunE:      func(_ *cobra.Command, args []string) error { return showProfile(a, args[0]) },
