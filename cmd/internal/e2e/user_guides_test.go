@@ -153,7 +153,8 @@ func assertAllGuidesCovered(t *testing.T) {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
 		typed := slices.ContainsFunc(guidePages(), func(p guidePage) bool { return p.name == name }) ||
 			slices.Contains([]string{ // these need the real database, so the container tests run their commands
-				"postgres", "postgres-import", "postgres-logical-replication", "postgres-major-upgrade", "postgres-read-replicas",
+				"postgres", "postgres-endpoints", "postgres-import", "postgres-logical-replication", "postgres-major-upgrade",
+				"postgres-read-replicas",
 			}, name)
 		if found := len(extractShellCommands(string(text))); found > 0 && !typed {
 			t.Errorf("%s has %d untested commands: add it to guidePages", name, found)
