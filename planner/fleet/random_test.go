@@ -13,7 +13,6 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/sampling"
-	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -182,9 +181,10 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 	if h.sicknessOf != nil || h.hasDeletedPVC {
 		h.repairAsAdvised(w, id)
 	}
-	err := h.runApply(w, id+"-calm")
-	if changed, is := errors.AsType[*rollout.CheckError](err); is && changed.Unchanged && len(changed.Refusals) == 1 &&
-		changed.Refusals[0].Code == planner.CodePlanChanged { // a deleted pod has returned while the run waited for the lock
+	c := h.prepareApply(w, id+"-calm")
+	err := c.executePlan()
+	// A plan cannot query a replica that is down for the restarts that a parameter needs, so the run stops and asks for a new plan.
+	if w.database == "postgres" && len(c.plan.Down) > 0 && errors.Is(err, rollout.ErrOutdated) {
 		err = h.runApply(w, id+"-again")
 	}
 	if err != nil {
