@@ -36,9 +36,7 @@ func (c Client) Participation(ctx context.Context, p kustomize.Profile, states [
 	c.RunConcurrently(len(pods), answers.QuorumQueryConcurrency, func(i int) {
 		state := states[slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == pods[i].ID.Cluster })]
 		reports[i] = c.forNodeOf(pods[i], states).queryParticipation(ctx, p.Hooks, pods[i])
-		if reports[i].Votes == participation.Yes {
-			reports[i].MayLackData = c.describeMissingData(ctx, p, pods[i], states)
-		}
+		c.findMissingData(ctx, p, pods[i], states, &reports[i])
 		observed := regions.FindPod(state, pods[i].ID)
 		reports[i].PodUID, reports[i].Restarts = observed.UID, observed.Restarts
 	})
@@ -74,25 +72,28 @@ func (c Client) queryParticipation(ctx context.Context, h kustomize.Hooks, pod P
 	return report
 }
 
-// describeMissingData detects a replica of a range-based database that has restarted with an empty volume. It answers queries at once, as
-// a new member, while its previous member keeps the votes until they are re-replicated. Only that member's removal proves that they are.
-func (c Client) describeMissingData(ctx context.Context, p kustomize.Profile, pod Pod, states []regions.ClusterState) string {
-	if c.Topology.Spec.Survive.Model != regions.ModelRanges || p.Members.List == nil {
-		return ""
+// findMissingData reads the member list of a range-based database, whose dead members keep their votes until those are re-replicated.
+// Only a member's removal proves that they are. A replica with an empty volume answers queries before that, as a new member.
+func (c Client) findMissingData(ctx context.Context, p kustomize.Profile, pod Pod, all []regions.ClusterState, into *participation.Report) {
+	if into.Votes != participation.Yes || c.Topology.Spec.Survive.Model != regions.ModelRanges || p.Members.List == nil {
+		return
 	}
 	run := func(hook kustomize.Hook) (string, error) { return c.query(ctx, pod, hook) }
-	members, err := planner.QueryMembers(c.Topology, p.Members, run, states...)
-	if err != nil {
-		return "cannot list the members: " + err.Error()
-	}
-	if len(members.ForReplica(pod.ID)) > 1 {
-		return "restarted with an empty volume: run `quorate replace " + pod.ID.String() + "`"
-	}
+	members, err := planner.QueryMembers(c.Topology, p.Members, run, all...)
 	own := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return m.Replica == pod.ID && !m.Gone })
-	if older := replicas.Unidentified(members[:max(own, 0)]); len(older) > 0 { // the newest member is listed last
-		return "may have replaced dead member " + older[0].ID + ": decommission that member with `quorate client`"
+	switch older := replicas.Unidentified(members[:max(own, 0)]); { // the newest member is listed last
+	case err != nil:
+		into.MayLackData = "cannot list the members: " + err.Error()
+	case len(members.ForReplica(pod.ID)) > 1:
+		into.MayLackData = "restarted with an empty volume: run `quorate replace " + pod.ID.String() + "`"
+	case len(older) > 0:
+		into.MayLackData = "may have replaced dead member " + older[0].ID + ": decommission that member with `quorate client`"
 	}
-	return ""
+	for _, m := range members {
+		if !m.Live && !m.Gone && m.Replica != (regions.ReplicaID{}) {
+			into.Dead = append(into.Dead, regions.Member{ID: m.Replica, Region: c.Topology.RegionOf(m.Replica.Cluster)})
+		}
+	}
 }
 
 // readAcknowledgements returns why the output of hooks.acknowledgements is unusable.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -47,6 +48,8 @@ type Report struct {
 	Acknowledgers map[regions.ReplicaID]bool
 	// MayLackData is the reason why a replica that answers queries may not have its share of a range-based database's votes and data.
 	MayLackData string
+	// Dead are the replicas that such a database lists as dead. They may still have votes, even if their pods and PVCs no longer exist.
+	Dead []regions.Member
 	// Problem is the reason why a query failed. It may contain untrusted text.
 	Problem string
 }
@@ -108,6 +111,7 @@ type View struct {
 	layout        regions.Layout
 	countsCommits bool
 	replicas      map[regions.ReplicaID]replica
+	vanished      []regions.Member // dead members that the layout lacks
 }
 
 // Observe combines the evidence. A kubelet's report takes precedence, because the clusters are read after the database is queried.
@@ -124,6 +128,11 @@ func Observe(e Evidence) View {
 		}
 		v.replicas[m.ID] = r
 	}
+	for _, m := range lists.FlatMap(e.Reports, func(r Report) []regions.Member { return r.Dead }) {
+		if _, isKnown := v.replicas[m.ID]; !isKnown && !slices.Contains(v.vanished, m) {
+			v.vanished = append(v.vanished, m)
+		}
+	}
 	if !e.IsQueried && !v.HasQuorum() { // a ready pod does not show that a quorum works
 		return v.edited(v.selectIDs(votesWithout(nil)), func(r *replica) { r.votes = Unknown })
 	}
@@ -139,8 +148,8 @@ func (e Evidence) currentReports() map[regions.ReplicaID]Report {
 			if state.Cluster == r.Replica.Cluster && !isStopped(state, pod, "") && pod.UID == r.PodUID && pod.Restarts == r.Restarts {
 				out[r.Replica] = r
 			} else if state.Cluster == r.Replica.Cluster && pod != nil && pod.UID == r.PodUID && e.Hooks.Voting != nil {
-				// The voter is another process.
-				out[r.Replica] = Report{Replica: r.Replica, Votes: r.Votes, MayLackData: r.MayLackData, Problem: r.Problem}
+				r.Role, r.Acknowledgers = "", nil // the voter is another process
+				out[r.Replica] = r
 			}
 		}
 	}

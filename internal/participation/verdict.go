@@ -142,6 +142,10 @@ func (v View) judgeVotes(targets []regions.ReplicaID) Verdict {
 
 // judgeWithoutEmptyReplicas is for targets whose loss leaves a quorum of replicas. That quorum must not need one that may lack its data.
 func (v View) judgeWithoutEmptyReplicas(targets []regions.ReplicaID, risk string) Verdict {
+	v.layout.Members, v.replicas = slices.Concat(v.layout.Members, v.vanished), maps.Clone(v.replicas)
+	for _, m := range v.vanished {
+		v.replicas[m.ID] = replica{votes: No, mayLackData: "no longer exists: decommission its member with `quorate client`"}
+	}
 	empty := v.selectIDs(func(id regions.ReplicaID, r replica) bool {
 		return r.mayLackData != "" && !slices.Contains(targets, id)
 	})

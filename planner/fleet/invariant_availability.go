@@ -20,7 +20,7 @@ func (r *simulatedRun) applyKeepingQuorum(op string, apply func() error) error {
 	if !d.initialised || !f.hasQuorumModel() || op == "renew" || op == "record" || r.acceptsOutage() {
 		return apply()
 	}
-	wasAvailable, wasLive := f.hasQuorum() && f.hadQuorumAtDecision(), make([]bool, len(d.members))
+	wasAvailable, wasLive := f.isAvailableBeforeWrite(), make([]bool, len(d.members))
 	wasCommitting := f.acceptsCommits() && f.hadStandbyAtDecision()
 	for i, e := range d.members {
 		wasLive[i] = e.wasLive
@@ -40,6 +40,9 @@ func (r *simulatedRun) applyKeepingQuorum(op string, apply func() error) error {
 	}
 	return err
 }
+
+// isAvailableBeforeWrite is false if a failure has just cost the quorum, which the run may have seen.
+func (f *Simulator) isAvailableBeforeWrite() bool { return f.hasQuorum() && f.hadQuorumAtDecision() }
 
 // hadStandbyAtDecision is hadQuorumAtDecision for a database whose commits need a primary and a standby.
 func (f *Simulator) hadStandbyAtDecision() bool {

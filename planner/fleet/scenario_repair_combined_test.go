@@ -65,6 +65,21 @@ func TestEmptyNodesDoNotCountTowardsAQuorum(t *testing.T) {
 				f.withoutOutage(func() { _ = f.runWithPatience(f.prepareApply(withCure(d.file), "update")) })
 			})
 		},
+		"dead nodes whose pods and PVCs are gone": func(f *testSimulator) {
+			w := installCockroach(f)
+			f.sickenUntilUpdated(w, sickReplicas{north0: unreadyButServing})
+			f.mutateLocked(func() {
+				f.asCockroachDB().stalled = true
+				f.clusters["west"].deleteStatefulSetAndPods("bank")
+				for _, id := range west[1:] {
+					f.clusters["west"].deletePVCManually(id, reclaimPolicyDelete)
+				}
+			})
+			time.Sleep(time.Minute)
+			before := f.podUIDs()[north0]
+			f.withoutOutage(func() { _ = f.runWithPatience(f.prepareApply(withCure(w), "repair")) })
+			assert.Equal(f.t, f.podUIDs()[north0], before)
+		},
 		"replace": func(f *testSimulator) {
 			w := setup(f)
 			f.assumeSafe = []string{"needed-replica"}
