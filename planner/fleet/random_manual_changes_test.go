@@ -46,6 +46,12 @@ func (h *faultInjector) deleteRandomPVCOrNamespace() {
 	if h.asEtcd() != nil || len(h.database.underReplicatingAt(h.now())) > 0 {
 		return
 	}
+	voters := h.currentVoters()
+	for i, e := range h.database.members {
+		if !e.removed && !e.wasLive && voters.HoldsVoters(i) { // the member of a volume that was deleted earlier
+			return
+		}
+	}
 	c := h.clusters[h.clusterNames()[h.rng.IntN(len(h.clusters))]]
 	for _, other := range h.clusters {
 		s := other.statefulSets["bank"]
