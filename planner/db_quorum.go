@@ -52,11 +52,14 @@ func PossibleQuorumReason(p kustomize.Profile, unreachable []string, running []r
 	return strings.Join(reasons, "; ")
 }
 
-// ReplicasToQueryForQuorum returns all possibly running replicas if some are missing and too few are ready. It returns nil if their
-// responses would not affect the plan.
+// ReplicasToQueryForQuorum returns all possibly running replicas if some are missing and too few are ready, or if an installation would
+// restart them. It returns nil if their responses would not affect the plan.
 func ReplicasToQueryForQuorum(in Input) []regions.ReplicaID {
 	ps := newPlanState(in)
 	states, unreachable := ps.splitByReachability()
+	if !ps.initialised && answers.SupportsQuorumQuery(ps.Profile.Hooks) && len(ps.outdatedReplicaIDs()) > 0 && ps.isMajorityRunning() {
+		return PossiblyRunningReplicas(states) // for refuseServingDatabase
+	}
 	if !ps.initialised || !answers.SupportsQuorumQuery(ps.Profile.Hooks) || len(unreachable) > 0 ||
 		len(ps.poolsWithMissingMembers()) == 0 ||
 		ps.newPlanBuilder().hasQuorum() {

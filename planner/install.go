@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
@@ -45,7 +46,7 @@ func recreateOutdatedPodsBeforeInit(ps *planState, b *planBuilder, p *pool) {
 			ready = append(ready, p.replicaID(ordinal))
 		}
 	}
-	if len(outdated) == 0 || refuseUnfinishedInit(ps, b, p) {
+	if len(outdated) == 0 || refuseUnfinishedInit(ps, b, p) || refuseServingDatabase(ps, b, p) {
 		return
 	}
 	s := p.cluster
@@ -67,6 +68,29 @@ func recreateOutdatedPodsBeforeInit(ps *planState, b *planBuilder, p *pool) {
 		Why:     "they still run an earlier pod template", Disrupts: outdated,
 		Payload: Payload{Pool: p.name, Targets: outdated, Condition: ConditionRunning},
 	})
+}
+
+// refuseServingDatabase keeps an installation from restarting replicas that serve although their readiness probes fail. Queries normally
+// fail before the initialisation, so a failure counts as safe only if a run has recorded that it is installing the database.
+func refuseServingDatabase(ps *planState, b *planBuilder, p *pool) bool {
+	isRecorded := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Exists })
+	serves := slices.ContainsFunc(ps.Quorum, func(s answers.QuorumStatus) bool { return s.Serves })
+	if ps.ExpectsOutage || !ps.isMajorityRunning() || isRecorded && !serves {
+		return false
+	}
+	b.addRefusal(Refusal{
+		Code: "init-unfinished", Cluster: p.cluster.name,
+		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s, because the replicas may be serving although "+
+			"they are not ready. No finished installation is recorded, so they would restart without safety checks",
+			p.cluster.name, p.name),
+		Hint: "make the replicas ready first. " + hintAcceptOutage,
+	})
+	return true
+}
+
+func (ps *planState) isMajorityRunning() bool {
+	members := ps.observedLayout().Members
+	return 2*len(lists.Filter(members, func(m regions.Member) bool { return !ps.isStopped(m.ID) })) > len(members)
 }
 
 // groupByRegion preserves the rollout order.

@@ -90,7 +90,7 @@ func (c Client) findMissingData(ctx context.Context, p kustomize.Profile, pod Po
 		into.MayLackData = "may have replaced dead member " + older[0].ID + ": decommission that member with `quorate client`"
 	}
 	for _, m := range members {
-		if !m.Live && !m.Gone && m.Replica != (regions.ReplicaID{}) {
+		if !m.Live && !m.Gone && m.Replica != (regions.ReplicaID{}) && c.Topology.IsVotingPool(m.Replica.Pool) {
 			into.Dead = append(into.Dead, regions.Member{ID: m.Replica, Region: c.Topology.RegionOf(m.Replica.Cluster)})
 		}
 	}

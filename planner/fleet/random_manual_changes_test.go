@@ -1,6 +1,10 @@
 package fleet
 
-import "quorate.dev/quorate/regions"
+import (
+	"slices"
+
+	"quorate.dev/quorate/regions"
+)
 
 // This file has the manual changes that random histories make during and between runs.
 
@@ -22,7 +26,11 @@ func (h *faultInjector) deleteRandomStatefulSet() {
 		}
 	case 3: // a backup with the pods, but without the state ConfigMap
 		c.deleteStatefulSetKeepingPods("bank")
-		if len(c.stateConfigMap.Returning) == 0 { // otherwise it is the only record of the replicas that must return
+		// Without any record, a database that has no quorum is reinstalled on its PVCs, as after `quorate destroy`.
+		isLast := !slices.ContainsFunc(h.clusterNames(), func(name string) bool {
+			return name != c.name && h.clusters[name].stateConfigMap.Exists
+		})
+		if !isLast && len(c.stateConfigMap.Returning) == 0 { // no other cluster records the replicas that must return
 			c.stateConfigMap = regions.StateConfigMap{}
 		}
 		c.recordChange()
