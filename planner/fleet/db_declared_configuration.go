@@ -33,6 +33,10 @@ func simulatedConfiguration(declared *hooks.Configuration) *hooks.Configuration 
 
 func parseDesired(text string) (desired dbconfig.Desired) {
 	_ = json.Unmarshal([]byte(text), &desired) // a command without a configuration ignores the result
+	// Logical replication needs a restart, like a parameter.
+	if desired.LogicalReplication {
+		desired.Parameters["logicalReplication"] = "enabled"
+	}
 	return desired
 }
 
@@ -68,9 +72,6 @@ func reloadedSettings(d dbconfig.Desired) map[string]string {
 		}
 	}
 	settings["replication slots"] = strings.Join(d.ReadReplicas, ", ")
-	if d.LogicalReplication {
-		settings["logicalReplication"] = "enabled"
-	}
 	if a == nil {
 		return settings
 	}
