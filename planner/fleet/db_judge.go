@@ -77,6 +77,9 @@ func (f *Simulator) currentVoters() *judge.Database {
 		if before.Live && !now.Live {
 			e.wentDownAt, disrupted = f.now(), true
 		}
+		if !before.Live && now.Live {
+			e.stoppedByRunAt = time.Time{} // a sidecar can vote again within decisionWindow
+		}
 		disrupted = disrupted || before.Leaving != now.Leaving || before.NonVoting != now.NonVoting
 		d.judged[i], e.wasLive = now, now.Live
 		d.memberChanges++
