@@ -104,7 +104,7 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	// An external disruption after the decision may delay the controller, but does not stop it.
 	quiet := i.lastExternalChange.Before(p.lastWritten.Add(-2 * time.Second))
 	if under := slices.DeleteFunc(i.sim.database.underReplicatingAt(i.sim.now()), i.isLostOrEvacuated); quiet && i.hasHealthCheck &&
-		slices.ContainsFunc(under, i.sim.holdsVoters) {
+		slices.ContainsFunc(under, i.sim.holdsVoters) && !i.isOnlyLaggingStandby(p.id, under) {
 		i.reportViolation("%s was taken down while ranges were under-replicated", p.id)
 	}
 	if quiet {
@@ -330,4 +330,10 @@ func (p *fakePod) meetsStepPostcondition(step planner.Step) bool {
 func (r *simulatedRun) lastIntent(cluster string) (journal.Entry, bool) {
 	e, found := r.lastIntents[cluster]
 	return e, found
+}
+
+// isOnlyLaggingStandby reports whether the replica alone fails the health check, which makes its restart a repair.
+func (i *invariantChecker) isOnlyLaggingStandby(id regions.ReplicaID, catchingUp []regions.ReplicaID) bool {
+	d := i.sim.declaredDatabase()
+	return d != nil && d.needsAcknowledgements() && slices.Equal(catchingUp, []regions.ReplicaID{id})
 }
