@@ -200,13 +200,13 @@ func addReadReplicas(ps *planState, b *planBuilder) {
 	var cloning []regions.ReplicaID
 	for _, p := range ps.allPools() {
 		last := p.members - 1
-		if pod := p.findPod(last); pod != nil && pod.Running() && !pod.Ready && b.plan.findStep(updateStepID(pod.ID)) == nil &&
-			ps.unverifiedRun() != "" && !p.isOnFailedNode(last) {
-			cloning = append(cloning, pod.ID)
+		if p.isStarting(last) && b.plan.findStep(updateStepID(p.replicaID(last))) == nil && ps.unverifiedRun() != "" {
+			cloning = append(cloning, p.replicaID(last))
 		}
 	}
 	if len(cloning) > 0 {
 		awaitReadReplicas(b, "resume", cloning, "an interrupted run may have added it")
+		addHealthCheck(ps, b, "read-replicas/resume")
 	}
 	for r := range replicasToAdd(ps, b, false) {
 		if reason := ps.configurationReports().Deferred(); reason != "" {
@@ -220,6 +220,13 @@ func addReadReplicas(ps *planState, b *planBuilder) {
 		}
 		addHealthCheck(ps, b, step)
 	}
+}
+
+// isStarting reports whether a replica is not ready, but nothing shows that it cannot become so. Its pod may not exist yet.
+func (p *pool) isStarting(ordinal int) bool {
+	pod := p.findPod(ordinal)
+	return ordinal >= 0 && !p.cluster.isUnavailable() && !p.isOnFailedNode(ordinal) &&
+		(pod == nil || !pod.Ready && !pod.Terminating && pod.Waiting == "")
 }
 
 // staysDegraded reports whether a replica is down, and no step updates it.

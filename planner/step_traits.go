@@ -138,8 +138,9 @@ func (s Step) Traits() Traits {
 // Disruptive reports whether the step takes a replica down.
 func (s Step) Disruptive() bool { return len(s.Disrupts) > 0 }
 
-// ChangesReplicas reports whether the step starts or restarts replicas, or changes membership. A health check must follow it.
+// ChangesReplicas reports whether the step starts, restarts or removes replicas, or changes membership. A health check must follow it.
 func (s Step) ChangesReplicas() bool {
 	effect := s.Traits().Replicas
-	return s.Disruptive() || effect == EffectAdds || effect == EffectRestarts || effect == EffectChangesMembership
+	return s.Disruptive() || effect == EffectAdds || effect == EffectRestarts || effect == EffectChangesMembership ||
+		s.removesReadReplica()
 }

@@ -81,7 +81,9 @@ func (w cleanUpClusterStep) waitUntilClusterEmpty(ctx context.Context) (seen clu
 				return nil, err
 			}
 			state := seen.states[w.step.Cluster]
-			if w.hasReplicas(state) {
+			// The PVC of a removed read replica counts as retained only once its pod has terminated.
+			isStoppingReaders := len(planner.ExpectedReplicas(state)) == 0 && len(state.Pods) > len(state.MemberPods())
+			if !isStoppingReaders && w.hasReplicas(state) {
 				return nil, stalePlanError("cannot remove cluster " + state.Cluster + ": replicas or their PVCs have reappeared in it")
 			}
 			if len(state.Pods) > 0 {
