@@ -40,7 +40,8 @@ func parseDesired(text string) (desired dbconfig.Desired) {
 	return desired
 }
 
-// execConfiguration runs the commands that read or set the configuration. They need no quorum.
+// execConfiguration runs the commands that read or set the configuration. They need no running server. If the voters are sidecars, those
+// store the configuration, which then needs their quorum.
 func (d *fakeDeclared) execConfiguration(p *fakePod, verb string, desired dbconfig.Desired) rollout.ExecResult {
 	switch {
 	case verb == verbInit && !d.initialised && d.archive.restoreBegun:
@@ -48,6 +49,8 @@ func (d *fakeDeclared) execConfiguration(p *fakePod, verb string, desired dbconf
 	case verb == verbInit && !d.initialised:
 		d.stored = desired
 		d.initialiseDatabase(p.id)
+	case (verb == verbCompare || verb == verbConfigure) && !d.canReachConfiguration(p):
+		return failedResult(errNoQuorum)
 	case verb == verbCompare:
 		return d.compareConfiguration(p, desired)
 	case verb == verbConfigure:
@@ -56,6 +59,10 @@ func (d *fakeDeclared) execConfiguration(p *fakePod, verb string, desired dbconf
 		d.restartServer(p)
 	}
 	return rollout.ExecResult{}
+}
+
+func (d *fakeDeclared) canReachConfiguration(p *fakePod) bool {
+	return d.profile.Hooks.Voting == nil || d.isMajorityUp() && !d.partitioned[p.id]
 }
 
 func changedParameters(before, after map[string]string) []string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/collector"
@@ -165,8 +166,8 @@ func PlanWithEvidence(ctx context.Context, f *Simulator, in planner.Input, build
 
 // execInPod runs a command in a pod that can run it.
 func (f *Simulator) execInPod(id regions.ReplicaID, argv []string) rollout.ExecResult {
-	if f.clusters[id.Cluster].pods[id.Pod()].sickness.serverDown && !isVoteCommand(argv) && simulatedVerb(argv) != verbAcknowledgements &&
-		simulatedVerb(argv) != verbCompare {
+	if f.clusters[id.Cluster].pods[id.Pod()].sickness.serverDown && !isVoteCommand(argv) &&
+		!slices.Contains([]string{verbAcknowledgements, verbCompare, verbConfigure}, simulatedVerb(argv)) {
 		return failedResult("connection refused")
 	}
 	if f.isReloadCommand(argv) {

@@ -241,3 +241,25 @@ func TestUnrecordedDatabaseIsNotRestartedAsAnInstallation(t *testing.T) {
 		"etcd": scenario(etcdTopology(etcdImageV1)), "cockroachdb": scenario(cockroachTopology(imageV1)),
 	})
 }
+
+// The configuration is stored in the sidecars, so the apply must restore their quorum before it can compare or change it.
+func TestPendingConfigurationDoesNotBlockRepairs(t *testing.T) {
+	scenario := func(breakOthers func(*testSimulator)) func(*testSimulator) {
+		return func(f *testSimulator) {
+			w := postgresTopology().withParameter("100")
+			f.installWithLeader(w)
+			f.mutateLocked(func() { f.declaredDatabase().setLeader(east0) })
+			f.sickenUntilUpdated(w, sickReplicas{west0: unreadyAndDown})
+			f.mutateLocked(func() { f.clusters["east"].deleteStatefulSetAndPods("bank") })
+			breakOthers(f)
+			cured := withCure(w).withParameter("200")
+			(&faultInjector{testSimulator: f}).repairAsAdvised(cured, "repair")
+			f.assertConverged(cured)
+			f.assertServersRunWith("200")
+		}
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"the sidecars have a quorum":  scenario(func(*testSimulator) {}),
+		"the sidecars have no quorum": scenario(func(f *testSimulator) { f.loseVolume(north0) }),
+	})
+}

@@ -169,12 +169,30 @@ class Failover(TestCase):
             member.start_container()
         self.assertEqual(self.wait_for_commit(), self.primary)
 
-    def test_switchover_while_the_server_is_down(self):
+    def crash_primary_for_good(self):
         """The server's crash recovery never ends, because its startup process is stopped."""
         self.primary.run_in_background("until kill -STOP $(grep -l 'postgres: startu[p]' /proc/*/cmdline | cut -d/ -f3); do :; done")
         self.expect_success(self.primary.psql(BULK.format(200_000)))
         self.primary.crash_backend()
         wait_for("the server to be down", lambda: self.primary.report("diagnose").get("writable") is False)
+
+    def test_configuration_needs_a_quorum_of_etcd_but_no_server(self):
+        """The simulator assumes both."""
+        text = configuration(parameters={"shared_buffers": "16MB", "work_mem": "8MB"})
+        self.crash_primary_for_good()
+        self.assertEqual([change["name"] for change in self.primary.report("compare", text)["changes"]], ["work_mem"])
+        self.expect_success(self.primary.admin("configure", text))
+        self.assertEqual(self.primary.report("compare", text)["changes"], [])
+        for member in self.synchronous, self.other:
+            member.kill()
+        for command in "compare", "configure":
+            self.assertEqual(self.primary.admin(command, configuration()).returncode, 1)
+        for member in self.synchronous, self.other:
+            member.start()
+        self.assertEqual(self.wait_for_commit(seconds=180).query("show work_mem"), "8MB")
+
+    def test_switchover_while_the_server_is_down(self):
+        self.crash_primary_for_good()
         self.assertEqual(self.other.admin("take-over").returncode, 1)
         self.assertEqual(self.stored("leader"), self.primary.name)
         self.expect_success(self.synchronous.admin("take-over"))
