@@ -76,10 +76,11 @@ func (p *Plan) IsCheckedAgainByReplanning(s Step) bool {
 	return begins && p.Recovery == nil && !s.Payload.Stopped
 }
 
-// IsRecheckedUnderLock reports whether the engine builds the plan again once it holds the lock. A first installation endangers no data,
-// and its steps stop if the database was initialised meanwhile.
+// IsRecheckedUnderLock reports whether the engine builds the plan again once it holds the lock. A first installation that restarts no
+// pod endangers no data, and its steps stop if the database was initialised meanwhile.
 func (p *Plan) IsRecheckedUnderLock() bool {
-	return p.Request != nil && (p.Promise.InForce || p.Destroys || p.Discards || p.Recovery != nil)
+	return p.Request != nil &&
+		(p.Promise.InForce || p.Destroys || p.Discards || p.Recovery != nil || slices.ContainsFunc(p.Steps, Step.Disruptive))
 }
 
 // stepToCheck returns the step that s commits the run to. Once a region is marked as evacuated, no plan restarts its replicas, so the

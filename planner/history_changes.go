@@ -15,7 +15,7 @@ func IntendedChanges(in Input, p *Plan) []regions.Change {
 	overrides := lists.Map(p.AssumedSafe, func(check string) regions.Change {
 		return regions.Change{Kind: regions.ChangeAssumedSafe, To: check}
 	})
-	if slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Payload.Repairs && s.Payload.AcceptsOutage }) {
+	if slices.ContainsFunc(p.Steps, func(s Step) bool { return (s.Payload.Repairs || !p.Promise.InForce) && s.Payload.AcceptsOutage }) {
 		overrides = append(overrides, regions.Change{Kind: regions.ChangeAcceptedOutage})
 	}
 	return slices.Concat(overrides, plannedChanges(in, p))

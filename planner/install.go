@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -49,13 +50,17 @@ func recreateOutdatedPodsBeforeInit(ps *planState, b *planBuilder, p *pool) {
 	if len(outdated) == 0 || refuseUnfinishedInit(ps, b, p) || refuseServingDatabase(ps, b, p) {
 		return
 	}
-	s := p.cluster
+	s, why := p.cluster, "the database is not initialised yet, so restarting its pods cannot cause an outage"
+	mayServe := ps.possibleServiceReason() != ""
+	if mayServe {
+		why = "the replicas are not ready, but may be serving; the restart may cause an outage (--expect-unavailable)"
+	}
 	b.lowered[p] = true
 	release := Step{
 		ID: s.name + "/release/" + p.name, Kind: KindPartition, Cluster: s.name, Region: s.region,
 		Summary: "Release the rolling-update partition in " + s.name + " to roll out the new pod template",
-		Why:     "the database is not initialised yet, so restarting its pods cannot cause an outage", Disrupts: ready,
-		Payload: Payload{Pool: p.name, Partition: new(int)},
+		Why:     why, Disrupts: ready,
+		Payload: Payload{Pool: p.name, Partition: new(int), AcceptsOutage: mayServe},
 	}
 	if release.Disruptive() {
 		b.chainDisruptionIfSafe(release) // the controller replaces ready replicas, such as members of a static cluster
@@ -66,26 +71,48 @@ func recreateOutdatedPodsBeforeInit(ps *planState, b *planBuilder, p *pool) {
 		ID: s.name + "/replace/" + p.name, Kind: KindRecreatePod, Cluster: s.name, Region: s.region,
 		Summary: fmt.Sprintf("Recreate the pods of %s in %s", formatReplicaCount(len(outdated)), s.name),
 		Why:     "they still run an earlier pod template", Disrupts: outdated,
-		Payload: Payload{Pool: p.name, Targets: outdated, Condition: ConditionRunning},
+		Payload: Payload{Pool: p.name, Targets: outdated, Condition: ConditionRunning, AcceptsOutage: mayServe},
 	})
 }
 
-// refuseServingDatabase keeps an installation from restarting replicas that serve although their readiness probes fail. Queries normally
-// fail before the initialisation, so a failure counts as safe only if a run has recorded that it is installing the database.
+// refuseServingDatabase keeps an installation from restarting replicas that may serve although their readiness probes fail.
 func refuseServingDatabase(ps *planState, b *planBuilder, p *pool) bool {
-	isRecorded := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Exists })
-	serves := slices.ContainsFunc(ps.Quorum, func(s answers.QuorumStatus) bool { return s.Serves })
-	if ps.ExpectsOutage || !ps.isMajorityRunning() || isRecorded && !serves {
+	reason := ps.possibleServiceReason()
+	if reason == "" || ps.ExpectsOutage {
 		return false
 	}
 	b.addRefusal(Refusal{
 		Code: "init-unfinished", Cluster: p.cluster.name,
-		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s, because the replicas may be serving although "+
-			"they are not ready. No finished installation is recorded, so they would restart without safety checks",
-			p.cluster.name, p.name),
-		Hint: "make the replicas ready first. " + hintAcceptOutage,
+		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. No finished installation is recorded, so all replicas "+
+			"would restart at once. They are not ready, but may be serving: %s", p.cluster.name, p.name, regions.SafeLine(reason)),
+		Hint: "restore the previous pod template, and make the replicas ready first. " + hintAcceptOutage,
 	})
 	return true
+}
+
+// possibleServiceReason explains why a database without a finished installation may be serving. It is empty if it cannot be.
+func (ps *planState) possibleServiceReason() string {
+	switch {
+	case !ps.isMajorityRunning(), ps.awaitsInitCommand():
+		return ""
+	case !slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Exists }):
+		return cmp.Or(ps.possibleQuorumReason(), "quorate did not install them")
+	}
+	return ps.possibleQuorumReason()
+}
+
+// awaitsInitCommand reports whether the database cannot serve yet, which explains why its queries fail: it needs an init command, and
+// the unfinished installation has created all its volumes. refuseUnfinishedInit covers a command that may have run.
+func (ps *planState) awaitsInitCommand() bool {
+	mayHaveData := func(s regions.ClusterState) bool {
+		return slices.ContainsFunc(s.MemberPods(), func(pod regions.PodState) bool {
+			return !s.Record.Exists || slices.ContainsFunc(replicaPVCs(s, pod.ID), func(pvc regions.PVCState) bool {
+				return pvc.Created.Before(s.Record.Created)
+			})
+		})
+	}
+	return ps.Profile.Hooks.Init != nil && !slices.ContainsFunc(ps.clusterStates, mayHaveData) &&
+		!slices.ContainsFunc(ps.Quorum, func(s answers.QuorumStatus) bool { return s.Serves })
 }
 
 func (ps *planState) isMajorityRunning() bool {

@@ -123,7 +123,7 @@ type Payload struct {
 	Import *dbimport.Job `json:"import,omitempty"`
 	// Recovers is the ID of the recovery whose survivors bootstrap (list).
 	Recovers string `json:"recovers,omitempty"`
-	// AcceptsOutage is set if the user accepts that the step loses quorum (fault, leave, and any repair).
+	// AcceptsOutage is set if the user accepts that the step loses quorum (fault, leave, any repair, or an installation).
 	AcceptsOutage bool `json:"acceptsOutage,omitempty"`
 	// Repairs is set if the target was sick at planning time, so that the step does not wait for it to be healthy (partition, replace,
 	// restart). OutOfOrder is set if the step updates it under OnDelete, because a higher ordinal is still outdated (partition).

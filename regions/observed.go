@@ -196,6 +196,8 @@ type PVCState struct {
 	Reclaim string
 	// NodeGone is the node that the PV is pinned to, if that node no longer exists. It is only read for replicas that are not running.
 	NodeGone string
+	// Created is by the API server's clock.
+	Created time.Time
 }
 
 // LeaseState is one cluster's Lease (coordination.k8s.io/v1) of the deployment lock.
@@ -218,6 +220,7 @@ func (l LeaseState) Expires() time.Time {
 // StateConfigMap is the content of the ConfigMap in which quorate stores its state in each cluster.
 type StateConfigMap struct {
 	Exists    bool
+	Created   time.Time         // by the API server's clock
 	Inventory []ObjectRef       // every object that quorate owns in this cluster, sorted
 	Clusters  map[string]string // the UID of every cluster of the deployment, by name
 	Database  DatabaseRecord

@@ -200,6 +200,9 @@ func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []reg
 	if !r.sim.database.initialised || len(targets) == 0 || r.sim.topology.IsReadPool(targets[0].Pool) {
 		return
 	}
+	if r.isInstallation && r.acceptsOutage() { // the user accepts that all replicas restart at once
+		return
+	}
 	if len(targets) > 1 {
 		r.sim.reportViolation("%s restarts several replicas at once: %v", op, targets)
 	}

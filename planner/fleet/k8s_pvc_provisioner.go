@@ -15,6 +15,7 @@ type fakeProvisioner struct{ *fakeCluster }
 
 type fakePVC struct {
 	uid     string
+	created time.Time
 	volume  *fakePV
 	replica regions.ReplicaID
 	// size is the storage request, and capacity the size of the file system. Both are empty if the StatefulSet has no
@@ -98,7 +99,8 @@ func (c fakeProvisioner) ensurePVCs(id regions.ReplicaID) *fakePVC {
 			}
 			uid := c.newUID()
 			v := &fakePV{name: "volume-" + uid, reclaimPolicy: reclaimPolicyDelete, claimName: name, claimUID: uid}
-			c.pvcs[name], c.pvs[v.name] = &fakePVC{uid: uid, volume: v, replica: id, size: t.Size, capacity: t.Size, class: t.Class}, v
+			c.pvs[v.name] = v
+			c.pvcs[name] = &fakePVC{uid: uid, created: c.sim.now(), volume: v, replica: id, size: t.Size, capacity: t.Size, class: t.Class}
 		}
 	}
 	return c.pvcs[c.dataPVCName(id)]

@@ -180,7 +180,9 @@ func (p stateConfigMapPort) Update(ctx context.Context, cluster string, change f
 		if !maps.Equal(state.Clusters, c.stateConfigMap.Clusters) {
 			p.sim.lockChanges++
 		}
-		state.Exists = true
+		if !c.stateConfigMap.Exists {
+			state.Exists, state.Created = true, p.sim.now()
+		}
 		c.stateConfigMap = state // not visible to watches
 		return nil
 	})

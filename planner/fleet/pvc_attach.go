@@ -137,7 +137,7 @@ func (p volumeAttacherPort) moveToReplicaPVC(c *fakeCluster, v *fakePV, disk reg
 // bindReservedVolume creates the replica's PVC that a PV is reserved for.
 func bindReservedVolume(c *fakeCluster, v *fakePV, id regions.ReplicaID) *fakePVC {
 	class := c.volumeClaimTemplates(id.Pool)[0].Class
-	pvc := &fakePVC{uid: c.newUID(), volume: v, replica: id, size: v.size, capacity: v.size, class: class}
+	pvc := &fakePVC{uid: c.newUID(), created: c.sim.now(), volume: v, replica: id, size: v.size, capacity: v.size, class: class}
 	c.pvcs[v.claimName], v.claimUID, v.replicaRemoved = pvc, pvc.uid, false
 	selectCurrentDatabase(c.sim)
 	if status := c.sim.database.replicaStatuses[id]; status != nil {

@@ -214,34 +214,6 @@ func TestRepairSurvivesFailedReads(t *testing.T) {
 	}
 }
 
-// Without a state ConfigMap or a ready pod, a database that serves looks like a first installation, whose pods restart unchecked.
-func TestUnrecordedDatabaseIsNotRestartedAsAnInstallation(t *testing.T) {
-	scenario := func(w testTopology) func(*testSimulator) {
-		return func(f *testSimulator) {
-			f.installWithLeader(w)
-			sick := sickReplicas{}
-			for _, id := range expectedUpdateOrder(w) {
-				sick[id] = unreadyButServing
-			}
-			f.sickenUntilUpdated(w, sick)
-			f.mutateLocked(func() {
-				for _, c := range f.clusters {
-					c.stateConfigMap = regions.StateConfigMap{}
-					c.recordChange()
-				}
-			})
-			f.assertRefused(f.prepareApply(withCure(w), "unrecorded"), "init-unfinished")
-			f.mutateLocked(func() { f.clusters["west"].stateConfigMap.Exists = true })
-			f.assertRefused(f.prepareApply(withCure(w), "recorded"), "init-unfinished")
-			_, accepted := f.prepareApplyWithFlags(withCure(w), "accepted", expectOutage)
-			assert.Equal(f.t, len(accepted.plan.Refusals), 0)
-		}
-	}
-	runScenarios(t, map[string]func(*testSimulator){
-		"etcd": scenario(etcdTopology(etcdImageV1)), "cockroachdb": scenario(cockroachTopology(imageV1)),
-	})
-}
-
 // The configuration is stored in the sidecars, so the apply must restore their quorum before it can compare or change it.
 func TestPendingConfigurationDoesNotBlockRepairs(t *testing.T) {
 	scenario := func(breakOthers func(*testSimulator)) func(*testSimulator) {

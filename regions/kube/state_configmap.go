@@ -126,7 +126,7 @@ func (r stateStore) getStateConfigMap(ctx context.Context, namespace, deployment
 func (r stateStore) decodeState(stored *corev1.ConfigMap) (regions.StateConfigMap, error) {
 	// A corrupt run history must not block a run, so it is decoded only by its readers.
 	state := regions.StateConfigMap{
-		Exists: stored.ResourceVersion != "", Runs: regions.RunHistory(stored.Data[stateKeyRuns]),
+		Exists: stored.ResourceVersion != "", Created: stored.CreationTimestamp.Time, Runs: regions.RunHistory(stored.Data[stateKeyRuns]),
 		Topologies: regions.TopologyHistory(stored.BinaryData[stateKeyTopologies]), Owner: stored.Data[stateKeyOwner],
 	}
 	for _, key := range stateKeys(&state) {

@@ -1,0 +1,98 @@
+package fleet
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+// A database that serves without a ready pod or a recorded installation looks like a first installation, whose pods restart unchecked.
+
+func (f *testSimulator) sickenAllUntilUpdated(w testTopology, s sickness) {
+	sick := sickReplicas{}
+	for _, id := range expectedUpdateOrder(w) {
+		sick[id] = s
+	}
+	f.sickenUntilUpdated(w, sick)
+}
+
+// editStateConfigMaps changes the state ConfigMap of every cluster.
+func (f *testSimulator) editStateConfigMaps(edit func(*regions.StateConfigMap)) {
+	f.mutateLocked(func() {
+		for _, c := range f.clusters {
+			edit(&c.stateConfigMap)
+			c.recordChange()
+		}
+	})
+}
+
+func TestUnrecordedDatabaseIsNotRestartedAsAnInstallation(t *testing.T) {
+	scenario := func(w testTopology) func(*testSimulator) {
+		return func(f *testSimulator) {
+			f.installWithLeader(w)
+			f.sickenAllUntilUpdated(w, unreadyButServing)
+			prepare := func() *preparedRun { return f.prepareApply(withCure(w), "cure") }
+			for _, state := range []regions.StateConfigMap{{}, {Exists: true, Created: time.Now()}} {
+				f.editStateConfigMaps(func(s *regions.StateConfigMap) { *s = state })
+				f.assertRefused(prepare(), "init-unfinished")
+				f.assertRefused(f.prepareWhileQueriesFail(prepare), "init-unfinished")
+			}
+			_, accepted := f.prepareApplyWithFlags(withCure(w), "accepted", expectOutage)
+			assert.Equal(f.t, len(accepted.plan.Refusals), 0)
+		}
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"etcd": scenario(etcdTopology(etcdImageV1)), "cockroachdb": scenario(cockroachTopology(imageV1)),
+		"postgres": scenario(postgresTopology()),
+	})
+}
+
+func TestNewTemplateDuringAnUnfinishedInstallation(t *testing.T) {
+	interrupt := func(f *testSimulator, w testTopology, step string) {
+		c := f.prepareApply(w, "killed")
+		f.runAndCrashWhen(c, func() bool {
+			return slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Type == rollout.EventStepStart && e.Step == step })
+		})
+	}
+	installUnreadyEtcd := func(f *testSimulator, s sickness) testTopology {
+		w := threeMemberEtcd()
+		f.installWithLeader(w)
+		f.sickenAllUntilUpdated(w, s)
+		f.editStateConfigMaps(func(s *regions.StateConfigMap) { s.Database.ClusterID, s.Database.Installed = "", "" })
+		return w
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"new volumes cannot serve before the init command": func(f *testSimulator) {
+			w := cockroachTopology(imageV1)
+			interrupt(f, w, "init")
+			f.mustRun(f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(withCure(w), "resumed") }))
+			f.assertConverged(withCure(w))
+		},
+		"a database that bootstraps by itself may serve although queries fail": func(f *testSimulator) {
+			w := installUnreadyEtcd(f, unreadyButServing)
+			f.assertRefused(f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(withCure(w), "cure") }), "init-unfinished")
+			_, accepted := f.prepareApplyWithFlags(withCure(w), "accepted", expectOutage)
+			f.mustRun(accepted)
+			f.assertConverged(withCure(w))
+		},
+		"the replicas begin to serve during the prompt": func(f *testSimulator) {
+			w := installUnreadyEtcd(f, crashLooping)
+			c := f.prepareApply(withCure(w), "cure")
+			assert.Assert(f.t, len(c.plan.Refusals) == 0 && slices.ContainsFunc(c.plan.Steps, planner.Step.Disruptive), c.plan.Refusals)
+			f.sickenAllUntilUpdated(w, unreadyButServing)
+			time.Sleep(10 * time.Minute) // the kubelet's back-off
+			assert.Assert(f.t, f.isCommitting())
+			before := f.podUIDs()
+			refused, _ := errors.AsType[*rollout.CheckError](c.executePlan())
+			assert.Assert(f.t, refused != nil && refused.Refusals[0].Code == "init-unfinished", refused)
+			assert.DeepEqual(f.t, f.podUIDs(), before)
+		},
+	})
+}
