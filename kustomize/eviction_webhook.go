@@ -30,6 +30,7 @@ type webhookValues struct {
 	// Pods are the members' pods, and Subresources what the profile's commands need of them.
 	Pods, Subresources                   []string
 	GeneratedSecret                      string // empty if the profile has none
+	CertificateSecret                    string // empty unless quorate issues the replicas' certificates
 	OpenShift, LoadBalancers, OwnProfile bool
 }
 
@@ -68,6 +69,9 @@ func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topol
 	}
 	if len(p.GeneratedSecrets) > 0 {
 		v.GeneratedSecret = regions.GeneratedSecretName(name)
+	}
+	if t.MountsCertificates() && !t.HasExternalCertificates() {
+		v.CertificateSecret = regions.CertificatesName(name)
 	}
 	if v.OwnProfile {
 		files[path.Join(dir, webhookDir, profiles.FileName)] = t.ProfileSource.Definition

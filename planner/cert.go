@@ -46,12 +46,16 @@ func refuseMissingCertificates(ps *planState, b *planBuilder, steps []Step) {
 	}
 	clusters := lists.FlatMap(steps, func(s Step) []string { return append(ClustersOfReplicas(s.Disrupts), s.Cluster) })
 	for _, s := range ps.clusterStates {
-		if s.Certificates != nil && s.Certificates.Gone && slices.ContainsFunc(s.StatefulSets, mountsSecret) &&
-			!b.plan.runsHook(HookCertificates) && slices.Contains(clusters, s.Cluster) {
+		switch secret := "Secret " + regions.CertificatesName(b.plan.Deployment); {
+		case s.Certificates == nil, !slices.Contains(clusters, s.Cluster), !slices.ContainsFunc(s.StatefulSets, mountsSecret),
+			b.plan.runsHook(HookCertificates):
+		case s.Certificates.Gone:
 			b.addRefusal(Refusal{
 				Code: "secret-missing", Cluster: s.Cluster, Hint: "delete no pod, and issue the certificates first: quorate apply",
-				Message: s.Cluster + ": Secret " + regions.CertificatesName(b.plan.Deployment) + " is missing, so a new pod cannot start",
+				Message: s.Cluster + ": " + secret + " is missing, so a new pod cannot start",
 			})
+		case s.Certificates.Forbidden:
+			b.addNote(s.Cluster + ": missing permission to read " + secret + ", so quorate cannot check that a new pod can mount it")
 		}
 	}
 }

@@ -142,6 +142,8 @@ type CertificatesState struct {
 	Unmounted string
 	// Gone is true if the mounted Secret is known not to exist.
 	Gone bool
+	// Forbidden is true if the role may not read the mounted Secret.
+	Forbidden bool
 	// OfOthers is true if the certificates in the mounted Secret are known not to be issued by quorate.
 	OfOthers bool
 }

@@ -67,6 +67,9 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [get]}
   - {apiGroups: [""], resources: [pods/eviction], resourceNames: [{{scalar .Probe}}], verbs: [create]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{scalar .Credentials}}], verbs: [get, patch]}
+{{- if .CertificateSecret}}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [{{scalar .CertificateSecret}}], verbs: [get]}
+{{- end}}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [{{scalar .Status}}], verbs: [patch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

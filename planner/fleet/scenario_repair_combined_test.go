@@ -9,6 +9,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -128,6 +129,31 @@ func TestNoPodIsRecreatedWithoutItsCertificates(t *testing.T) {
 		f.assertHint(f.prepareRestart(w, north0.String(), "restart"), "secret-missing", "quorate apply")
 		f.mustApply(w, "issue")
 		f.mustRun(f.prepareReplace(w, north0, "again"))
+	})
+}
+
+func TestEvictionWaitsForTheCertificates(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.withWebhooks(postgresTopology(), func(d *drainSimulator) {
+			f.mutateLocked(func() { f.clusters["north"].certificates = nil })
+			assert.Check(f.t, strings.Contains(d.drain(north0, time.Minute), "[secret-missing]"))
+			f.mustApply(d.file, "issue")
+			d.mustDrain(north0, 5*time.Minute)
+		})
+	})
+}
+
+func TestUnreadableCertificateSecretIsReported(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := postgresTopology()
+		f.installWithLeader(w)
+		before := f.prepareRestart(w, north0.String(), "readable").plan.Notes
+		f.mutateLocked(func() { f.clusters["north"].certificates.Forbidden = true })
+		plan := f.prepareRestart(w, north0.String(), "forbidden").plan
+		added := lists.Difference(plan.Notes, before)
+		assert.Assert(f.t, len(plan.Refusals) == 0 && len(added) == 1 && strings.Contains(added[0], regions.CertificatesName("bank")), added)
 	})
 }
 

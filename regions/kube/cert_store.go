@@ -110,6 +110,7 @@ func (s certificateStore) checkMountedSecret(ctx context.Context, scope Scope, d
 	case apierrors.IsNotFound(err):
 		state.Unmounted, state.Gone = "Secret/"+name+" is missing", true
 	case apierrors.IsForbidden(err): // planning does not require access to Secrets
+		state.Forbidden = true
 	case err != nil:
 		return err
 	case found != digest:

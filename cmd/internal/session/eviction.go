@@ -163,6 +163,9 @@ func (e *Evictor) openClusters(text string) (*Clusters, error) {
 	}
 	for name, scope := range w.Scopes {
 		scope.Proxies = false
+		if name == e.Local.Name() && scope.Certificates == kube.CertificatesPublic && !scope.CertificatesBrought {
+			scope.Certificates = kube.CertificatesMounted // for the check certificate-secret
+		}
 		w.Scopes[name] = scope
 	}
 	return w, nil

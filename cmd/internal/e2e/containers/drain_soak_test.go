@@ -219,7 +219,11 @@ func TestDrainsWithLoadBalancers(t *testing.T) {
 
 	d.mustKubectl("eu1", "delete", "secret", regions.CertificatesName(d.settings.Name))
 	assert.DeepEqual(t, d.refusalCodes("restart", "eu1/"+d.firstPodName(), "--auto-approve"), []string{"secret-missing"})
+	drain := d.startDrain("eu1", onlyReplicas)
+	drain.WaitForOutput(t, "", "[secret-missing]")
 	d.mustRunAndLog("apply", "--auto-approve")
+	drain.finish()
+	d.waitUntilGoalIsMet()
 	d.mustRunAndLog("restart", "eu1/"+d.firstPodName(), "--auto-approve")
 }
 
