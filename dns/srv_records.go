@@ -26,13 +26,13 @@ type Port struct {
 // SRVName returns a port's SRV name, _<port>._tcp.<below> (RFC 2782), where below is the zone or a region name.
 func SRVName(port, below string) string { return Canonical("_" + port + "._tcp." + below) }
 
-// desiredSRVSets returns, for every port, one SRV set per region and one for the zone. Targets are the replicas that have an address. Above
+// desiredSRVSets returns, for every port, one SRV set per region and one for the zone. Targets are the members that have an address. Above
 // MaxRecordsPerSet targets, the zone's set has only the seeds and a region's set is truncated.
 func desiredSRVSets(t *regions.Topology, seeds []regions.ReplicaID, pods map[regions.ReplicaID]Endpoint, ports []Port) []RecordSet {
 	var all []regions.ReplicaID
 	byRegion := map[string][]regions.ReplicaID{}
 	for _, id := range declaredAndRunningReplicas(t, pods) {
-		if region := t.RegionOf(id.Cluster); len(endpointAddresses(pods[id])) > 0 {
+		if region := t.RegionOf(id.Cluster); len(endpointAddresses(pods[id])) > 0 && !t.IsReadPool(id.Pool) {
 			byRegion[region] = append(byRegion[region], id)
 			all = append(all, id)
 		}
