@@ -77,7 +77,8 @@ func TestNewTemplateDuringAnUnfinishedInstallation(t *testing.T) {
 		},
 		"a database that bootstraps by itself may serve although queries fail": func(f *testSimulator) {
 			w := installUnreadyEtcd(f, unreadyButServing)
-			f.assertRefused(f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(withCure(w), "cure") }), "init-unfinished")
+			c := f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(withCure(w), "cure") })
+			f.assertRefused(c, "init-unfinished")
 			_, accepted := f.prepareApplyWithFlags(withCure(w), "accepted", expectOutage)
 			f.mustRun(accepted)
 			f.assertConverged(withCure(w))

@@ -153,7 +153,8 @@ func TestUnreadableCertificateSecretIsReported(t *testing.T) {
 		f.mutateLocked(func() { f.clusters["north"].certificates.Forbidden = true })
 		plan := f.prepareRestart(w, north0.String(), "forbidden").plan
 		added := lists.Difference(plan.Notes, before)
-		assert.Assert(f.t, len(plan.Refusals) == 0 && len(added) == 1 && strings.Contains(added[0], regions.CertificatesName("bank")), added)
+		assert.Equal(f.t, len(plan.Refusals), 0)
+		assert.Assert(f.t, len(added) == 1 && strings.Contains(added[0], regions.CertificatesName("bank")), added)
 	})
 }
 
