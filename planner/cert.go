@@ -55,7 +55,7 @@ func refuseMissingCertificates(ps *planState, b *planBuilder, steps []Step) {
 				Message: s.Cluster + ": " + secret + " is missing, so a new pod cannot start",
 			})
 		case s.Certificates.Forbidden:
-			b.addNote(s.Cluster + ": missing permission to read " + secret + ", so quorate cannot check that a new pod can mount it")
+			b.addNote(s.Cluster + ": your role cannot read " + secret + ", so it is not checked. If it is missing, a new pod cannot start")
 		}
 	}
 }

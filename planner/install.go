@@ -53,7 +53,7 @@ func recreateOutdatedPodsBeforeInit(ps *planState, b *planBuilder, p *pool) {
 	s, why := p.cluster, "the database is not initialised yet, so restarting its pods cannot cause an outage"
 	mayServe := ps.possibleServiceReason() != ""
 	if mayServe {
-		why = "the replicas are not ready, but may be serving; the restart may cause an outage (--expect-unavailable)"
+		why = "all replicas restart at once although they may be serving clients, which may cause an outage (--expect-unavailable)"
 	}
 	b.lowered[p] = true
 	release := Step{
@@ -83,9 +83,10 @@ func refuseServingDatabase(ps *planState, b *planBuilder, p *pool) bool {
 	}
 	b.addRefusal(Refusal{
 		Code: "init-unfinished", Cluster: p.cluster.name,
-		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. No finished installation is recorded, so all replicas "+
-			"would restart at once. They are not ready, but may be serving: %s", p.cluster.name, p.name, regions.SafeLine(reason)),
-		Hint: "restore the previous pod template, and make the replicas ready first. " + hintAcceptOutage,
+		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. Until an installation or adoption has finished, that "+
+			"restarts all replicas at once. They are not ready, but may be serving clients: %s",
+			p.cluster.name, p.name, regions.SafeLine(reason)),
+		Hint: "revert your change, fix the replicas, and run `quorate apply` to finish the installation first. " + hintAcceptOutage,
 	})
 	return true
 }
@@ -96,7 +97,7 @@ func (ps *planState) possibleServiceReason() string {
 	case !ps.isMajorityRunning(), ps.awaitsInitCommand():
 		return ""
 	case !slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Exists }):
-		return cmp.Or(ps.possibleQuorumReason(), "quorate did not install them")
+		return cmp.Or(ps.possibleQuorumReason(), "they are running, and may belong to a database that was installed outside quorate")
 	}
 	return ps.possibleQuorumReason()
 }

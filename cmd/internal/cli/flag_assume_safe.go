@@ -14,8 +14,8 @@ const assumeSafeFlag = "assume-safe"
 
 // addAssumeSafeFlag adds the override for unknown results. Like the other overrides, it has no environment variable or configuration key.
 func addAssumeSafeFlag(cmd *cobra.Command) {
-	cmd.Flags().Var(&checkNames{}, assumeSafeFlag, "run steps although the result of the safety check `NAME` is unknown; an unsafe "+
-		"result still stops them, except for replication-slots (repeatable)")
+	cmd.Flags().Var(&checkNames{}, assumeSafeFlag, "run steps although the result of the safety check `NAME` is unknown (repeatable). "+
+		"Only replication-slots is also overridden if it is unsafe, which can lose logical slots")
 }
 
 const (

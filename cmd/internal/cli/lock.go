@@ -24,7 +24,8 @@ func lockCommand(a *app) *cobra.Command {
 		Short: "Show which run holds the deployment lock",
 		Long: "Show which run holds the deployment lock, and when the lock was last renewed.\n\n" +
 			"While quorate changes a deployment, it holds a Lease in every cluster to prevent concurrent runs. The lock of a crashed " +
-			"run expires within 30 seconds. A new run on the same machine takes it over immediately.",
+			"run expires within 30 seconds. A new run on the same machine takes it over immediately. With the eviction webhook, a " +
+			"node drain also holds the lock while it evicts a replica.",
 		Example: "  quorate lock\n  quorate lock --output json",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.showLock(cmd.Context()) },
