@@ -44,6 +44,9 @@ func refuseMissingCertificates(ps *planState, b *planBuilder, steps []Step) {
 		direct, _ := certificateSecretMounts(ps.Topology, NewestTemplate(sts))
 		return direct
 	}
+	if e, isEviction := b.plan.Request.(evictionRequest); isEviction && ps.isStopped(e.Replica) {
+		return // it contributes nothing, and must not block a drain
+	}
 	clusters := lists.FlatMap(steps, func(s Step) []string { return append(ClustersOfReplicas(s.Disrupts), s.Cluster) })
 	for _, s := range ps.clusterStates {
 		switch secret := "Secret " + regions.CertificatesName(b.plan.Deployment); {

@@ -15,6 +15,10 @@ func (b *requirementsBuilder) addDrill() {
 				p.name, "get")
 		}
 	}
+	if b.cluster.Secure && !b.cluster.BringsCertificates && len(b.cluster.CertificatesIssued) == 0 { // its pods can mount it anyway
+		b.addVerbs("to check that a recreated pod can mount its certificates", true, coreGroup, "secrets", b.cluster.Namespace,
+			regions.CertificatesName(b.cluster.Deployment), "get")
+	}
 	name := regions.DrillObjectName(b.cluster.Deployment)
 	b.addNamespaced("to create the Job that reverts a drill if quorate is interrupted (RBAC cannot restrict create by name)",
 		batchGroup, "jobs", "",
