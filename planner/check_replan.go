@@ -43,6 +43,9 @@ func CompareWithApproved(approved, fresh *Plan, beforeFirstStep bool) CheckResul
 		return result
 	}
 	changes := approved.describeDeferrals(fresh)
+	if isRequest[applyRequest](approved) && !approved.Promise.InForce && fresh.Promise.InForce && beforeFirstStep {
+		changes = append(changes, "the database now exists, so its replicas must not restart at once")
+	}
 	if beforeFirstStep {
 		changes = slices.Concat(changes, approved.describeOtherSteps(fresh), approved.describeOtherConfirmations(fresh),
 			lists.Map(approved.overwriteDrift(fresh), Drift.String))

@@ -22,6 +22,13 @@ func BuildEviction(in Input, id regions.ReplicaID) *Plan {
 }
 
 func (e evictionRequest) addStep(ps *planState, b *planBuilder) {
+	if !ps.initialised && !ps.isStopped(e.Replica) && ps.possibleServiceReason() != "" {
+		b.addRefusal(Refusal{
+			Code: codeInitUnfinished, Cluster: e.Cluster, Hint: "finish the installation first: quorate apply",
+			Message: "the replicas may be serving clients, but cannot be checked until `quorate apply` has finished the installation",
+		})
+		return
+	}
 	progress := restartProgress{Restart: e.Restart}
 	for _, s := range ps.clusters {
 		if s.name == e.Cluster && !s.isUnavailable() {
@@ -38,6 +45,11 @@ func (e evictionRequest) addStep(ps *planState, b *planBuilder) {
 	case len(progress.up) > 0 && awaitOtherDownReplicas(ps, b) == 0:
 		progress.addRestartStep(b, progress.up[0], ps.restartStep(progress.up[0]))
 	}
+}
+
+// EvictsWithoutChecks reports whether a plan from BuildEviction is for an unfinished installation that cannot need the replica.
+func (p *Plan) EvictsWithoutChecks() bool {
+	return !p.Promise.InForce && !slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeInitUnfinished })
 }
 
 // EvictionStep returns the step of a plan from BuildEviction, or why the eviction has to wait.

@@ -11,6 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
+const codeInitUnfinished = "init-unfinished"
+
 // installDatabase starts a new database region by region, until all replicas run and have DNS records. It then initialises the database
 // once and waits until all replicas are ready. The survival goal does not apply before the initialisation, so replicas start together and
 // outdated pods are replaced at once.
@@ -82,11 +84,12 @@ func refuseServingDatabase(ps *planState, b *planBuilder, p *pool) bool {
 		return false
 	}
 	b.addRefusal(Refusal{
-		Code: "init-unfinished", Cluster: p.cluster.name,
+		Code: codeInitUnfinished, Cluster: p.cluster.name,
 		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. Until an installation or adoption has finished, that "+
 			"restarts all replicas at once. They are not ready, but may be serving clients: %s",
 			p.cluster.name, p.name, regions.SafeLine(reason)),
-		Hint: "revert your change, fix the replicas, and run `quorate apply` to finish the installation first. " + hintAcceptOutage,
+		Hint: "if the database has no clients yet, or you accept an outage, re-run the command with --expect-unavailable. Otherwise, " +
+			"revert your change, fix the replicas, and run `quorate apply` to finish the installation first",
 	})
 	return true
 }
@@ -102,8 +105,8 @@ func (ps *planState) possibleServiceReason() string {
 	return ps.possibleQuorumReason()
 }
 
-// awaitsInitCommand reports whether the database cannot serve yet, which explains why its queries fail: it needs an init command, and
-// the unfinished installation has created all its volumes. refuseUnfinishedInit covers a command that may have run.
+// awaitsInitCommand reports whether the database cannot serve yet, which explains why its queries fail: the unfinished installation has
+// created all its volumes, and has not begun the init command that it needs.
 func (ps *planState) awaitsInitCommand() bool {
 	mayHaveData := func(s regions.ClusterState) bool {
 		return slices.ContainsFunc(s.MemberPods(), func(pod regions.PodState) bool {
@@ -112,7 +115,9 @@ func (ps *planState) awaitsInitCommand() bool {
 			})
 		})
 	}
-	return ps.Profile.Hooks.Init != nil && !slices.ContainsFunc(ps.clusterStates, mayHaveData) &&
+	run, replica := ps.recordedInitAttempt()
+	return ps.Profile.Hooks.Init != nil && run+replica == "" && !ps.hasUnavailableCluster() &&
+		!slices.ContainsFunc(ps.clusterStates, mayHaveData) &&
 		!slices.ContainsFunc(ps.Quorum, func(s answers.QuorumStatus) bool { return s.Serves })
 }
 

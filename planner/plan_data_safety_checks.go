@@ -145,7 +145,7 @@ func refuseUnfinishedInit(ps *planState, b *planBuilder, p *pool) bool {
 		return false
 	}
 	b.addRefusal(Refusal{
-		Code: "init-unfinished", Cluster: s.name,
+		Code: codeInitUnfinished, Cluster: s.name,
 		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s, because its volumes may hold data. An earlier run "+
 			"(%q) may have finished initialising the database in %s", s.name, p.name, run, replica),
 		Hint: fmt.Sprintf("restore the previous pod template and run `quorate apply` to finish the initialisation. Then change the "+

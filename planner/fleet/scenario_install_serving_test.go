@@ -3,6 +3,7 @@ package fleet
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,6 +34,14 @@ func (f *testSimulator) editStateConfigMaps(edit func(*regions.StateConfigMap)) 
 	})
 }
 
+func (f *testSimulator) crashBeforeStep(c *preparedRun, step string) {
+	f.runAndCrashWhen(c, func() bool {
+		return slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Type == rollout.EventStepStart && e.Step == step })
+	})
+}
+
+func forgetInstallation(s *regions.StateConfigMap) { s.Database = regions.DatabaseRecord{} }
+
 func TestUnrecordedDatabaseIsNotRestartedAsAnInstallation(t *testing.T) {
 	scenario := func(w testTopology) func(*testSimulator) {
 		return func(f *testSimulator) {
@@ -55,23 +64,17 @@ func TestUnrecordedDatabaseIsNotRestartedAsAnInstallation(t *testing.T) {
 }
 
 func TestNewTemplateDuringAnUnfinishedInstallation(t *testing.T) {
-	interrupt := func(f *testSimulator, w testTopology, step string) {
-		c := f.prepareApply(w, "killed")
-		f.runAndCrashWhen(c, func() bool {
-			return slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Type == rollout.EventStepStart && e.Step == step })
-		})
-	}
 	installUnreadyEtcd := func(f *testSimulator, s sickness) testTopology {
 		w := threeMemberEtcd()
 		f.installWithLeader(w)
 		f.sickenAllUntilUpdated(w, s)
-		f.editStateConfigMaps(func(s *regions.StateConfigMap) { s.Database.ClusterID, s.Database.Installed = "", "" })
+		f.editStateConfigMaps(forgetInstallation)
 		return w
 	}
 	runScenarios(t, map[string]func(*testSimulator){
 		"new volumes cannot serve before the init command": func(f *testSimulator) {
 			w := cockroachTopology(imageV1)
-			interrupt(f, w, "init")
+			f.crashBeforeStep(f.prepareApply(w, "killed"), "init")
 			f.mustRun(f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(withCure(w), "resumed") }))
 			f.assertConverged(withCure(w))
 		},
@@ -95,5 +98,46 @@ func TestNewTemplateDuringAnUnfinishedInstallation(t *testing.T) {
 			assert.Assert(f.t, refused != nil && refused.Refusals[0].Code == "init-unfinished", refused)
 			assert.DeepEqual(f.t, f.podUIDs(), before)
 		},
+		"a replica becomes ready during the prompt, and only repairs remain": func(f *testSimulator) {
+			w := installCockroach(f)
+			f.sickenAllUntilUpdated(w, crashLooping)
+			f.editStateConfigMaps(forgetInstallation)
+			f.crashBeforeStep(f.prepareApply(withCure(w), "killed"), "east/release/bank")
+			f.mutateLocked(func() { f.violations = nil }) // the simulator does not expect an installation to find data
+			c := f.prepareApply(withCure(w), "resumed")
+			assert.Assert(f.t, len(c.plan.Refusals) == 0 && !c.plan.Promise.InForce, c.plan.Refusals)
+			f.sickenAllUntilUpdated(w, unreadyButServing)
+			time.Sleep(10 * time.Minute)
+			assert.Assert(f.t, f.isCommitting())
+			f.withoutOutage(func() {
+				refused, _ := errors.AsType[*rollout.CheckError](c.executePlan())
+				assert.Check(f.t, refused != nil && refused.Refusals[0].Code == planner.CodePlanChanged, refused)
+				f.mustApply(withCure(w), "again")
+			})
+		},
+	})
+}
+
+func TestEvictionsDuringAnUnfinishedInstallation(t *testing.T) {
+	w := withoutUpdateSurvivalGoal(threeMemberEtcd())
+	scenario := func(sick sickReplicas, check func(*drainSimulator)) func(*testSimulator) {
+		return func(f *testSimulator) {
+			f.withWebhooks(w, func(d *drainSimulator) {
+				d.sickenUntilUpdated(w, sick)
+				d.editStateConfigMaps(forgetInstallation)
+				check(d)
+			})
+		}
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"only a stopped replica leaves a majority that may serve": scenario(sickReplicas{west0: unreadyButServing, north0: crashLooping},
+			func(d *drainSimulator) {
+				d.withoutOutage(func() {
+					assert.Check(d.t, strings.Contains(d.drain(east0, time.Minute), "[init-unfinished]"))
+					d.mustDrain(north0, time.Minute)
+				})
+			}),
+		"a minority cannot serve": scenario(sickReplicas{west0: crashLooping, north0: crashLooping},
+			func(d *drainSimulator) { d.mustDrain(east0, time.Minute) }),
 	})
 }

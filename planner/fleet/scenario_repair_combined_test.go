@@ -133,15 +133,22 @@ func TestNoPodIsRecreatedWithoutItsCertificates(t *testing.T) {
 }
 
 func TestEvictionWaitsForTheCertificates(t *testing.T) {
-	t.Parallel()
-	runSimulation(t, defaultOptions(), func(f *testSimulator) {
-		f.withWebhooks(postgresTopology(), func(d *drainSimulator) {
-			f.mutateLocked(func() { f.clusters["north"].certificates = nil })
-			assert.Check(f.t, strings.Contains(d.drain(north0, time.Minute), "[secret-missing]"))
-			f.mustApply(d.file, "issue")
-			d.mustDrain(north0, 5*time.Minute)
-		})
+	runWithWebhooks(t, postgresTopology(), func(d *drainSimulator) {
+		d.mutateLocked(func() { d.clusters["north"].certificates = nil })
+		assert.Check(d.t, strings.Contains(d.drain(north0, time.Minute), "[secret-missing]"))
+		d.mustApply(d.file, "issue")
+		d.mustDrain(north0, 5*time.Minute)
 	})
+}
+
+func TestStoppedReplicaIsEvictedWithoutItsCertificates(t *testing.T) {
+	runWithWebhooks(t, cockroachTopology(imageV1).withEdit(func(t *regions.Topology) { t.Spec.TLS.Mode = regions.TLSBuiltin }),
+		func(d *drainSimulator) {
+			d.sickenUntilRestarted(sickReplicas{north0: crashLooping})
+			d.mutateLocked(func() { d.clusters["north"].certificates = nil })
+			d.assertRefused(d.prepareRestart(d.file, north0.String(), "restart"), "secret-missing")
+			d.mustDrain(north0, time.Minute)
+		})
 }
 
 func TestUnreadableCertificateSecretIsReported(t *testing.T) {
@@ -159,15 +166,10 @@ func TestUnreadableCertificateSecretIsReported(t *testing.T) {
 }
 
 func TestResumedRunConfiguresTheDatabase(t *testing.T) {
-	crashBefore := func(f *testSimulator, c *preparedRun, step string) {
-		f.runAndCrashWhen(c, func() bool {
-			return slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Type == rollout.EventStepStart && e.Step == step })
-		})
-	}
 	runScenarios(t, map[string]func(*testSimulator){
 		"installation": func(f *testSimulator) {
 			w := cockroachTopology(imageV1)
-			crashBefore(f, f.prepareApply(w, "killed"), "settings")
+			f.crashBeforeStep(f.prepareApply(w, "killed"), "settings")
 			f.mustApply(w, "resumed")
 			f.readLocked(func() { assert.Check(f.t, f.asCockroachDB().voters == 5 && f.asCockroachDB().drainWait != "") })
 			f.assertConverged(w)
@@ -175,7 +177,7 @@ func TestResumedRunConfiguresTheDatabase(t *testing.T) {
 		"scale-up": func(f *testSimulator) {
 			w := installCockroach(f).withReplicas(3, 3, 4)
 			f.mutateLocked(func() { f.asCockroachDB().voters = 3 })
-			crashBefore(f, f.prepareApply(w, "killed"), "replication")
+			f.crashBeforeStep(f.prepareApply(w, "killed"), "replication")
 			f.mustApply(w, "resumed")
 			f.readLocked(func() { assert.Check(f.t, f.asCockroachDB().voters == 5) })
 		},

@@ -46,6 +46,9 @@ type drainTurn struct {
 //
 // It holds the deployment lock until an admitted eviction has happened or can no longer happen, even if ctx is cancelled.
 func Evict(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan, requests EvictionRequests) error {
+	if plan.EvictsWithoutChecks() {
+		return requests.AdmitUnchecked(ctx)
+	}
 	step, reason := plan.EvictionStep()
 	if reason != "" {
 		return errors.New(reason)

@@ -65,8 +65,8 @@ func (e *Evictor) Attempt(ctx context.Context, eviction *evictions.Eviction) err
 	defer w.CloseTunnels()
 	w.Desired = drains.LiveOverlays(planner.ReachableStates(observed))
 	plan := w.BuildPlan(ctx, observed, func(in planner.Input) *planner.Plan { return planner.BuildEviction(in, eviction.Replica) })
-	if w.Topology.Spec.EvictionWebhook == nil || !plan.Promise.InForce || !isStillRecorded(observed, e.Local.Name()) {
-		return eviction.AdmitUnchecked(ctx) // the webhook is about to be deleted, or the database does not exist yet
+	if w.Topology.Spec.EvictionWebhook == nil || !isStillRecorded(observed, e.Local.Name()) {
+		return eviction.AdmitUnchecked(ctx) // the webhook is about to be deleted
 	}
 	id, err := e.Session.NewRunID()
 	if err != nil {
