@@ -127,7 +127,7 @@ func restartForConfiguration(ps *planState, b *planBuilder) {
 			addSoak(b, step.ID, ps.soakDuration(i))
 		}
 	}
-	deferred = deferred || slices.ContainsFunc(b.plan.Held, func(h DeferredStep) bool { return h.Step == "configured" })
+	deferred = deferred || b.plan.defers(configuredStep())
 	if (ps.changesConfiguration() || b.plan.findStep(configureStep().ID) != nil) && !deferred {
 		b.chainStep(configuredStep())
 	}

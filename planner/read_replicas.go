@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -208,8 +209,12 @@ func addReadReplicas(ps *planState, b *planBuilder) {
 		awaitReadReplicas(b, "resume", cloning, "an interrupted run may have added it")
 		addHealthCheck(ps, b, "read-replicas/resume")
 	}
+	reason := ps.configurationReports().Deferred()
+	if b.plan.defers(configuredStep()) {
+		reason = cmp.Or(reason, "its replication slot is part of the database configuration, which could not be compared")
+	}
 	for r := range replicasToAdd(ps, b, false) {
-		if reason := ps.configurationReports().Deferred(); reason != "" {
+		if reason != "" {
 			id := r.id()
 			b.deferStep(Step{ID: id.Cluster + "/scale/" + id.Pod(), Cluster: id.Cluster, Summary: "Add " + id.String()}, reason)
 			continue

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/sampling"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -183,8 +185,10 @@ func (h *faultInjector) applyUntilConverged(w testTopology, id string) {
 	}
 	c := h.prepareApply(w, id+"-calm")
 	err := c.executePlan()
-	// A plan cannot query a replica that is down for the restarts that a parameter needs, so the run stops and asks for a new plan.
-	if w.database == "postgres" && len(c.plan.Down) > 0 && errors.Is(err, rollout.ErrOutdated) {
+	// A plan cannot query a replica that is down for the restarts that a parameter needs, so the run stops and asks for a new plan. Without
+	// a quorum, the plan defers the configuration.
+	isDeferred := err == nil && slices.ContainsFunc(c.plan.Held, func(h planner.DeferredStep) bool { return h.Step == "configured" })
+	if w.database == "postgres" && len(c.plan.Down) > 0 && (errors.Is(err, rollout.ErrOutdated) || isDeferred) {
 		err = h.runApply(w, id+"-again")
 	}
 	if err != nil {

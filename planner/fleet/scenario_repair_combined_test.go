@@ -264,3 +264,22 @@ func TestPendingConfigurationDoesNotBlockRepairs(t *testing.T) {
 		"the sidecars have no quorum": scenario(func(f *testSimulator) { f.loseVolume(north0) }),
 	})
 }
+
+func TestReadReplicaWaitsForTheDeferredConfiguration(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := postgresTopology()
+		f.installWithLeader(w)
+		f.mutateLocked(func() {
+			f.clusters["east"].deleteStatefulSetAndPods("bank")
+			f.clusters["north"].deleteStatefulSetAndPods("bank")
+		})
+		time.Sleep(time.Minute)
+		c := f.prepareApply(w.withReaders(1, 0), "quorum")
+		isAddition := func(h planner.DeferredStep) bool { return h.Step == "west/scale/bank-read-0" }
+		assert.Assert(f.t, slices.ContainsFunc(c.plan.Held, isAddition), c.plan.Held)
+		f.mustRun(c)
+		f.mustApply(w.withReaders(1, 0), "rest")
+		f.assertConverged(w.withReaders(1, 0))
+	})
+}
