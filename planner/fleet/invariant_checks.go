@@ -197,10 +197,7 @@ func (r *simulatedRun) checkLockAndIntent(cluster, op string) {
 // checkDisruptionDecision checks a disruptive write against the reads that it was based on. They must be fresh, cover every cluster, and
 // leave room within maxUnavailable.
 func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []regions.ReplicaID) {
-	if !r.sim.database.initialised || len(targets) == 0 || r.sim.topology.IsReadPool(targets[0].Pool) {
-		return
-	}
-	if r.isInstallation && r.acceptsOutage() { // the user accepts that all replicas restart at once
+	if !r.mustRestartInTurn(targets) {
 		return
 	}
 	if len(targets) > 1 {
@@ -231,6 +228,12 @@ func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []reg
 		others+len(targets) > r.sim.topology.Spec.Rollout.MaxUnavailable {
 		r.sim.reportViolation("%s was allowed although %d other replicas were observed to be down", op, others)
 	}
+}
+
+// mustRestartInTurn is false for read replicas, before the initialisation, and if the user lets an installation restart all replicas.
+func (r *simulatedRun) mustRestartInTurn(targets []regions.ReplicaID) bool {
+	return r.sim.database.initialised && len(targets) > 0 && !r.sim.topology.IsReadPool(targets[0].Pool) &&
+		(!r.isInstallation || !r.acceptsOutage())
 }
 
 // restartsDownReplica reports whether a step may restart its target while other replicas are down, because the target is down too.
