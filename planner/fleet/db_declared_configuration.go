@@ -61,8 +61,12 @@ func (d *fakeDeclared) execConfiguration(p *fakePod, verb string, desired dbconf
 	return rollout.ExecResult{}
 }
 
+// canReachConfiguration also counts the sidecars of servers that are still starting.
 func (d *fakeDeclared) canReachConfiguration(p *fakePod) bool {
-	return d.profile.Hooks.Voting == nil || d.isMajorityUp() && !d.partitioned[p.id]
+	votes := d.members.countCurrent(func(e *databaseMember) bool {
+		return d.isVoting(e) && (d.runningPodOf(e) != nil || d.votesInSidecar(e)) && !d.partitioned[e.replica]
+	})
+	return d.profile.Hooks.Voting == nil || votes > d.voterCount()/2 && !d.partitioned[p.id]
 }
 
 func changedParameters(before, after map[string]string) []string {
