@@ -100,11 +100,20 @@ func removeReadReplicas(ps *planState, b *planBuilder) {
 	}
 }
 
-// outdatedReadReplicas returns those that are ready, or those that are not, in update order.
+// outdatedReadReplicas returns those that are ready or already being updated, or else the others, in update order.
 func (ps *planState) outdatedReadReplicas(ready bool) []replica {
 	return ps.inScope(readPools).selectReplicas(func(p *pool) []int {
-		return lists.Filter(p.outdatedOrdinals(), func(ordinal int) bool { return p.isReady(ordinal) == ready })
+		return lists.Filter(p.outdatedOrdinals(), func(ordinal int) bool {
+			return (p.isReady(ordinal) || p.isBeingUpdated(ordinal)) == ready
+		})
 	})
+}
+
+// isBeingUpdated reports whether an interrupted run has lowered the partition, and the controller is replacing the pod.
+func (p *pool) isBeingUpdated(ordinal int) bool {
+	pod := p.findPod(ordinal)
+	return p.live != nil && ordinal >= p.live.Partition && ordinal < p.live.Replicas && !p.cluster.isUnavailable() &&
+		(pod == nil || pod.Terminating) && !p.isOnFailedNode(ordinal)
 }
 
 // hasUnfinishedUpdate reports whether a pod below the partition would not be created from the desired template.
