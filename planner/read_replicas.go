@@ -104,16 +104,10 @@ func removeReadReplicas(ps *planState, b *planBuilder) {
 func (ps *planState) outdatedReadReplicas(ready bool) []replica {
 	return ps.inScope(readPools).selectReplicas(func(p *pool) []int {
 		return lists.Filter(p.outdatedOrdinals(), func(ordinal int) bool {
-			return (p.isReady(ordinal) || p.isBeingUpdated(ordinal)) == ready
+			returnsSoon := p.isBeingUpdated(ordinal) && !p.cluster.isUnavailable() && !p.isOnFailedNode(ordinal)
+			return (p.isReady(ordinal) || returnsSoon) == ready
 		})
 	})
-}
-
-// isBeingUpdated reports whether an interrupted run has lowered the partition, and the controller is replacing the pod.
-func (p *pool) isBeingUpdated(ordinal int) bool {
-	pod := p.findPod(ordinal)
-	return p.live != nil && ordinal >= p.live.Partition && ordinal < p.live.Replicas && !p.cluster.isUnavailable() &&
-		(pod == nil || pod.Terminating) && !p.isOnFailedNode(ordinal)
 }
 
 // hasUnfinishedUpdate reports whether a pod below the partition would not be created from the desired template.

@@ -17,9 +17,8 @@ func (ps *planState) crashingWithoutQuorum() []replica {
 	var out []replica
 	for _, p := range ps.allPools() {
 		for _, ordinal := range p.outdatedOrdinals() {
-			pod := p.findPod(ordinal)
-			isBeingReplaced := ordinal >= p.live.Partition && ordinal < p.live.Replicas && (pod == nil || pod.Terminating)
-			if r := (replica{p, ordinal}); !r.needsMembershipChange() && (isBeingReplaced || replicas.IsCrashing(pod, ps.Now)) {
+			r, pod := replica{p, ordinal}, p.findPod(ordinal)
+			if !r.needsMembershipChange() && (p.isBeingUpdated(ordinal) || replicas.IsCrashing(pod, ps.Now)) {
 				out = append(out, r)
 			}
 		}
@@ -30,6 +29,12 @@ func (ps *planState) crashingWithoutQuorum() []replica {
 		return nil
 	}
 	return out
+}
+
+// isBeingUpdated reports whether the partition is lowered, and the controller is replacing an outdated pod.
+func (p *pool) isBeingUpdated(ordinal int) bool {
+	pod := p.findPod(ordinal)
+	return p.live != nil && ordinal >= p.live.Partition && ordinal < p.live.Replicas && (pod == nil || pod.Terminating)
 }
 
 // updateCrashingReplicas adds the repairs that do not wait for readiness, and returns the remaining ones.
