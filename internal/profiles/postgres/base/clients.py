@@ -148,7 +148,7 @@ SCOPE = "postgres"
 IS_MEMBER = "usename ~ '^replicator_[0-9a-f]{8}$' and application_name !~ '^read:'"
 
 # The version of patches.py that Patroni should run. Without that file, it is 1.
-LAUNCHER = 4
+LAUNCHER = 5
 
 
 class Failure(Exception):

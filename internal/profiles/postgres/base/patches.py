@@ -27,6 +27,7 @@ from patroni.postgresql.rewind import Rewind
 from patroni.postgresql.slots import SlotsHandler
 from patroni.postgresql.sync import parse_sync_standby_names
 
+import eligibility
 import fitness
 import logical
 import primary
@@ -42,7 +43,7 @@ if TYPE_CHECKING:
     from typing import Any
 
 # Each member publishes this as the tag `launcher`. Raise it, and clients.LAUNCHER, for a fix that running pods need.
-LAUNCHER = 4
+LAUNCHER = 5
 
 # A query that fills the volume with temporary files fails, and frees them within this time.
 FULL_SECONDS = 10
@@ -252,6 +253,8 @@ def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
 
 # Each wrapper, the method that it wraps, and a method of the same class from which Patroni calls that one, if any.
 WRAPPERS: list[tuple[Method, Any, str, str]] = [
+    (eligibility.load_cluster_from_dcs, Ha, "load_cluster_from_dcs", "_run_cycle"),
+    (eligibility.is_healthiest_node, Ha, "is_healthiest_node", ""),
     (write_postgresql_conf, ConfigHandler, "write_postgresql_conf", "set_synchronous_standby_names"),
     (config_writer, ConfigHandler, "config_writer", "write_postgresql_conf"),
     (write_pgpass, ConfigHandler, "write_pgpass", "_write_recovery_params"),

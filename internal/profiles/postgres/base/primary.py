@@ -14,6 +14,7 @@ from patroni.ha import Ha
 from patroni.postgresql import Postgresql
 from patroni.postgresql.sync import parse_sync_standby_names
 
+from eligibility import is_eligible
 from standbys import Handover, Selector, Standby
 from waits import POLL_SECONDS, Method, poll
 
@@ -123,6 +124,8 @@ class Server:
 
 
 def process_multisync_replication(original: Method, ha: Ha) -> None:
+    if not is_eligible(ha, ha.state_handler.name):
+        return
     if not is_strict():
         term.handover = Handover()
         if ha.state_handler.synchronous_standby_names() == NO_STANDBY:
@@ -145,8 +148,10 @@ def process_multisync_replication(original: Method, ha: Ha) -> None:
 
 
 def process_sync_replication_prepromote(original: Method, ha: Ha) -> bool:
-    """Patroni records that no standby may be promoted."""
+    """Patroni records that no standby may be promoted. It has read /sync again since its election."""
     global term
+    if not is_eligible(ha, ha.state_handler.name):
+        return False
     term = Term()
     if is_recorded := bool(original(ha)):
         term.handover, term.polls_until = Handover(is_promoted=True), time.monotonic() + POLLING_SECONDS

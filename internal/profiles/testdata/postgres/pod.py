@@ -27,7 +27,7 @@ os.environ.update(QUORATE_POD="db-0", QUORATE_CLUSTER="eu1", QUORATE_DNS_ZONE="d
                   QUORATE_MEMBER_STATE="bootstrapping", QUORATE_JOINER="", QUORATE_LISTEN="0.0.0.0", QUORATE_MEMORY_LIMIT=str(1 << 30))
 # admin.py is a program. The others need the real Patroni, with which patroni_*.py of the container tests run them.
 MODULES = [importlib.import_module(path.stem) for path in sorted(SCRIPTS.glob("*.py"))
-           if path.stem not in ("admin", "logical", "patches", "primary", "read_slots", "waits")]
+           if path.stem not in ("admin", "eligibility", "logical", "patches", "primary", "read_slots", "waits")]
 
 
 def lsn(segment, offset=0):
@@ -128,7 +128,7 @@ class Etcd:
 class Patroni:
     def __init__(self):
         self.status = {"state": "running", "role": "primary", "database_system_identifier": "7", "patroni": {"name": NAME},
-                       "tags": {"launcher": 4}}
+                       "tags": {"launcher": 5}}
         self.posts, self.post_status, self.on_post = [], 200, lambda: None
 
     def respond(self, path, body, headers):

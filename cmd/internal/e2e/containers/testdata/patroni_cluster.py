@@ -84,8 +84,10 @@ class Member:
         self.sidecar = self.spawn("etcd", os.environ["ETCD"], *(f"--{name}={value}" for name, value in flags.items()))
 
     def start_container(self):
-        self.container = self.spawn("postgres", "unshare", "--pid", "--fork", f"--mount-proc={self.root}/proc", "chroot",
-                                    "--userspec=999:999", self.root, *self.environment, "python3", "/scripts/admin.py", "start")
+        """`unshare --fork` would exit once the container has been stopped and continued."""
+        self.container = self.spawn("postgres", "unshare", "--pid", "sh", "-c", '"$@"; exit', "sh", "unshare",
+                                    f"--mount-proc={self.root}/proc", "chroot", "--userspec=999:999", self.root, *self.environment,
+                                    "python3", "/scripts/admin.py", "start")
         children = pathlib.Path(f"/proc/{self.container.pid}/task/{self.container.pid}/children")
         self.pid = int(wait_for("the container to start", children.read_text))
         wait_for("its root", lambda: os.path.exists(f"/proc/{self.pid}/root/scripts"))
@@ -156,7 +158,7 @@ class Member:
 class TestCase(unittest.TestCase):
     """primary, synchronous and other are the members' roles after setUp. Every test ends by looking for lost commits."""
 
-    settings = {}
+    settings, member_type = {}, Member
 
     def connect_members(self):
         """They are on one bridge."""
@@ -176,7 +178,7 @@ class TestCase(unittest.TestCase):
             $new -subj /CN=member.{ZONE} -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:false -addext subjectAltName={names} \\
               -keyout member.key -out member.crt
             chmod 640 member.key; ip link add regions up type bridge""")
-        self.members = [Member(self.directory, cluster, address) for cluster, address in zip(CLUSTERS, hosts, strict=True)]
+        self.members = [self.member_type(self.directory, cluster, address) for cluster, address in zip(CLUSTERS, hosts, strict=True)]
         self.connect_members()
         for member in self.members:
             os.chown(f"{member.root}/etc/quorate/certificates/member.key", 0, 999)

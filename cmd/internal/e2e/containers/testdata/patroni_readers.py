@@ -156,7 +156,7 @@ class ReaderTests(patroni_cluster.TestCase):
         wait_for("the refusal", lambda: self.primary.report("compare", configuration(**self.settings)).get("problems"))
         script = pathlib.Path(f"{self.other.root}/scripts/patches.py")
         current = script.read_text()
-        script.write_text(current.replace("LAUNCHER = 4", "LAUNCHER = 1"))
+        script.write_text(current.replace("LAUNCHER = 5", "LAUNCHER = 1"))
         self.other.start_container()
         self.wait_until_healthy()
         self.assertIn("quorate restart", self.primary.admin("configure", configuration(**self.settings)).stderr)
