@@ -252,13 +252,13 @@ upgrade:
             fail "it has PostgreSQL $major, but the data is from PostgreSQL $1. For a major upgrade, see docs/guides/postgres-major-upgrade.md"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
           cd /dev/shm || exit
-          for name in eligibility fitness logical patches primary read_slots rewinds standbys waits; do printf %s "$3" > $name.py; shift; done
+          for name in clients eligibility fitness logical patches primary read_slots rewinds standbys waits; do printf %s "$3" > $name.py; shift; done
           python3 -Bc 'import patches; patches.check()'
         - check
         - "{target}"
         - "{configuration}"
       timeout: 1m
-    scripts: [eligibility.py, fitness.py, logical.py, patches.py, primary.py, read_slots.py, rewinds.py, standbys.py, waits.py]
+    scripts: [clients.py, eligibility.py, fitness.py, logical.py, patches.py, primary.py, read_slots.py, rewinds.py, standbys.py, waits.py]
 
 # These are the commands of the etcd profile, which explains them.
 members:
@@ -342,10 +342,10 @@ hooks:
           database_system_identifier: the system identifier
           etcd_unhealthy: has no working etcd
           paused: has a paused Patroni, which does not fail over
-          stopped: is not running PostgreSQL
+          stopped: has no working PostgreSQL server
           weakened: has settings that can lose commits
           unlocked: is a primary without the leader key
-          no_failover_candidate: has no synchronous standby
+          no_failover_candidate: has no working synchronous standby
           not_streaming: does not stream WAL from the primary
           replay_lagging: is behind in replaying WAL
       - name: replication

@@ -1,13 +1,16 @@
 """The entry point of the pod's containers and of the commands in profile.yaml: admin.py COMMAND [ARGUMENT...]."""
+import _thread
 import importlib
 import os
 import signal
 import sys
+import time
 
 # The module of each command, and the seconds after which it exits. The kubelet does not stop a command whose caller has given up.
 COMMANDS = {
     "check-volumes": ("lifecycle", 0),
     "start": ("lifecycle", 0),
+    "clone": ("clones", 0),
     "initialise": ("lifecycle", 290),
     "reload": ("lifecycle", 10),
     "switchover": ("leadership", 110),
@@ -50,6 +53,12 @@ def time_out(*_: object) -> None:
     raise Timeout
 
 
+def exit_after(delay: int, message: str) -> None:
+    time.sleep(delay)
+    print(message, file=sys.stderr, flush=True)
+    os._exit(1)  # a thread may still be blocked
+
+
 def self_test() -> None:
     """Loads every script, and tries the changes to Patroni. It needs neither etcd nor a server, so that a sick replica passes."""
     directory = os.path.dirname(os.path.abspath(__file__))
@@ -67,11 +76,13 @@ def main(command: str, *arguments: str) -> None:
         raise SystemExit(f"a read replica cannot run {command}; use a member")
     signal.signal(signal.SIGALRM, time_out)
     signal.alarm(seconds)
+    message = f"{command} timed out after {seconds}s"
+    if seconds:  # the handler cannot run while libpq waits for a server
+        _thread.start_new_thread(exit_after, (seconds + 5, message))
     try:
         getattr(importlib.import_module(module), command.replace("-", "_"))(*arguments)
     except Timeout:
-        print(f"{command} timed out after {seconds}s", file=sys.stderr, flush=True)
-        os._exit(1)  # a thread may still be blocked
+        exit_after(0, message)
     except Exception as error:
         from clients import Failure  # wal.py is faster without it
 

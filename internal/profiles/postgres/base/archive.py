@@ -61,11 +61,17 @@ if TYPE_CHECKING:
         at: float
         took: float
         listing: Listing
+        damaged: str
 
 LISTING = "/tmp/repository.json"
 
 # A backup is differential while the latest full one is younger than this.
 FULL_BACKUP_INTERVAL = 7 * 86400
+
+# For how long the creation of a stanza waits for the archiver's lock.
+LOCK_SECONDS = 120
+
+REPAIR_BACKUP = "run `quorate switchover` to leave the replica that it was taken from, replace that replica, and take another backup"
 
 
 def stored_settings() -> StoredSettings:
@@ -167,8 +173,10 @@ def read_listing(repository: Repository, seconds: float) -> Listing:
         return found["listing"] if is_fresh else None
 
     def refresh() -> None:
+        damaged = damaged_backup()
         try:
-            ranges = repository.read().ranges()
+            ranges = (contents := repository.read()).ranges()
+            damaged = "".join(backup["label"] for backup in contents.backups[-1:] if backup.get("error"))
             listing: Listing = {
                 "ranges": [{"from": rfc3339(r["from"]), "to": rfc3339(r["to"]), "open": r["open"]} for r in ranges],
                 "last_backup": rfc3339(ranges[-1]["backups"][-1]["timestamp"]["stop"]) if ranges else None,
@@ -176,7 +184,7 @@ def read_listing(repository: Repository, seconds: float) -> Listing:
             took = time.time() - asked
         except Failure as failure:
             listing, took = {"repository_error": str(failure)}, 0
-        write_json(LISTING, {"key": key, "at": time.time(), "took": took, "listing": listing})
+        write_json(LISTING, {"key": key, "at": time.time(), "took": took, "listing": listing, "damaged": damaged})
 
     if not cached(0) and (lock := jobs.try_lock(f"{LISTING}.lock")):
         jobs.run_detached(refresh)
@@ -184,6 +192,25 @@ def read_listing(repository: Repository, seconds: float) -> Listing:
     while not cached(0) and time.time() < asked + seconds:
         time.sleep(0.1)
     return cached(60) or {"repository_error": "the repository has not responded yet"}
+
+
+def damaged_backup() -> str:
+    """Returns the label of the latest backup, if the last listing showed corrupt pages in it."""
+    found: CachedListing = read_json(LISTING)
+    return found.get("damaged", "") if found.get("key") == destination() else ""
+
+
+def create_stanza(repository: Repository) -> None:
+    """It needs the lock that an asynchronous archiver holds while it is busy (error 050)."""
+    deadline = time.monotonic() + LOCK_SECONDS
+    while not repository.has_stanza():
+        try:
+            repository.run("stanza-create")
+            return
+        except Failure as failure:
+            if "[050]" not in str(failure) or time.monotonic() > deadline:
+                raise
+        time.sleep(0.2)
 
 
 def can_restore_present(repository: Repository) -> bool:
@@ -197,18 +224,21 @@ def back_up(request: Request, progress: jobs.OnProgress) -> Point:
     """Starts the generation if necessary. pgBackRest then deletes the generation's expired backups and WAL."""
     repository = own_repository()
     progress("reading the repository")
-    repository.run("stanza-create")
+    create_stanza(repository)
     if not (request.get("if_missing") and can_restore_present(repository)):
-        fulls = [backup["timestamp"]["stop"] for backup in repository.backups()[0] if backup["type"] == "full"]
-        kind = "diff" if fulls and time.time() - fulls[-1] < FULL_BACKUP_INTERVAL else "full"
+        full = [backup for backup in repository.backups()[0] if backup["type"] == "full"][-1:]
+        kind = "diff" if full and not full[0].get("error") and time.time() - full[0]["timestamp"]["stop"] < FULL_BACKUP_INTERVAL else "full"
 
         def on_line(line: str) -> None:
             percent = re.search(r"([\d.]+)%\)", line)
             progress(f"{percent[1]}% of the {kind} backup is copied" if percent else line.split(": ", 1)[-1].strip()[:100])
 
-        repository.run("backup", f"--type={kind}", on_line=on_line)
+        repository.run("backup", f"--type={kind}", "--no-expire-auto", on_line=on_line)
+        if not repository.backups()[0][-1].get("error"):  # a damaged backup must not displace a sound one
+            repository.run("expire", on_line=on_line)
     backup = repository.backups()[0][-1]
-    if os.path.exists(LISTING):
-        os.remove(LISTING)
+    write_json(LISTING, {"key": destination(), "at": 0, "took": 0, "damaged": backup["label"] if backup.get("error") else ""})
+    if backup.get("error") and not request.get("if_missing"):  # an apply may be the repair
+        raise Failure(f"backup {backup['label']} is complete, but contains corrupt pages; {REPAIR_BACKUP}")
     return {"generation": repository.generation, "backup": backup["label"], "type": backup["type"], "size_bytes": backup["info"]["size"],
             "time": rfc3339(backup["timestamp"]["stop"])}

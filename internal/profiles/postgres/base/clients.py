@@ -127,6 +127,7 @@ if TYPE_CHECKING:
         """etcd omits empty values."""
         kvs: list[EtcdEntry]
         succeeded: bool
+        ID: str
         members: list[EtcdMember]
         leader: str
         header: dict[str, str]
@@ -303,6 +304,17 @@ class Store:
         """Returns the standbys that Patroni may promote."""
         return [name for name in (self.json("sync").get("sync_standby") or "").split(",") if name]
 
+    def eligible_members(self) -> list[str]:
+        """Returns the members with every acknowledged commit: the last primary, and those standbys."""
+        return [name for name in (self.json("sync").get("leader"), *self.synchronous_standbys()) if name]
+
+    def failover_timeout(self) -> int:
+        return max(int(self.json("config").get("ttl", 30)), 20)
+
+    def switchover_target(self) -> str:
+        request = json.loads(self.text("failover") or "{}")
+        return str(request.get("member", "")) if request.get("leader") and not request.get("scheduled_at") else ""
+
     def launchers(self) -> dict[str, int]:
         """Returns the version of patches.py that each voter's Patroni runs, or 0 if it is not running."""
         voters = [voter["name"] for voter in etcd("cluster/member/list", {})["members"] if voter.get("name") and not voter.get("isLearner")]
@@ -317,16 +329,23 @@ class Store:
             if launcher < version:
                 raise Failure(f"{feature} needs fixes that {replica_of(name)} gets at its next start. Run `quorate restart` first")
 
-    def put(self, values: Mapping[str, str]) -> None:
+    def put(self, values: Mapping[str, str], lease: str = "0") -> None:
         """Writes keys atomically, unless one has changed since the read."""
         keys = {key: encode(self.PREFIX + key) for key in values}
         result = etcd("kv/txn", {
             "compare": [{"key": keys[key], "target": "MOD", "mod_revision": self.entries.get(key, {}).get("mod_revision", 0)}
                         for key in keys],
-            "success": [{"request_put": {"key": keys[key], "value": encode(values[key])}} for key in keys],
+            "success": [{"request_put": {"key": keys[key], "value": encode(values[key]), "lease": lease}} for key in keys],
         })
         if not result.get("succeeded"):
             raise Failure(f"another client changed {', '.join(values)} in etcd at the same time; re-run the command")
+
+    def release(self, holder: str) -> None:
+        """Deletes the leader key, if that member has held it since the read."""
+        if self.text("leader") == holder:
+            key, revision = encode(f"{self.PREFIX}leader"), self.entries["leader"]["mod_revision"]
+            etcd("kv/txn", {"compare": [{"key": key, "target": "MOD", "mod_revision": revision}],
+                            "success": [{"request_delete_range": {"key": key}}]})
 
 
 def connect(user: str = "postgres", host: str = HOST, socket: str = "/tmp", database: str = "postgres") -> Connection:

@@ -1,6 +1,7 @@
 """What `quorate status` shows besides the health check. It reports what it can if etcd, Patroni or the server is down."""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
@@ -9,6 +10,7 @@ import time
 import archive
 import fitness
 import import_state
+import probes
 import slot_findings
 import volume
 from clients import (
@@ -17,6 +19,7 @@ from clients import (
     LOGS,
     NAME,
     POD,
+    REPLACE,
     VOLUME,
     Failure,
     Store,
@@ -30,6 +33,7 @@ from clients import (
     read_json,
     replica_of,
 )
+from health import ID_AGE_LIMIT
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -71,6 +75,8 @@ if TYPE_CHECKING:
         has_synchronous_standby: bool
         seconds_since_crash: float | None
         archiver_failed: bool | None
+        checksum_failures: int | None
+        is_streaming: bool
         standbys: list[tuple[str, bool, float | None]] | None
 
 # After a crash, the postmaster starts a new checkpointer. A standby replies at least every ten seconds.
@@ -85,6 +91,8 @@ select row_to_json(s) from (select pg_is_in_recovery() as standby,
   (select extract(epoch from now() - backend_start) from pg_stat_activity
     where backend_type = 'checkpointer' and backend_start > pg_postmaster_start_time() + '5s') as seconds_since_crash,
   (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed,
+  (select sum(checksum_failures) from pg_stat_database) as checksum_failures,
+  exists (select from pg_stat_wal_receiver where status = 'streaming') as is_streaming,
   (select json_agg(json_build_array(application_name, sync_state = 'sync', extract(epoch from
     case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end)) order by application_name)
     from pg_stat_replication where state = 'streaming' and usename ~ '^replicator_' and reply_time > now() - interval '20s')
@@ -94,10 +102,7 @@ select row_to_json(s) from (select pg_is_in_recovery() as standby,
 
 RECENT_SECONDS = 600
 CONNECTION_PERCENT = 90
-# At the limit, PostgreSQL stops assigning transaction IDs.
-ID_AGE_WARNING, ID_AGE_LIMIT = 1_000_000_000, (1 << 31) - 3_000_001
-# With less space, even a row that needs a new page cannot be written.
-NO_SPACE = 1 << 20
+ID_AGE_WARNING = 1_000_000_000
 
 EXPAND = "increase storage.size, then run `quorate apply` to expand the PVCs"
 
@@ -112,6 +117,22 @@ def volume_finding() -> Finding | None:
         return finding("volume-read-only", "its volume is read-only or failing", "check the node's kernel log and the storage, then run "
                        f"`quorate restart {CLUSTER}/{POD}` to mount the volume again")
     return finding("volume-full", f"its volume is full ({fitness.free_bytes() >> 20} MiB free)", EXPAND) if problem else None
+
+
+def stall_finding(code: str) -> Finding:
+    return finding(code, probes.describe_stall(code), {
+        fitness.VOLUME_STALLED: "check the node's kernel log and the storage",
+        fitness.SERVER_STALLED: f"check the node and {LOGS}, then run `quorate restart {CLUSTER}/{POD}`",
+        fitness.UNREACHABLE: f"check the firewalls, NetworkPolicies, load balancers and DNS records of {CLUSTER}",
+    }.get(code, "check the standbys, and the network to them"))
+
+
+def data_findings(server: Server | None) -> Iterator[Finding]:
+    if server and server["checksum_failures"] or os.path.exists(fitness.CHECKSUM_FAILURE):
+        yield finding("checksum-failures", "it has read a corrupt data page", f"see {LOGS}, check the storage, and run `{REPLACE}`")
+    if (failure := read_json(fitness.REJOIN_FAILURE)) and (not server or server["standby"] and not server["is_streaming"]):
+        yield finding(failure["code"], failure["message"], "fix that cause, and it retries within five minutes"
+                      + f", or run `{REPLACE}`" * (failure["code"] == "rewind-fails"))
 
 
 def crash_finding(server: Server | None) -> Finding | None:
@@ -144,6 +165,8 @@ def server_findings(server: Server) -> Iterator[Finding]:
     if backlog["failing"] and archive.stored_settings().get("archive"):
         yield finding("archiving-fails", f"archiving fails, and {backlog['waiting_bytes'] >> 20} MiB of WAL are waiting",
                       f"check the repository and its Secret, and see {LOGS}")
+    if label := archive.damaged_backup():
+        yield finding("backup-damaged", f"the latest backup, {label}, contains corrupt pages", archive.REPAIR_BACKUP)
 
 
 def pod_findings() -> Iterator[Finding]:
@@ -153,6 +176,9 @@ def pod_findings() -> Iterator[Finding]:
     try:
         if reason := pending_pod_restart(patroni("/patroni", timeout=1)):
             yield finding("restart-pending", reason, "run `quorate restart`")
+        elif not fitness.read_watchdog():
+            yield finding("watchdog-down", "its watchdog is not reporting, so a stall may cause no failover",
+                          f"see {LOGS}, and run `quorate restart {CLUSTER}/{POD}`")
     except Failure:
         pass  # it starts with the current scripts
 
@@ -168,18 +194,18 @@ def read_store() -> tuple[Store | None, Finding | None]:
                          "clusters: routes, firewalls, NetworkPolicies and DNS")
 
 
-def why_primary_cannot_commit(store: Store, server: Server | None, findings: list[Finding]) -> Finding | None:
+def why_primary_cannot_commit(store: Store, server: Server | None, findings: list[Finding], stall: str) -> Finding | None:
     """The member holds the leader key. Without server, it is down."""
     causes = {found["code"]: found for found in findings}
     broken = causes.get("volume-read-only") or causes.get("volume-full")
     if not server or server["standby"]:
         return broken or causes.get("recent-crash") or finding("server-down", "its server is not running as the primary", f"see {LOGS}")
-    if broken and (broken["code"] == "volume-read-only" or fitness.free_bytes() < NO_SPACE):
+    if broken and (broken["code"] == "volume-read-only" or fitness.free_bytes() < fitness.NO_SPACE):
         return broken
     if server["id_age"] >= ID_AGE_LIMIT:
         return id_age_finding(server)
-    if server["has_synchronous_standby"]:
-        return None
+    if server["has_synchronous_standby"] or stall == fitness.UNREACHABLE:
+        return stall_finding(stall) if stall else None
     if store.json("config").get("quorate", {}).get("single_copy"):
         return finding("no-standby", "it has had no standby since the recovery, so commits wait",
                        "add regions to the topology, and run `quorate apply`")
@@ -187,16 +213,27 @@ def why_primary_cannot_commit(store: Store, server: Server | None, findings: lis
 
 
 def why_there_is_no_primary(store: Store) -> Finding:
-    if NAME in (store.json("sync").get("leader"), *store.synchronous_standbys()) and (broken := volume_finding()):
+    if NAME in store.eligible_members() and (broken := volume_finding()):
         return broken
     if store.json("config").get("pause"):
         return finding("no-leader", "no replica is the primary, and Patroni is paused", "run `patronictl resume` in any replica")
-    names = [replica_of(name) for name in (store.json("sync").get("leader"), *store.synchronous_standbys()) if name]
+    names = [replica_of(name) for name in store.eligible_members()]
     return finding("no-leader", f"no replica is the primary, and only {' or '.join(names) or 'the last one'} may be promoted",
                    "if that lasts longer than a minute, bring that replica back, or see docs/guides/postgres-recovery.md")
 
 
+def report_stall(code: str) -> None:
+    """It uses neither the volume nor the server."""
+    report: Report = {"format_version": "1.0", "findings": [stall_finding(code)]}
+    with contextlib.suppress(Failure):
+        if Store(stale=True).json("sync").get("leader") == NAME:
+            report.update({"writable": False, "cause": report["findings"][0]})
+    print(json.dumps(report))
+
+
 def diagnose() -> None:
+    if (stall := probes.find_stall()) in (fitness.VOLUME_STALLED, fitness.SERVER_STALLED):
+        return report_stall(stall)
     usage = os.statvfs(VOLUME)
     capacity = usage.f_blocks * usage.f_frsize
     report: Report = {"format_version": "1.0", "volume": {"used_bytes": capacity - fitness.free_bytes(), "capacity_bytes": capacity}}
@@ -207,7 +244,8 @@ def diagnose() -> None:
     try:
         [(server,)] = query(connection := connect(), SERVER)
     except Failure as failure:
-        is_known = is_server_down()
+        found.append(stall_finding(fitness.SERVER_STALLED) if probes.has_timed_out(failure) else None)
+        is_known = not probes.has_timed_out(failure) and is_server_down()
         found.append(connection_finding("all connections are in use") if "too many clients" in str(failure) else None)
     if server:  # if these queries fail, the command does, so that no disruption proceeds without them
         found += slot_findings.find(connection, server["standby"])
@@ -215,9 +253,10 @@ def diagnose() -> None:
     elif not is_known and read_json(f"{DATA}/patroni.dynamic.json").get("ignore_slots"):  # logical replication is enabled
         found.append({**finding("slot-unsynchronised", "its slots are unknown, because its server does not answer", f"see {LOGS}"),
                       "blocks": True})
+    found += data_findings(server)
     findings = [item for item in (*found, crash_finding(server), *(server_findings(server) if server else ()), *pod_findings()) if item]
     if store and store.text("leader") == NAME and is_known:
-        cause = why_primary_cannot_commit(store, server, findings)
+        cause = why_primary_cannot_commit(store, server, findings, stall)
         report.update({"writable": False, "cause": cause} if cause else {"writable": True})
     elif store and store.text("initialize") and not store.text("leader") and has_data():
         report.update({"writable": False, "cause": why_there_is_no_primary(store)})

@@ -5,9 +5,12 @@ from __future__ import annotations
 import logging
 
 from patroni.dcs import Cluster
-from patroni.ha import Ha
 
-from waits import Method
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from patroni.ha import Ha
+
+    from waits import Method
 
 log = logging.getLogger("patroni.quorate")
 

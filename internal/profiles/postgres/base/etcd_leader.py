@@ -3,7 +3,6 @@ That standby is also the next primary, which writes to etcd three times before i
 from __future__ import annotations
 
 import contextlib
-import os
 import time
 
 from clients import NAME, ZONE, Failure, Store, etcd, patroni
@@ -15,13 +14,8 @@ if TYPE_CHECKING:
 INTERVAL_SECONDS = 5
 
 
-def start() -> None:
-    """It runs beside Patroni in every replica, because only the leader can transfer its role, and etcd accepts only local clients."""
-    if os.fork() == 0:
-        keep_with_standby()
-
-
 def keep_with_standby() -> NoReturn:
+    """It runs beside Patroni in every replica, because only the leader can transfer its role, and etcd accepts only local clients."""
     seen = ""
     while True:
         time.sleep(INTERVAL_SECONDS)

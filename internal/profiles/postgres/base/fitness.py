@@ -24,14 +24,33 @@ if TYPE_CHECKING:
         crashes: list[float]
         stepped_down: float
 
+    class Observations(TypedDict, total=False):
+        """The file WATCHDOG. Its times are monotonic."""
+        format_version: str
+        at: float
+        flushed: float  # when the server last flushed WAL
+        stall: str
+        obstacle: str  # why a primary that cannot commit keeps its role
+        slow: bool  # a recent flush took more than a quarter of the failover timeout
+        corrupt: bool
+        reaches: list[str]  # members, and "etcd" for a majority of it
+        unreachable: list[str]
+
 DATA, PROCESSES = "/data/pgdata", "/proc"
 HISTORY = "/tmp/crashes.json"  # it outlives the container, but not the pod
+WATCHDOG, REJOIN_FAILURE, CHECKSUM_FAILURE = "/dev/shm/watchdog.json", "/tmp/rejoin-failure.json", "/data/checksum-failure.json"
+
+# The codes of a stall, and the time after which one is reported. Only the failover timeout ends a primary's role.
+VOLUME_STALLED, SERVER_STALLED, UNREACHABLE, UNCONFIRMED = "volume-stalled", "server-stalled", "primary-unreachable", "no-standby"
+STALL_SECONDS = 5
 
 MISSING_SLOTS, PLACEHOLDER_SLOT = "/data/missing-slots.json", "quorate_no_standby"
 IMPORT_SERVICES = "/tmp/.pg_service.conf"  # the only place with the address and the password of an import's source
 
 # With less than FULL, the next WAL segments do not fit. A standby needs ROOMY to take over, so that the role cannot go back and forth.
 SEGMENT, FULL, ROOMY = 16 << 20, 32 << 20, 128 << 20
+# With less space, even a row that needs a new page cannot be written.
+NO_SPACE = 1 << 20
 
 # So many crashes within so many seconds are a crash loop.
 CRASH_LOOP, CRASH_LOOP_SECONDS = 3, 300
@@ -120,11 +139,29 @@ def read_missing_slots() -> MissingSlots:
     return missing
 
 
+def read_watchdog() -> Observations:
+    """It is empty unless the watchdog is running."""
+    try:
+        with open(WATCHDOG) as file:
+            seen: Observations = json.load(file)
+    except (OSError, ValueError):
+        return {}
+    return seen if time.monotonic() - seen["at"] < 2 * STALL_SECONDS else {}
+
+
+def try_to_write(path: str, content: object) -> None:
+    with contextlib.suppress(OSError):  # the member must keep running if the file system is full
+        with open(f"{path}.new", "w") as file:
+            json.dump(content, file)
+        os.rename(file.name, path)
+
+
 def write_history(history: History) -> None:
-    with contextlib.suppress(OSError):  # Patroni must keep running if /tmp is full
-        with open(f"{HISTORY}.new", "w") as file:
-            json.dump(history, file)
-        os.rename(file.name, HISTORY)
+    try_to_write(HISTORY, history)
+
+
+def write_watchdog(seen: Observations) -> None:
+    try_to_write(WATCHDOG, seen)
 
 
 def observe(history: History) -> None:
@@ -140,7 +177,7 @@ def observe(history: History) -> None:
 
 
 def count_crashes(history: History, since: float) -> int:
-    return len([at for at in history.get("crashes", []) if at > since])
+    return len([at for at in history.get("crashes", []) if since < at <= time.time()])  # the clock may have been set back
 
 
 def is_crash_looping(history: History, since: float = 0) -> bool:

@@ -8,6 +8,7 @@ import re
 import threading
 
 import fitness
+import probes
 from clients import (
     CLUSTER,
     DATA,
@@ -25,15 +26,18 @@ from clients import (
     pending_pod_restart,
     query,
     read_identity,
+    read_json,
     replica_of,
     role,
 )
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from clients import PatroniStatus, SingleCopy
+    from clients import Connection, PatroniStatus, SingleCopy
 
 MAX_REPLAY_LAG = 64 << 20
+# At this age, PostgreSQL stops assigning transaction IDs.
+ID_AGE_LIMIT = (1 << 31) - 3_000_001
 
 MEMBER_STATE = """
 select pg_is_in_recovery(), (select status from pg_stat_wal_receiver),
@@ -66,6 +70,17 @@ def weakened_setting(store: Store, live: dict[str, str], is_primary: bool, allow
     return None
 
 
+def rejoin_failure() -> str:
+    return str(read_json(fitness.REJOIN_FAILURE).get("message", ""))
+
+
+def why_writes_fail(primary: Connection) -> str:
+    if problem := fitness.volume_problem(fitness.NO_SPACE):
+        return f"its volume is {problem}"
+    exhausted = query(primary, f"select 1 from pg_database where greatest(age(datfrozenxid), mxid_age(datminmxid)) >= {ID_AGE_LIMIT}")
+    return "it has run out of transaction IDs; see `quorate status`" if exhausted else ""
+
+
 def why_not_streaming(store: Store, status: PatroniStatus) -> str:
     """Suggests a replacement only if the primary shows that this standby cannot catch up."""
     leader = store.text("leader")
@@ -86,7 +101,7 @@ def why_not_streaming(store: Store, status: PatroniStatus) -> str:
     return f"it is connecting; if that persists, see {LOGS}"
 
 
-def find_problem(status: PatroniStatus) -> tuple[str, str] | None:
+def find_problem(status: PatroniStatus, stall: str) -> tuple[str, str] | None:
     """Returns a column of the health table and its reason, or None."""
     try:
         store = Store()
@@ -96,8 +111,8 @@ def find_problem(status: PatroniStatus) -> tuple[str, str] | None:
         return "paused", "run `patronictl resume` in any replica"
     if status["state"] != "running":
         problem = fitness.volume_problem()
-        return "stopped", f"its volume is {problem}" if problem else f"state {status['state']}; if that persists, see {LOGS}"
-    [(is_standby, receiver, lag, replay_paused, live)] = query(connect(), MEMBER_STATE)
+        return "stopped", f"its volume is {problem}" if problem else f"{rejoin_failure() or status['state']}; if that persists, see {LOGS}"
+    [(is_standby, receiver, lag, replay_paused, live)] = query(connection := connect(), MEMBER_STATE)
     # An earlier launcher sets the wildcard itself. A health problem would block the restart that ends that.
     if reason := weakened_setting(store, live, not is_standby, bool(pending_pod_restart(status))):
         return "weakened", reason
@@ -105,8 +120,15 @@ def find_problem(status: PatroniStatus) -> tuple[str, str] | None:
         return "unlocked", "Patroni demotes it"
     if not is_standby and not store.synchronous_standbys() and not single_copy(store):
         return "no_failover_candidate", "Patroni selects one as soon as a standby has caught up"
+    if not is_standby and stall and not single_copy(store):
+        return "no_failover_candidate", probes.describe_stall(stall)
+    if not is_standby and (reason := why_writes_fail(connection)):
+        return "stopped", reason
     if is_standby and receiver != "streaming":
         return "not_streaming", why_not_streaming(store, status)
+    # An idle WAL receiver notices a blocked port only after wal_receiver_timeout.
+    if is_standby and (leader := store.text("leader")) and (reason := probes.why_unreachable(leader)):
+        return "not_streaming", f"the primary {replica_of(leader)} is unreachable: {reason}"
     # Replay pauses if the primary has a higher limit, such as max_connections. A health problem would block the restart that resumes it.
     if is_standby and (lag or 0) > MAX_REPLAY_LAG and not (replay_paused and status.get("pending_restart")):
         return "replay_lagging", f"{int(lag) >> 20} MiB" + ("; replay is paused, run pg_wal_replay_resume()" if replay_paused else "")
@@ -114,9 +136,14 @@ def find_problem(status: PatroniStatus) -> tuple[str, str] | None:
 
 
 def member() -> None:
+    if (stall := probes.find_stall()) in (fitness.VOLUME_STALLED, fitness.SERVER_STALLED):  # a query may never return
+        store = Store(stale=True)
+        print(json.dumps({"role": "primary" if store.text("leader") == NAME else "replica", "stopped": True,
+                          "database_system_identifier": store.text("initialize"), "reason": probes.describe_stall(stall)}))
+        return
     status = patroni("/patroni")
     row: dict[str, object] = {key: status.get(key) for key in ("role", "database_system_identifier")}
-    if problem := find_problem(status):
+    if problem := find_problem(status, stall):
         row.update({problem[0]: True, "reason": problem[1]})
     print(json.dumps(row))
 

@@ -3,15 +3,20 @@ from __future__ import annotations
 
 import contextlib
 import json
+import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
-from clients import IS_MEMBER, NAME, ZONE, Failure, Store, connect, patroni, query, replica_of
+import probes
+from clients import IS_MEMBER, NAME, ZONE, Failure, Store, connect, etcd, patroni, query, replica_of
 from fitness import SEGMENT
 from lifecycle import wait_for
 
 # The first launcher with POST /standby.
 SELECTS_STANDBYS = 3
+
+# For how long a switchover waits for the primary, and its request outlives a command that is killed.
+SWITCHOVER_SECONDS, LEASE_SECONDS = 45, 10
 
 # The limits of fill_segment.
 PIECE, FILL_SECONDS, RESERVE, RESERVE_SECONDS = 1 << 20, 8, 256 << 10, 3
@@ -24,13 +29,45 @@ def switchover(target: str) -> None:
 
     wait_for(f"the name of {target} to lead to it", lambda: patroni("/patroni", host=f"{target}.{ZONE}", timeout=2), 10)
     require_fit(target)
-    checkpoint()
-    is_current = patroni("/patroni").get("tags", {}).get("launcher", 1) >= SELECTS_STANDBYS
-    with (request_standby if is_current else select_all_standbys)(target):
-        wait_for(f"{target} to become a synchronous standby", lambda: target in Store().synchronous_standbys(), 30)
-        fill_segment()
-        print(patroni("/switchover", {"leader": NAME, "candidate": target}, timeout=40))
+    if stall := probes.find_stall():
+        require_eligible(Store(), target, f"{replica_of(NAME)} cannot commit ({stall}), and {replica_of(target)}")
+        request_switchover(NAME, target)
+    else:
+        run_for_at_most(12, checkpoint)
+        is_current = patroni("/patroni").get("tags", {}).get("launcher", 1) >= SELECTS_STANDBYS
+        with (request_standby if is_current else select_all_standbys)(target):
+            wait_for(f"{target} to become a synchronous standby", lambda: target in Store().synchronous_standbys(), 30)
+            run_for_at_most(FILL_SECONDS + 2, fill_segment)
+            request_switchover(NAME, target)
     wait_for(f"{target} to select a synchronous standby", has_selected_standby, 15)
+
+
+def run_for_at_most(seconds: float, prepare: Callable[[], None]) -> None:
+    """statement_timeout does not interrupt a write to a stalled volume."""
+    thread = threading.Thread(target=prepare, daemon=True)
+    thread.start()
+    thread.join(seconds)
+
+
+def request_switchover(leader: str, target: str) -> None:
+    """Returns once the target has the leader key. A request through Patroni's API would remain until the primary can act on it, however
+    late. This one has a lease, which ends with the command."""
+    def find_outcome() -> Store | None:
+        etcd("lease/keepalive", lease)
+        store = Store()
+        return store if store.text("leader") not in ("", leader) or store.switchover_target() != target else None
+
+    lease = {"ID": etcd("lease/grant", {"TTL": LEASE_SECONDS})["ID"]}
+    try:
+        Store().put({"failover": json.dumps({"leader": leader, "member": target})}, lease["ID"])
+        with contextlib.suppress(Failure):  # it only ends the wait for the next cycle
+            patroni("/standby", {"name": target}, f"{leader}.{ZONE}", timeout=1)
+        store = wait_for(f"{replica_of(leader)} to give up its role, so the request is withdrawn", find_outcome, SWITCHOVER_SECONDS, 0.5)
+    finally:
+        with contextlib.suppress(Failure):
+            etcd("lease/revoke", lease)
+    if store.text("leader") != target:
+        raise Failure(f"Patroni has rejected the switchover, or another request has replaced it; see `quorate logs {replica_of(leader)}`")
 
 
 def checkpoint() -> None:
@@ -96,14 +133,17 @@ def select_all_standbys(target: str) -> Iterator[None]:
             wait_for("synchronous_node_count to be reset", lambda: set_count(usual), 10)
 
 
-def check_take_over() -> str:
-    """Fails unless this standby may replace a primary whose server is down. Returns the holder of the leader key."""
-    store = Store()
-    if NAME not in (store.json("sync").get("leader"), *store.synchronous_standbys()):
+def require_eligible(store: Store, member: str, subject: str) -> None:
+    if member not in store.eligible_members():
         others = [replica_of(name) for name in store.synchronous_standbys()]
-        raise Failure("it may lack acknowledged commits. " + (
+        raise Failure(f"{subject} may lack acknowledged commits. " + (
             f"Run `quorate switchover {others[0]}`, which has them all" if others else
             "No standby is recorded as synchronous, so repair the last primary, or see docs/guides/postgres-recovery.md"))
+
+
+def check_take_over() -> str:
+    """Fails unless this standby may replace a primary that cannot commit. Returns the holder of the leader key."""
+    require_eligible(store := Store(), NAME, "it")
     if store.json("config").get("pause"):
         raise Failure("Patroni is paused. Run `patronictl resume` in any replica")
     require_fit(NAME)
@@ -114,17 +154,13 @@ def check_take_over() -> str:
 
 def take_over() -> None:
     """Patroni's failover would promote any standby. This is a switchover, which promotes only one that the key /sync names."""
-    cause = ""
-    if (leader := check_take_over()) not in ("", NAME):
-        try:
-            patroni("/switchover", {"leader": leader, "candidate": NAME}, timeout=40)
-        except Failure as failure:  # if the primary's Patroni is down too, the request takes effect once its leader key has expired
-            cause = f" ({failure}). It may still be promoted after the failover timeout, so check with `quorate status`"
-    wait_for(f"{replica_of(NAME)} to become the primary{cause}", lambda: patroni("/patroni")["role"] == "primary", 40)
+    if (leader := check_take_over() or Store().json("sync").get("leader")) and leader != NAME:  # a stalled primary's lease may expire
+        request_switchover(leader, NAME)
+    wait_for(f"{replica_of(NAME)} to become the primary", lambda: patroni("/patroni")["role"] == "primary", 40)
 
 
 def require_fit(member: str) -> None:
     status = patroni("/patroni", host=f"{member}.{ZONE}")
     if status["state"] != "running" or status.get("tags", {}).get("nofailover"):
-        raise Failure(f"{replica_of(member)} cannot serve: its server is down or keeps crashing, or its volume is nearly full or "
-                      "read-only. Run `quorate status`")
+        raise Failure(f"{replica_of(member)} cannot serve: its server is down or keeps crashing, or its volume is nearly full, "
+                      "read-only, stalled or corrupt. Run `quorate status`")

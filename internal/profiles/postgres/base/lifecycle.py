@@ -12,7 +12,6 @@ import signal
 import time
 
 import configuration
-import etcd_leader
 import rewinds
 import scratch
 from clients import (
@@ -114,6 +113,8 @@ def check_volumes() -> None:
 
 
 def start() -> NoReturn:
+    import supervisor
+
     if not shutil.which("patroni"):
         raise Failure("The image has no Patroni. Build spec.image from docs/examples/postgres/Dockerfile.")
     rewinds.remove_damaged_data()
@@ -130,6 +131,7 @@ def start() -> NoReturn:
               "docs/guides/postgres.md#copy-the-data-out." if had_data else "Waiting for the database to be initialised.", flush=True)
     store = wait_for("etcd to have a record of the database", read_initialised_store, 30 * 86400)
     adopt_identity(store.json("identity"), had_data)
+    supervisor.wait_for_successor()
     if store.json("config").get("quorate", {}).get("single_copy") and os.fork() == 0:
         end_single_copy()
     # There is no bootstrap section, so Patroni never runs initdb.
@@ -148,8 +150,8 @@ def start() -> NoReturn:
         "postgresql": {
             "listen": "*:5432", "connect_address": f"{HOST}:5432", "data_dir": DATA, "bin_dir": binary_directory(),
             "pgpass": "/tmp/pgpass", "use_unix_socket": True, "use_unix_socket_repl": True,
-            # With a slot of its own, pg_basebackup could acknowledge commits of a primary that lacks patches.py. The member's slot
-            # retains the WAL.
+            # Patroni's own method remains for a rollback to scripts without that command.
+            "create_replica_methods": ["clone", "basebackup"], "clone": {"command": "python3 /scripts/admin.py clone", "no_params": True},
             "basebackup": ["no-slot", {"checkpoint": "fast"}],
             "authentication": {
                 "superuser": {"username": "postgres", **TLS},
@@ -162,8 +164,7 @@ def start() -> NoReturn:
     }
     with open(PATRONI_FILE, "w") as file:
         json.dump(settings, file, indent=2)
-    etcd_leader.start()
-    os.execvp("python3", ["python3", PATRONI_SCRIPT, PATRONI_FILE])
+    supervisor.run(["python3", PATRONI_SCRIPT, PATRONI_FILE], store)
 
 
 def remove_incomplete_copy() -> None:

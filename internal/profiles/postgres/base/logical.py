@@ -18,7 +18,7 @@ from patroni.postgresql.slots import SlotsHandler
 from patroni.postgresql.sync import parse_sync_standby_names
 
 import fitness
-from primary import NO_STANDBY
+from primary import NO_STANDBY, write_in_background
 from waits import Method
 
 STATE = """
@@ -93,7 +93,7 @@ def maintain(server: Postgresql, leader: Any) -> None:
             write_missing_slots({**missing, "promoted": time.time()})
         if valid and time.monotonic() >= Observed.snapshot_at + SNAPSHOT_SECONDS:
             Observed.snapshot_at = time.monotonic()
-            server.query("select pg_catalog.pg_log_standby_snapshot()", retry=False)
+            write_in_background("select pg_log_standby_snapshot()")
     elif streams and leader and leader.name != server.name:
         expected = leader.member.tags.get("logical_slots")
         if expected is not None and (latest := sorted(set(expected) - set(valid)), False) != (missing.get("slots"), "promoted" in missing):

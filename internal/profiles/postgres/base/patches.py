@@ -1,4 +1,4 @@
-"""Changes to Patroni for which it has no setting. They take effect when the container starts. check() proves that they fit its version.
+"""Changes to Patroni for which it has no setting. docs/reference/patroni-patches.md lists them. check() installs them when Patroni starts.
 
 The image check runs it with only the scripts that upgrade.imageCheck.scripts lists."""
 from __future__ import annotations
@@ -7,6 +7,7 @@ import collections
 import contextlib
 import errno
 import functools
+import inspect
 import json
 import logging
 import os
@@ -44,6 +45,8 @@ if TYPE_CHECKING:
 
 # Each member publishes this as the tag `launcher`. Raise it, and clients.LAUNCHER, for a fix that running pods need.
 LAUNCHER = 5
+# The scripts can change while a container waits for etcd, so earlier ones may have started this Patroni.
+WITHOUT_WATCHDOG = 4
 
 # A query that fills the volume with temporary files fails, and frees them within this time.
 FULL_SECONDS = 10
@@ -67,11 +70,14 @@ class Watch:
     def __init__(self) -> None:
         self.lock, self.history = threading.Lock(), fitness.read_history()
         self.has_room = 0.0  # the monotonic time at which the volume was last seen with free space
-        self.recovered = time.time()  # a time at which the server accepted connections after its last crash
+        self.crashed = 0.0  # the monotonic time of the last crash, until the server accepts connections again
 
     def observe(self, **changes: Any) -> None:
         with self.lock:
+            crashes = self.history.get("crashes")
             fitness.observe(self.history)
+            if self.history.get("crashes") != crashes:
+                self.crashed = time.monotonic()
             if changes:
                 self.history = {**self.history, **changes}  # type: ignore[typeddict-item]  # the callers name its keys
                 fitness.write_history(self.history)
@@ -137,28 +143,51 @@ def read_generation() -> str:
         return str(json.load(file)["generation"])
 
 
+def is_stalled(seen: fitness.Observations) -> bool:
+    return seen.get("stall") in (fitness.VOLUME_STALLED, fitness.SERVER_STALLED)
+
+
 def get_effective_tags(original: Method, ha: Ha) -> dict[str, object]:
     """With nofailover, the primary prefers another synchronous standby, and does not hand over to this one. If the primary is lost,
     this member may still take the leader key, because Patroni reads its own tags from its configuration."""
-    is_unfit = not ha.is_leader() and (fitness.volume_problem(fitness.ROOMY) or fitness.is_crash_looping(watch.history))
-    slots = {} if logical.Observed.names is None else {"logical_slots": logical.Observed.names}
-    return {**original(ha), "launcher": LAUNCHER, "generation": read_generation(), **slots, **({"nofailover": True} if is_unfit else {})}
+    seen, tags = fitness.read_watchdog(), {**original(ha), "generation": read_generation()}
+    tags["launcher"] = LAUNCHER if "QUORATE_WATCHDOG" in os.environ else WITHOUT_WATCHDOG
+    if logical.Observed.names is not None:
+        tags["logical_slots"] = logical.Observed.names
+    if not ha.is_leader():
+        tags.update({name: value for name, value in seen.items() if name in ("reaches", "unreachable", "slow") and value})
+        if is_stalled(seen) or seen.get("corrupt") or fitness.volume_problem(fitness.ROOMY) or fitness.is_crash_looping(watch.history):
+            tags["nofailover"] = True
+    return tags
 
 
 def is_healthiest_node(original: Method, ha: Ha) -> bool:
-    """A promotion that fails for lack of space would leave no other member eligible. The last primary needs only its new segment."""
+    """A promotion that fails or hangs would leave no other member eligible. The last primary needs space only for its new segment."""
     needed = fitness.SEGMENT if ha.cluster.sync.leader_matches(ha.state_handler.name) else fitness.FULL
-    return bool(not fitness.volume_problem(needed) and original(ha))
+    return bool(not is_stalled(fitness.read_watchdog()) and not fitness.volume_problem(needed) and original(ha))
+
+
+def demote(original: Method, ha: Ha, mode: str) -> Any:
+    """An isolated primary's shutdown checkpoint would recycle the WAL that pg_rewind needs. The checkpoint before a switchover can take
+    any time, so the request must outlast it."""
+    if mode == "offline":
+        ha.state_handler.stop("immediate")
+    elif mode == "graceful" and ha._async_executor.scheduled_action != "demote":
+        ha.state_handler.checkpoint()
+        if not ha.dcs.get_cluster().failover:
+            log.warning("The switchover was withdrawn, so this member remains the primary.")
+            return False
+    return waits.until_next_leader(original, ha, mode)
 
 
 def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) -> Any:
     watch.observe()
-    has_crashed, stopped = max(watch.history.get("crashes", []), default=0) > watch.recovered, threading.Event()
+    has_crashed, stopped = bool(watch.crashed), threading.Event()
     watch.observe(stopping=watch.history.get("server", ""))
     threading.Thread(target=end_stalled_shutdown, args=(watch.history["stopping"], has_crashed, stopped), daemon=True).start()
     threading.Thread(target=read_slots.end_senders, args=(stopped,), daemon=True).start()
     if options.get("on_shutdown"):
-        options["on_shutdown"] = waits.after_wal_senders(options["on_shutdown"])
+        options.update(on_shutdown=waits.after_wal_senders(options["on_shutdown"]), checkpoint=False)  # demote has run it
     try:
         return original(server, *arguments, **options)
     finally:
@@ -204,24 +233,33 @@ def reason_to_step_down(ha: Ha) -> str:
     if fitness.is_crash_looping(watch.history, watch.history.get("stepped_down", 0)):
         return "it keeps crashing"
     # Patroni's primary_start_timeout does not cover the recovery that the postmaster starts itself.
-    if (crashed := max(watch.history.get("crashes", []), default=0)) > watch.recovered:
+    if watch.crashed:
         if not is_down(server):
-            watch.recovered = time.time()
-        elif time.time() - crashed > global_config.primary_start_timeout:
+            watch.crashed = 0
+        elif time.monotonic() - watch.crashed > global_config.primary_start_timeout:
             return "its crash recovery takes too long"
     if request and request.leader == server.name and request.candidate and not request.scheduled_at and is_down(server):
         return f"it is down, and a switchover to {request.candidate} was requested"
     return ""
 
 
+def has_successor(ha: Ha) -> bool:
+    """It must reach etcd and another standby, unless an operator has chosen it. An earlier launcher does not publish what it reaches."""
+    def can_serve(tags: dict[str, Any]) -> bool:
+        reached = set(tags.get("reaches", ())) - {ha.state_handler.name}
+        return bool(ha.cluster.failover or tags.get("launcher", 1) <= WITHOUT_WATCHDOG or reached > {"etcd"})
+
+    return any(can_serve(member.tags) for member in ha.cluster.members if member.name in recorded_standbys(ha))
+
+
 def step_down(ha: Ha, is_recovering: bool) -> str | None:
     """Releases the leader key if the primary cannot serve, and a synchronous standby can. Returns the message of Patroni's cycle."""
     watch.observe()
     if ha.is_paused() or not ha.has_lock(False):
-        watch.recovered = time.time()
+        watch.crashed = 0
         return None
     reason = reason_to_step_down(ha)
-    if not reason or not recorded_standbys(ha) or not ha.is_failover_possible():
+    if not reason or not has_successor(ha) or not ha.is_failover_possible():
         return None
     log.warning("The primary steps down, because %s.", reason)
     watch.observe(stepped_down=time.time())
@@ -246,9 +284,17 @@ def handle_long_action_in_progress(original: Method, ha: Ha) -> str:
 
 
 def handle_rewind_or_reinitialize(original: Method, ha: Ha) -> str | None:
-    """A pg_rewind that runs out of space destroys the data directory."""
-    message: str | None = None if fitness.volume_problem(fitness.ROOMY) or not waits.needs_rewind(ha) else original(ha)
+    """A pg_rewind that runs out of space destroys the data directory. Patroni 4.0.7 would not repeat one that has failed."""
+    if fitness.volume_problem(fitness.ROOMY) or not rewinds.attempts.is_due(ha.cluster.leader_name):
+        return None
+    if ha._rewind.failed:
+        ha._rewind.trigger_check_diverged_lsn()
+    message: str | None = original(ha) if waits.needs_rewind(ha) else None
     return message
+
+
+def pg_rewind(original: Method, rewind: Rewind, source: dict[str, Any]) -> bool:
+    return rewinds.attempt(source["host"], lambda: original(rewind, source))
 
 
 # Each wrapper, the method that it wraps, and a method of the same class from which Patroni calls that one, if any.
@@ -263,14 +309,14 @@ WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (logical.process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", ""),
     (waits.until_next_leader, Ha, "process_unhealthy_cluster", "_run_cycle"),
     (waits.is_failover_possible, Ha, "is_failover_possible", "process_manual_failover_from_leader"),
-    (waits.until_next_leader, Ha, "demote", "process_manual_failover_from_leader"),
+    (demote, Ha, "demote", "process_manual_failover_from_leader"),
     (recover, Ha, "recover", "_run_cycle"),
     (get_effective_tags, Ha, "get_effective_tags", "touch_member"),
     (is_healthiest_node, Ha, "is_healthiest_node", "process_unhealthy_cluster"),
     (handle_starting_instance, Ha, "handle_starting_instance", "_run_cycle"),
     (handle_long_action_in_progress, Ha, "handle_long_action_in_progress", "_run_cycle"),
     (handle_rewind_or_reinitialize, Ha, "_handle_rewind_or_reinitialize", "recover"),
-    (rewinds.pg_rewind, Rewind, "pg_rewind", "execute"),
+    (pg_rewind, Rewind, "pg_rewind", "execute"),
     (stop, Postgresql, "stop", "restart"),
     (read_slots.sync_replication_slots, SlotsHandler, "sync_replication_slots", ""),
     (logical.sync_replication_slots, SlotsHandler, "sync_replication_slots", ""),
@@ -318,14 +364,32 @@ def missing_internals() -> list[str]:
         (RestApiHandler, "parse_request", "do_"),
         (Ha, "recover", "recovery_conf_exists"), (Postgresql, "start", "get_postgres_role_from_data_directory"),
         (Bootstrap, "create_replica", "write_pgpass"), (Rewind, "pg_rewind", "write_pgpass"),
-        (Ha, "demote", "graceful"), (Ha, "demote", "immediate"),
+        (Ha, "demote", "graceful"), (Ha, "demote", "immediate"), (Ha, "_handle_dcs_error", "offline"), (Ha, "demote", "on_shutdown"),
+        (Ha, "demote", "checkpoint"), (Ha, "shutdown", "on_shutdown"), (Ha, "demote", "sleep"), (Ha, "process_unhealthy_cluster", "sleep"),
+        (Postgresql, "_do_stop", "STOP_POLLING_INTERVAL"), (Rewind, "pg_rewind", rewinds.LOG_FORMAT), (Rewind, "pg_rewind", "logger"),
+        (Rewind, "pg_rewind", "--restore-target-wal"), (Ha, "load_cluster_from_dcs", "_failsafe"), (Ha, "_run_cycle", "set_is_active"),
+        (Ha, "_delete_leader", "delete_leader"), (Ha, "recover", "load_cluster_from_dcs"), (Ha, "follow", "load_cluster_from_dcs"),
     ]
-    return [name for owner, caller, name in used if name not in names_in(getattr(owner, caller).__code__)]
+    variables = [("patroni.ha", "time", time), (rewinds.LOGGER, "logger", logging.getLogger(rewinds.LOGGER))]
+    return [*(name for owner, caller, name in used if name not in names_in(getattr(owner, caller).__code__)),
+            *(name for module, name, value in variables if vars(sys.modules[module]).get(name) is not value),
+            *(name for wrapper, owner, name, _ in WRAPPERS if not accepts_arguments(wrapper, getattr(owner, name)))]
+
+
+def accepts_arguments(wrapper: Method, original: Method) -> bool:
+    parameters = inspect.signature(original).parameters.values()
+    try:
+        inspect.signature(wrapper).bind(original, *(p for p in parameters if p.kind != p.KEYWORD_ONLY),
+                                        **{p.name: p for p in parameters if p.kind == p.KEYWORD_ONLY})
+    except TypeError:
+        return False
+    return True
 
 
 def names_in(code: Any) -> list[object]:
     constants = [item for constant in code.co_consts for item in (constant if isinstance(constant, tuple) else [constant])]
-    return [*code.co_names, *constants]
+    nested = [name for constant in constants if inspect.iscode(constant) for name in names_in(constant)]
+    return [*code.co_names, *constants, *nested]
 
 
 def lacks_dns_cache() -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import logging
 import subprocess
+import threading
 import time
 
 from patroni import global_config, psycopg
@@ -14,6 +15,7 @@ from patroni.ha import Ha
 from patroni.postgresql import Postgresql
 from patroni.postgresql.sync import parse_sync_standby_names
 
+from clients import Failure, Store, connect, query
 from eligibility import is_eligible
 from standbys import Handover, Selector, Standby
 from waits import POLL_SECONDS, Method, poll
@@ -22,9 +24,11 @@ from waits import POLL_SECONDS, Method, poll
 NO_STANDBY = '"no synchronous standby: commits wait until Patroni has selected one"'
 
 # A standby that has diverged streams the old timeline for a moment, and reports its own position. That would acknowledge commits.
+# The last column is true if its replay would delay a promotion.
 STANDBYS = """
 select application_name, pid, (least(flush_lsn, case when applies then replay_lsn end) - '0/0')::bigint,
-  extract(epoch from case when applies then replay_lag else flush_lag end)::float
+  extract(epoch from case when applies then replay_lag else flush_lag end)::float,
+  replay_lsn < flush_lsn and replay_lag - coalesce(flush_lag, '0s') > '10s'
 from pg_catalog.pg_stat_replication, (select pg_catalog.current_setting('synchronous_commit') = 'remote_apply' as applies) mode
 where state = 'streaming' and flush_lsn <= sent_lsn and usename ~ '^replicator_[0-9a-f]{8}$' order by flush_lsn
 """
@@ -45,7 +49,7 @@ class Term:
         self.has_changed = False  # synchronous_standby_names, in the last cycle
 
 
-term = Term()
+term, writers = Term(), threading.Semaphore(3)
 
 
 def is_strict() -> bool:
@@ -63,6 +67,19 @@ def recorded_standbys(ha: Ha) -> set[str]:
 def ping(server: Postgresql) -> int:
     """Returns the exit code of pg_isready."""
     return subprocess.run([server.pgcommand("pg_isready"), "--quiet", "--host=/tmp", "--username=postgres", "--timeout=2"]).returncode
+
+
+def write_in_background(statement: str) -> None:
+    """On a slow volume, writing WAL could block Patroni's loop until its lease has expired."""
+    def write() -> None:
+        try:
+            with contextlib.suppress(Failure), contextlib.closing(connect()) as connection:
+                query(connection, statement)
+        finally:
+            writers.release()
+
+    if writers.acquire(blocking=False):
+        threading.Thread(target=write, daemon=True).start()
 
 
 class Server:
@@ -86,11 +103,11 @@ class Server:
     def standbys(self) -> list[Standby]:
         """A member that is about to stop has the tag nosync."""
         members = {member.name: member for member in self.ha.cluster.members if not member.nosync and member.name != self.server.name}
-        return list({name: Standby(name, pid, position, delay, not members[name].nofailover)
-                     for name, pid, position, delay in self.server.query(STANDBYS, retry=False) if name in members}.values())
+        return list({name: Standby(name, pid, position, delay, not (is_behind or members[name].nofailover))
+                     for name, pid, position, delay, is_behind in self.server.query(STANDBYS, retry=False) if name in members}.values())
 
     def write_wal(self) -> None:
-        self.value("pg_catalog.pg_logical_emit_message(false, 'quorate', '', true)")
+        write_in_background("select pg_logical_emit_message(false, 'quorate', '', true)")
 
     def required(self) -> set[str] | None:
         if (setting := self.setting()) == NO_STANDBY:
@@ -181,10 +198,17 @@ def require_first_standby(ha: Ha) -> bool:
 
 @check_access  # type: ignore[untyped-decorator]
 def request_standby(handler: RestApiHandler) -> None:
-    """POST /standby with {"name": NAME} makes a standby synchronous too, and suspends other changes. An empty name ends that."""
+    """POST /standby with {"name": NAME} makes a standby synchronous too, and suspends other changes. An empty name ends that.
+    With {"released": NAME}, a primary that may have no working sidecar announces that it has stopped."""
     if body := handler._read_json_content():
         ha = handler.server.patroni.ha
-        with ha._async_executor:  # waits for the current cycle, which may be releasing that standby
-            term.request = str(body.get("name", "")), time.monotonic() + REQUEST_SECONDS
+        if "released" in body:
+            ha._failsafe.set_is_active(0)
+            with contextlib.suppress(Failure):
+                Store().release(body["released"])
+        else:
+            until = time.monotonic() + REQUEST_SECONDS
+            with ha._async_executor:  # waits for the current cycle, which may be releasing that standby
+                term.request = str(body.get("name", "")), until
         ha.wakeup()
         handler.write_response(202, "requested")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import glob
 import http.server
 import json
 import os
@@ -102,6 +103,15 @@ def needed_segment() -> int:
     """Returns the position of the WAL segment that the server replays or waits for, even before it accepts connections."""
     found = re.search(rb"[0-9A-F]{24}", b"".join(fitness.find_processes(b": startup ").values()))
     return parse_segment(found[0].decode())[1] << SEGMENT_BITS if found else 0
+
+
+def has_segment(number: int) -> bool:
+    """A recycled file has the name of a future segment, but its first page still has its old address."""
+    for path in glob.glob(f"{DATA}/pg_wal/????????{number >> 8:08X}{number & 255:08X}"):
+        with open(path, "rb") as file:
+            if int.from_bytes(file.read(16)[8:], sys.byteorder) == number << SEGMENT_BITS:
+                return True
+    return False
 
 
 class Reader:
@@ -212,6 +222,8 @@ class Reader:
         if (position := max(received, needed_segment())) != self.position or not position:
             self.position, self.advanced_at = position, time.monotonic()
         if not self.server.process or time.monotonic() - self.advanced_at < STUCK_SECONDS:
+            return
+        if has_segment(position >> SEGMENT_BITS) and has_segment((position >> SEGMENT_BITS) + 1):  # its replay is only slow
             return
         with self.connect_to_primary() as connection:
             [(oldest,)] = query(connection, "select min(substr(name, 9)) from pg_ls_dir('pg_wal', true, false) name "

@@ -8,6 +8,7 @@ import signal
 import configuration
 import diagnosis
 import fitness
+import probes
 import reader_server
 from clients import VOLUME, connect, read_json, request
 from lifecycle import wait_for
@@ -37,6 +38,9 @@ def compare(text: str) -> None:
 
 
 def diagnose() -> None:
+    if stall := probes.find_stall():
+        print(json.dumps({"format_version": "1.0", "findings": [diagnosis.stall_finding(stall)]}))
+        return
     usage, status = os.statvfs(VOLUME), json.loads(request("the read replica", "127.0.0.1", 8008, "/patroni")[1])
     capacity, findings = usage.f_blocks * usage.f_frsize, [found] if (found := diagnosis.volume_finding()) else []
     if "problem" in status:

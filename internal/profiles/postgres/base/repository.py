@@ -38,6 +38,7 @@ if TYPE_CHECKING:
         lsn: LogSpan
         timestamp: TimeSpan
         info: BackupInfo
+        error: NotRequired[bool]  # it contains pages with invalid checksums
 
     class Status(TypedDict):
         code: int
@@ -166,11 +167,18 @@ class Repository:
     def generations(self) -> builtins.list[str]:
         return sorted(name for name in self.list("", timeout=LOOKUP_SECONDS) if GENERATION.fullmatch(name))
 
-    def backups(self) -> tuple[builtins.list[Backup], str]:
-        """Returns the complete backups, oldest first, and the directory of the WAL."""
+    def info(self) -> Stanza:
         stanza: Stanza
         # With a wrong cipher-pass, the status quotes random bytes without escaping them.
         [stanza] = json.loads(self.run("info", "--output=json", timeout=LOOKUP_SECONDS), strict=False)
+        return stanza
+
+    def has_stanza(self) -> bool:
+        return self.info()["status"]["code"] in (0, 2)
+
+    def backups(self) -> tuple[builtins.list[Backup], str]:
+        """Returns the complete backups, oldest first, and the directory of the WAL."""
+        stanza = self.info()
         if stanza["status"]["code"] not in (0, 1, 2, 3):  # 1 to 3: there is no stanza or no backup yet
             raise Failure(f"cannot read the repository: {first_lines(stanza['repo'][0]['status']['message'])}")
         archives = stanza.get("archive")

@@ -9,36 +9,119 @@ import logging
 import os
 import re
 import shutil
+import subprocess
+import time
 from collections.abc import Callable
-from typing import Any
+
+import fitness
+from clients import ZONE, Failure, Store, connect, query, read_json, replica_of, role
 
 VOLUME = "/data"
 DATA, BEGUN, DAMAGED = f"{VOLUME}/pgdata", f"{VOLUME}/rewind-begun", f"{VOLUME}/rewind-failed"
 KEPT_WAL = f"{VOLUME}/rewind-wal"
 
-# A primary that has written far more than its standbys received has recycled the WAL of their last common checkpoint.
-MISSING_WAL = "could not find previous WAL record"
+# Patroni only logs why pg_rewind has failed.
+LOGGER, LOG_FORMAT = "patroni.postgresql.rewind", " stderr=%s"
+
+FETCH = ["python3", "/scripts/admin.py", "pgbackrest", "archive-get"]
 
 
-def pg_rewind(original: Callable[..., bool], *arguments: Any) -> bool:
-    """patches.py installs this wrapper. Patroni only logs why pg_rewind has failed."""
-    def notice_missing_wal(record: logging.LogRecord) -> bool:
-        if MISSING_WAL in record.getMessage():
-            os.replace(BEGUN, DAMAGED)
+def backoff(failures: int) -> int:
+    """Returns the seconds to wait after one more failure."""
+    return min(5 << min(failures, 6), 300)
+
+
+class Attempts:
+    """The consecutive failures to rewind from one primary."""
+
+    def __init__(self) -> None:
+        self.source, self.failures, self.due = "", 0, 0.0
+
+    def is_due(self, source: str | None) -> bool:
+        return source != self.source or time.monotonic() >= self.due
+
+    def record(self, source: str, error: str) -> None:
+        failures = self.failures if source == self.source else 0
+        self.source, self.failures, self.due = source if error else "", failures + 1, time.monotonic() + backoff(failures)
+        if error:
+            report_failure("rewind-fails", f"attempt {self.failures} to rewind from {replica_of(source)} has failed", error)
+        else:
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(fitness.REJOIN_FAILURE)
+
+
+attempts = Attempts()
+
+
+def report_failure(code: str, what: str, error: str) -> None:
+    print(message := f"{what}: {' '.join(error.split())[-300:]}", flush=True)
+    fitness.try_to_write(fitness.REJOIN_FAILURE, {"format_version": "1.0", "code": code, "message": message})
+
+
+def attempt(host: str, rewind: Callable[[], bool]) -> bool:
+    """Patroni has chosen the source from a read that may be stale. The server has stopped since, so it acknowledges no further commit."""
+    source = host.removesuffix(f".{ZONE}")
+    try:
+        if (store := Store()).json("sync").get("leader", source) != source:
+            raise Failure("it is no longer the primary")
+        error = find_lack_of_space(host, store) or pg_rewind(rewind)
+    except Failure as failure:
+        error = str(failure)
+    attempts.record(source, error)
+    return not error
+
+
+def find_lack_of_space(host: str, store: Store) -> str:
+    """pg_rewind copies all of the primary's pg_wal. If commits are waiting for this member, it risks the clone instead of waiting."""
+    with contextlib.closing(connect(role("rewinder"), host)) as primary:
+        names = {name for [name] in query(primary, "select name from pg_ls_dir('pg_wal', true, false) name where length(name) = 24")}
+    needed = len(names - set(os.listdir(f"{DATA}/pg_wal"))) * fitness.SEGMENT + fitness.ROOMY
+    if fitness.free_bytes() >= needed or not store.synchronous_standbys():
+        return ""
+    return f"it needs {needed >> 20} MiB of free space, but the volume has {fitness.free_bytes() >> 20} MiB; increase storage.size"
+
+
+def has_archive() -> bool:
+    return bool(read_json(f"{DATA}/patroni.dynamic.json").get("quorate", {}).get("archive"))
+
+
+def fetch_segment(name: str) -> bool:
+    """Returns False if the archive does not have it, and fails if that is unknown."""
+    if not has_archive():
+        return False
+    result = subprocess.run([*FETCH, name, f"{DATA}/pg_wal/{name}"], capture_output=True, text=True, errors="replace")
+    if result.returncode != 0 and (result.returncode != 1 or result.stderr):
+        raise Failure(f"cannot read WAL segment {name} from the archive: {result.stdout} {result.stderr}")
+    return result.returncode == 0
+
+
+def pg_rewind(rewind: Callable[[], bool]) -> str:
+    """Returns the error, if any."""
+    def keep_output(record: logging.LogRecord) -> bool:
+        output.extend([record.getMessage().partition("=")[2]] * (record.msg == LOG_FORMAT))
         return True
 
+    output: list[str] = []
+    if has_archive():  # Patroni replaces this file before it starts the server
+        with open(f"{DATA}/postgresql.conf", "a") as file:
+            file.write(f"restore_command = '{' '.join(FETCH)} %f %p'\n")
     with open(BEGUN, "w") as file:
         os.fsync(file.fileno())
-    (log := logging.getLogger("patroni.postgresql.rewind")).addFilter(notice_missing_wal)
+    (log := logging.getLogger(LOGGER)).addFilter(keep_output)
     try:
         keep_wal()
-        if succeeded := original(*arguments):
+        if rewind():
             restore_wal()
             os.remove(BEGUN)
+            return ""
+        # A checkpoint that the new primary never received has recycled the WAL of the last common one.
+        missing = re.search(r'could not (?:open|restore) file "(?:[^"]*/)?([0-9A-F]{24})"', error := "".join(output))
+        if missing and not os.path.exists(f"{DATA}/pg_wal/{missing[1]}") and not fetch_segment(missing[1]):
+            os.replace(BEGUN, DAMAGED)
+        return error or "it was interrupted"
     finally:
-        log.removeFilter(notice_missing_wal)
-    remove_damaged_data()
-    return succeeded
+        log.removeFilter(keep_output)
+        remove_damaged_data()
 
 
 def keep_wal() -> None:
@@ -54,17 +137,21 @@ def restore_wal() -> None:
     """Restores only segments that end before that checkpoint's record, so they are common to both histories."""
     with contextlib.suppress(OSError), open(f"{DATA}/backup_label") as file:
         if label := re.search(r"\(file (\w{24})\)\nCHECKPOINT LOCATION: (\w+)/(\w+)", file.read()):
-            end = f"{label[1][:8]}{int(label[2], 16):08X}{int(label[3], 16) >> 24:08X}"
-            for name in set(os.listdir(KEPT_WAL)) - set(os.listdir(f"{DATA}/pg_wal")):
-                if label[1] <= name < end:
+            for number in range(int(label[1][8:16], 16) << 8 | int(label[1][16:], 16), int(label[2], 16) << 8 | int(label[3], 16) >> 24):
+                name = f"{label[1][:8]}{number >> 8:08X}{number & 255:08X}"
+                if os.path.exists(f"{DATA}/pg_wal/{name}"):
+                    continue
+                if os.path.exists(f"{KEPT_WAL}/{name}"):
                     os.link(f"{KEPT_WAL}/{name}", f"{DATA}/pg_wal/{name}")
+                elif not fetch_segment(name):
+                    raise Failure(f"WAL segment {name}, which the replay needs, has been recycled")
 
 
-def has_changed_since(time: int) -> bool:
+def has_changed_since(moment: int) -> bool:
     """Only pg_rewind writes to these directories while the server is down."""
     paths = (f"{directory}/{name}" for top in ("base", "global", "pg_xact") for directory, _, names in os.walk(f"{DATA}/{top}")
              for name in (".", *names))
-    return any(os.lstat(path).st_mtime_ns >= time for path in paths)
+    return any(os.lstat(path).st_mtime_ns >= moment for path in paths)
 
 
 def remove_damaged_data() -> None:

@@ -7,5 +7,5 @@ if __name__ == "__main__":
     import patches
 
     multiprocessing.set_start_method("fork")  # as PID 1, Patroni runs in a child, which must inherit the changes
-    patches.install()
+    patches.check()
     main()

@@ -25,6 +25,11 @@ select current_setting('max_replication_slots')::int - (select count(*) from pg_
   or current_setting('max_wal_senders')::int - (select count(*) from pg_stat_replication) < 2
 """
 
+OLDEST_HORIZON = """
+select slot_name, age(xmin) from pg_replication_slots
+where slot_type = 'physical' and not active and inactive_since < now() - interval '30s' and age(xmin) > 0 order by 2 desc limit 1
+"""
+
 # For how long a new primary reports the slots that it lacked, even if their consumers have created them again.
 LOST_SECONDS = 86400
 
@@ -73,6 +78,10 @@ def on_standby(connection: Connection) -> Iterator[Finding]:
 
 
 def find(connection: Connection, is_standby: bool) -> list[Finding]:
-    if query(connection, "show wal_level") != [("logical",)]:
-        return []
-    return list(on_standby(connection) if is_standby else on_primary(connection))
+    found: list[Finding] = [
+        {"code": "slot-holds-xmin", "message": f"the inactive slot {name} has an xmin age of {age}, so VACUUM keeps newer dead rows",
+         "next": "bring its standby back. The primary releases the xmin after a minute, unless commits wait for that standby"}
+        for name, age in ([] if is_standby else query(connection, OLDEST_HORIZON))]
+    if query(connection, "show wal_level") == [("logical",)]:
+        found += on_standby(connection) if is_standby else on_primary(connection)
+    return found

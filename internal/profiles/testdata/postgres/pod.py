@@ -96,8 +96,8 @@ class Etcd:
     def encode(text):
         return base64.b64encode(text.encode()).decode()
 
-    def put(self, key, value):
-        self.entries[key] = {"key": key, "value": value, "mod_revision": str(self.revision(key) + 1)}
+    def put(self, key, value, lease="0"):
+        self.entries[key] = {"key": key, "value": value, "mod_revision": str(self.revision(key) + 1), "lease": lease}
 
     def revision(self, key):
         return int(self.entries.get(key, {}).get("mod_revision", 0))
@@ -112,6 +112,10 @@ class Etcd:
                 return {"header": {"member_id": self.member}, **({"leader": "1"} if self.has_leader else {})}
             case "/v3/maintenance/transfer-leadership":
                 self.transfers.append(body["targetID"])
+            case "/v3/lease/grant":
+                return {"ID": "9"}
+            case "/v3/lease/revoke":
+                self.entries = {key: entry for key, entry in self.entries.items() if entry["lease"] != body["ID"]}
             case "/v3/kv/range":
                 return {"kvs": list(self.entries.values())} if self.entries else {}
             case "/v3/kv/txn" if all(self.revision(check["key"]) == int(check["mod_revision"]) for check in body["compare"]):
@@ -199,7 +203,7 @@ class PgBackRest:
             case ["restore", directory, label]:
                 write(f"{directory.removeprefix('--pg1-path=')}/PG_VERSION", label.removeprefix("--set="))
                 output = "DETAIL: restore file base/1 (8KB, 42.50%) checksum 5eed\n"
-            case ["backup", kind]:
+            case ["backup", kind, _]:
                 self.fill([*backups, backup(9, kind=kind.removeprefix("--type="))], {**wal, **segments(1, 9)}, histories, generation)
         return 0, output if isinstance(output, str) else json.dumps(output), ""
 
@@ -249,13 +253,14 @@ class TestCase(unittest.TestCase):
         self.root = self.enterContext(tempfile.TemporaryDirectory())
         for module in MODULES:
             for name, value in list(vars(module).items()):
-                if name.isupper() and isinstance(value, str) and value.startswith(("/data", "/tmp/", "/etc/quorate/archive")):
+                if name.isupper() and isinstance(value, str) and value.startswith(("/data", "/tmp/", "/dev/shm/", "/etc/quorate/archive")):
                     self.enterContext(mock.patch.object(module, name, self.root + value))
             if hasattr(module, "binary_directory"):
                 self.enterContext(mock.patch.object(module, "binary_directory", lambda: "/usr/lib/postgresql/17/bin"))
         self.data, self.staged, self.recovered = (f"{self.root}/data/{name}" for name in ("pgdata", "pgdata.new", "recovered"))
         os.mkdir(f"{self.root}/data")
         os.mkdir(f"{self.root}/tmp")
+        os.makedirs(f"{self.root}/dev/shm")
         write(f"{self.root}/etc/quorate/archive/s3-key", "key\n")
 
         self.etcd, self.patroni, self.sql, self.pgbackrest, self.postgres = Etcd(), Patroni(), Psycopg2(), PgBackRest(), Postgres()
@@ -271,12 +276,17 @@ class TestCase(unittest.TestCase):
             "os.statvfs": self.statvfs, "fitness.PROCESSES": f"{self.root}/proc", "shutil.which": lambda name: f"/usr/bin/{name}",
             "os.fsync": quiet, "os.sync": lambda: None, "signal.signal": lambda *_: None, "signal.alarm": quiet,
             "os._exit": exit_process, "os.execvp": exit_process, "os.execvpe": exit_process,
-            "etcd_leader.start": lambda: None, "os.fork": self.fail, "os.killpg": lambda *_: self.fail("a job was killed"),
+            "supervisor.run": exit_process, "probes.flushes_within": lambda _: True, "_thread.start_new_thread": lambda *_: None,
+            "os.fork": self.fail, "os.killpg": lambda *_: self.fail("a job was killed"),
         }.items():
             self.patch(target, fake)
 
     def patch(self, target, *fake, **options):
         return self.enterContext(mock.patch(target, *fake, **options))
+
+    def publish(self, **observations):
+        """Acts as the watchdog."""
+        write(f"{self.root}/dev/shm/watchdog.json", {"format_version": "1.0", "at": self.now, **observations})
 
     def statvfs(self, _):
         return types.SimpleNamespace(f_frsize=1, f_blocks=4 << 30, f_bavail=self.free_bytes, f_files=0, f_favail=0)

@@ -9,7 +9,8 @@ import diagnosis
 import fitness
 
 SERVER = {"standby": False, "connections": 10, "connection_limit": 94, "id_age": 1000, "oldest_database": "shop",
-          "has_synchronous_standby": True, "seconds_since_crash": None, "standbys": None, "archiver_failed": None}
+          "has_synchronous_standby": True, "seconds_since_crash": None, "standbys": None, "archiver_failed": None,
+          "checksum_failures": 0, "is_streaming": False}
 
 
 class Diagnosis(pod.TestCase):
@@ -17,6 +18,7 @@ class Diagnosis(pod.TestCase):
         super().setUp()
         self.create_data()
         self.start_server()
+        self.publish()
         self.etcd.set(initialize="7", leader=NAME, sync={"leader": NAME, "sync_standby": STANDBY})
 
     def diagnose(self, **server):
@@ -51,6 +53,23 @@ class Diagnosis(pod.TestCase):
         self.free_bytes = 1 << 30
         self.assertEqual(self.diagnose(standby=True)[0], "no-leader")
 
+    def test_stalls(self):
+        for code, findings in ("volume-stalled", 1), ("server-stalled", 1), ("primary-unreachable", 0), ("no-standby", 0):
+            self.publish(stall=code)
+            self.assertEqual(self.diagnose(), (code, [code] * findings))
+        self.now += 60
+        self.assertEqual(self.diagnose(), (True, ["watchdog-down"]))
+        self.patch("probes.flushes_within", lambda seconds: self.sleep(seconds))
+        self.assertEqual(self.diagnose()[0], "volume-stalled")
+        self.publish(flushed=self.now + 4)
+        self.assertEqual(self.diagnose(), (True, []))
+
+    def test_stored_findings(self):
+        pod.write(fitness.CHECKSUM_FAILURE, '{"format_version": "1.0", "at": 1772323200.5}')
+        pod.write(fitness.REJOIN_FAILURE, '{"format_version": "1.0", "code": "rewind-fails", "message": "text"}')
+        self.assertEqual(self.diagnose(standby=True)[1], ["checksum-failures", "rewind-fails"])
+        self.assertEqual(self.diagnose(standby=True, is_streaming=True)[1], ["checksum-failures"])
+
     def test_unknown_slots_block_a_disruption(self):
         pod.write(f"{diagnosis.DATA}/patroni.dynamic.json", {"ignore_slots": [{"type": "logical"}]})
         self.sql.is_up = False
@@ -82,5 +101,6 @@ class Crashes(pod.TestCase):
             fitness.observe(history)
             fitness.observe(history)
             self.assertEqual(fitness.is_crash_looping(history), started == 4)
-        self.now += fitness.CRASH_LOOP_SECONDS
-        self.assertFalse(fitness.is_crash_looping(history))
+        for step in fitness.CRASH_LOOP_SECONDS, -3600:
+            self.now += step
+            self.assertFalse(fitness.is_crash_looping(history))

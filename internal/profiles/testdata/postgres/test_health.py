@@ -36,6 +36,17 @@ class Health(pod.TestCase):
         self.etcd.is_up = False
         self.assertEqual(self.problem(), "etcd_unhealthy")
 
+    def test_primary_must_be_able_to_commit(self):
+        for stall, want in ("volume-stalled", "stopped"), ("server-stalled", "stopped"), ("primary-unreachable", "no_failover_candidate"):
+            self.publish(stall=stall)
+            self.assertEqual(self.problem(), want)
+        self.publish(stall="no-standby")
+        self.assertEqual(self.problem(), "no_failover_candidate")
+        self.etcd.set(config={**CONFIG, "quorate": {"single_copy": "blocked"}})
+        self.assertEqual(self.problem(), None)
+        self.free_bytes = 0
+        self.assertEqual(self.problem(), "stopped")
+
     def test_patroni_settings_that_can_lose_commits(self):
         for name in CONFIG:
             for value, want in (False, "weakened"), (None, "weakened"), ("quorum", "weakened"), ("on", None):

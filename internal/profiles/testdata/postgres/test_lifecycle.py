@@ -9,6 +9,7 @@ import pod
 from pod import GENERATION, NAME, OTHER, STANDBY, desired
 
 import clients
+import clones
 import leadership
 import lifecycle
 import repository
@@ -92,6 +93,13 @@ class Start(pod.TestCase):
         self.start()
         self.assertEqual(steps, [])
 
+    def test_member_that_has_stepped_down_waits_for_a_successor(self):
+        for leader, waited, holder in (STANDBY, 0, ""), (NAME, 40, NAME):
+            self.etcd.set(sync={"leader": leader})
+            pod.write(f"{self.root}/dev/shm/stepped-down.json", f'{{"format_version": "1.0", "until": {(began := self.now) + 40}}}')
+            self.start()
+            self.assertEqual((self.now - began, clients.Store().text("leader")), (waited, holder))
+
     def test_single_copy_ends_with_the_first_synchronous_standby(self):
         config = {"synchronous_mode_strict": False, "quorate": {"single_copy": "accepted"}}
         self.etcd.set(config=config)
@@ -174,17 +182,15 @@ class Members(pod.TestCase):
 
     def test_switchover_requests_its_target(self):
         def follow_request():
-            path, body = self.patroni.posts[-1]
-            if path == "/switchover":
-                self.etcd.set(sync={"leader": OTHER, "sync_standby": NAME})
-            elif body["name"]:
+            if self.etcd.get("failover") == {"leader": NAME, "member": OTHER}:
+                self.etcd.set(leader=OTHER, sync={"leader": OTHER, "sync_standby": NAME})
+            elif self.patroni.posts[-1][1]["name"]:
                 self.assertIn(("postgres", "checkpoint"), self.sql.statements)
                 self.detach(lambda: self.etcd.set(sync={"leader": NAME, "sync_standby": f"{STANDBY},{OTHER}"}))
 
         self.patroni.on_post = follow_request
         pod.output_of(leadership.switchover, OTHER)
-        self.assertEqual(self.patroni.posts, [("/standby", {"name": OTHER}), ("/switchover", {"leader": NAME, "candidate": OTHER}),
-                                              ("/standby", {"name": ""})])
+        self.assertEqual(self.patroni.posts, [("/standby", {"name": name}) for name in (OTHER, OTHER, "")])
 
     def test_segment_is_filled_except_for_what_applications_write(self):
         def write(_):
@@ -205,17 +211,18 @@ class Members(pod.TestCase):
             self.etcd.set(sync={"leader": NAME, "sync_standby": f"{STANDBY},{OTHER}"})
 
         def promote():
-            self.etcd.set(sync={"leader": OTHER})
+            self.assertEqual(self.etcd.get("failover"), {"leader": NAME, "member": OTHER})
+            self.etcd.set(leader=OTHER, sync={"leader": OTHER})
             self.detach(lambda: self.etcd.set(sync={"leader": OTHER, "sync_standby": NAME}))
 
         self.detach(select_standbys)
         self.patroni.status["tags"] = {"launcher": 2}
         self.patroni.on_post = promote
         pod.output_of(leadership.switchover, OTHER)
-        self.assertEqual(self.patroni.posts, [("/switchover", {"leader": NAME, "candidate": OTHER})])
         self.assertEqual((self.etcd.get("config"), self.detached), ({"synchronous_node_count": 1}, []))
 
     def test_only_a_fit_synchronous_standby_takes_over(self):
+        self.patroni.on_post = lambda: self.etcd.set(leader=self.etcd.get("failover")["member"])
         self.etcd.members = [{"ID": "1", "name": name} for name in (NAME, STANDBY, OTHER)]
         for sync, tags, launcher, is_allowed in (
             (NAME, {}, 2, True), (OTHER, {}, 2, False), (None, {}, 2, False), (NAME, {"nofailover": True}, 2, False), (NAME, {}, 1, False),
@@ -227,7 +234,7 @@ class Members(pod.TestCase):
                 self.etcd.set(**{f"members/{OTHER}": {"tags": {"launcher": launcher}}})
                 with contextlib.nullcontext() if is_allowed else self.assert_failure():
                     leadership.take_over()
-                self.assertEqual(self.patroni.posts, [("/switchover", {"leader": STANDBY, "candidate": NAME})] * is_allowed)
+                self.assertEqual(clients.Store().text("leader"), NAME if is_allowed else STANDBY)
 
     def test_failed_switchover_resets_the_synchronous_count(self):
         self.patroni.status["tags"] = {}
@@ -238,6 +245,7 @@ class Members(pod.TestCase):
     def test_switchover_fails_if_the_leader_is_unchanged(self):
         with self.assert_failure():
             pod.output_of(leadership.switchover, STANDBY)
+        self.assertIsNone(self.etcd.get("failover"))
 
     def test_member_is_removed_only_while_another_is_the_primary(self):
         self.etcd.members = [{"ID": "1", "name": NAME}, {"ID": "2", "name": STANDBY}]
@@ -294,3 +302,22 @@ class Rewind(pod.TestCase):
                     os.utime(f"{self.data}/{path}", (0, 0))
                 pod.output_of(rewinds.pg_rewind, rewind)
                 self.assertEqual((bool(os.listdir(self.data)), os.listdir(f"{self.root}/data")), (is_kept, ["pgdata"]))
+
+    def test_source_must_still_be_the_primary(self):
+        self.etcd.set(leader=STANDBY, sync={"leader": OTHER, "sync_standby": STANDBY})
+        pod.output_of(rewinds.attempt, f"{STANDBY}.db.test", self.fail)
+        self.assertEqual([rewinds.attempts.is_due(name) for name in (STANDBY, OTHER)], [False, True])
+        self.assertEqual(clones.list_sources(clients.Store()), [])
+
+    def test_clone_backs_off_and_copies_a_standby_only_if_it_may_not_be_promoted(self):
+        def copy(source):
+            attempts.append((self.now - began, source))
+            return "error" * (len(attempts) < 4)
+
+        self.patch("clones.copy", copy)
+        for synchronous, second in (OTHER, OTHER), (NAME, STANDBY):
+            attempts, began = [], self.now
+            self.etcd.set(leader=STANDBY, sync={"leader": STANDBY, "sync_standby": synchronous},
+                          **{f"members/{OTHER}": {"replication_state": "streaming"}})
+            pod.output_of(clones.clone)
+            self.assertEqual(attempts, [(0, STANDBY), (5, second), (15, STANDBY), (35, second)])

@@ -24,7 +24,7 @@ class Programs(pod.TestCase):
         self.create_data()
         commands, output = self.admin("database-id")
         self.assertEqual(output, f"{GENERATION}\n")
-        files = SCRIPTS.parent / "profile.yaml", SCRIPTS / "statefulset.yaml", SCRIPTS / "configuration.py", SCRIPTS / "import_copy.py"
+        files = SCRIPTS.parent / "profile.yaml", SCRIPTS / "statefulset.yaml", *SCRIPTS.glob("*.py")
         used = {name for file in files for name in re.findall(r'/scripts/admin\.py"?,? "?([a-z-]+)', file.read_text())}
         self.assertEqual(used, set(commands))
         del commands["self-test"]  # the program's own
@@ -55,6 +55,14 @@ class Files(unittest.TestCase):
 
     def test_launcher_has_the_version_that_the_commands_expect(self):
         self.assertIn(f"\nLAUNCHER = {clients.LAUNCHER}\n", (SCRIPTS / "patches.py").read_text())
+
+    def test_reference_lists_every_patch_with_existing_tests(self):
+        page = (pod.INTERNAL.parent / "docs/reference/patroni-patches.md").read_text()
+        wrapped = {".".join(found) for found in re.findall(r'^    \([\w.]+, (\w+), "(\w+)"', (SCRIPTS / "patches.py").read_text(), re.M)}
+        self.assertGreater(len(wrapped), 15)
+        self.assertEqual(wrapped - set(re.findall(r"`(\w+\.\w+)`", page)), set())
+        tests = "".join(path.read_text() for path in pod.INTERNAL.parent.glob("cmd/internal/e2e/containers/testdata/patroni_*.py"))
+        self.assertEqual([name for name in re.findall(r"`(test_\w+)`", page) if f"def {name}(" not in tests], [])
 
     def test_frequent_commands_import_little(self):
         """The modules also load without an environment, as in the helper pod."""

@@ -106,6 +106,22 @@ class ReaderTests(patroni_cluster.TestCase):
         self.expect_current(reader)
         self.assertEqual(reader.query("select count(*) from bulk"), "2000000")
 
+    def test_slow_replay_of_local_wal_discards_nothing(self):
+        """It restarts with a backlog that the primary has recycled, and one segment takes 15 seconds."""
+        reader = self.ready_reader()
+        reader.query("select pg_wal_replay_pause()")
+        self.expect_success(self.primary.psql("create table bulk as select repeat('x', 1000) from generate_series(1, 150000)"))
+        self.write_wal(self.primary, 2)
+        end = self.primary.query("select pg_current_wal_flush_lsn()")
+        wait_for("it to have all WAL", lambda: reader.query(f"select pg_last_wal_receive_lsn() >= '{end}'") == "t")
+        self.primary.psql("checkpoint")
+        reader.kill_container()
+        reader.start_container()
+        reader.run("until p=$(grep -l 'startup recoverin[g]' /proc/*/cmdline | cut -d/ -f3) && kill -STOP $p; do :; done; sleep 15; "
+                   "kill -CONT $p")
+        self.expect_current(reader)
+        self.assertEqual(reader.copies(), 1)
+
     def test_a_stalled_one_does_not_delay_a_switchover(self):
         reader = self.ready_reader()
         time.sleep(3)  # Patroni's next cycle sees its WAL sender

@@ -1,0 +1,84 @@
+"""The probes of the watchdog and of the commands. None writes WAL."""
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+import select
+import signal
+import socket
+import time
+
+import fitness
+from clients import VOLUME, ZONE, Failure, connect, query, role
+
+FLUSHED, FLUSH_LOCK, SOCKET = f"{VOLUME}/flush-probe", "/dev/shm/flush-probe.lock", "/tmp/.s.PGSQL.5432"
+SSL_REQUEST = bytes.fromhex("0000000804d2162f")
+
+
+def flush_volume() -> None:
+    """An error is no stall: fitness.volume_problem reports it."""
+    with contextlib.suppress(OSError), open(os.open(FLUSHED, os.O_WRONLY | os.O_CREAT, 0o660), "wb", buffering=0) as file:
+        file.write(b"\n")
+        os.fdatasync(file)
+
+
+def flushes_within(seconds: int) -> bool:
+    """No signal ends a process that waits for a volume. So a child without the caller's output waits, and only one at a time."""
+    reader, writer = os.pipe()
+    if not (child := os.fork()):
+        try:
+            os.closerange(0, 3)
+            signal.signal(signal.SIGALRM, signal.SIG_DFL)
+            signal.alarm(seconds + 1)
+            with contextlib.suppress(OSError):
+                fcntl.flock(os.open(FLUSH_LOCK, os.O_WRONLY | os.O_CREAT, 0o660), fcntl.LOCK_EX)
+            flush_volume()
+            os.write(writer, b".")
+        finally:
+            os._exit(0)
+    os.close(writer)
+    if is_flushed := bool(select.select([reader], [], [], seconds)[0] and os.read(reader, 1)):
+        os.waitpid(child, 0)
+    os.close(reader)
+    return is_flushed
+
+
+def wait_for_postmaster() -> None:
+    """Returns once it has started a backend, or is found to be down. That needs no login, lock or connection slot."""
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
+        connection.connect(SOCKET)
+        connection.sendall(SSL_REQUEST)
+        connection.recv(1)
+
+
+def has_timed_out(failure: Failure) -> bool:
+    """libpq has no code for a failed connection. The second text means that the socket's backlog is full."""
+    return "timeout expired" in str(failure) or "Resource temporarily unavailable" in str(failure)
+
+
+def why_unreachable(member: str) -> str:
+    """Returns "" if that member's server responds, even with a refusal. The result needs several full packets, as WAL does."""
+    try:
+        with contextlib.closing(connect(role("quorate"), f"{member}.{ZONE}")) as connection:
+            query(connection, "select repeat(' ', 20000)")
+    except Failure as failure:
+        return "" if "FATAL" in str(failure) else str(failure)
+    return ""
+
+
+def find_stall() -> str:
+    """Returns the code of this replica's stall, or "". The watchdog needs a few seconds to notice one, and an earlier launcher has none."""
+    stall, began = fitness.read_watchdog().get("stall", ""), time.monotonic()
+    if stall == fitness.VOLUME_STALLED or flushes_within(fitness.STALL_SECONDS):
+        return stall
+    return stall if fitness.read_watchdog().get("flushed", 0) > began + 2 else fitness.VOLUME_STALLED
+
+
+def describe_stall(code: str) -> str:
+    obstacle = fitness.read_watchdog().get("obstacle")
+    return {
+        fitness.VOLUME_STALLED: "its data volume completes no writes",
+        fitness.SERVER_STALLED: "its server does not respond, or makes no progress with its WAL",
+        fitness.UNREACHABLE: "no standby can connect to its port 5432, so commits wait",
+    }.get(code, "no standby confirms its WAL, so commits wait") + (f", and it remains the primary because {obstacle}" if obstacle else "")

@@ -1,0 +1,106 @@
+"""Small tasks that the watchdog's probes perform, because they must not wait for Patroni's loop, or block it."""
+from __future__ import annotations
+
+import contextlib
+import glob
+import os
+import socket
+import struct
+import time
+
+import fitness
+import probes
+from clients import DATA, ZONE, Store, query, read_json, role, write_json
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from clients import Connection
+
+INTERVAL_SECONDS = 4
+
+# While replay waits for a query, a standby is neither promoted nor follows another primary. The server does not name that query.
+REPLAY = """
+select (select sender_host from pg_stat_wal_receiver where status = 'streaming'), exists (select from pg_stat_get_activity(null)
+  where backend_type = 'startup' and (wait_event ~ '^RecoveryConflict' or wait_event_type in ('Lock', 'BufferPin')))
+"""
+END_TRANSACTIONS = """
+select count(pg_terminate_backend(pid)) from pg_stat_get_activity(null)
+where backend_type = 'client backend' and state <> 'idle' and pid <> pg_backend_pid() and application_name !~ '^Patroni'
+"""
+
+CHECKSUMS = "select date_part('epoch', max(checksum_last_failure)), date_part('epoch', max(stats_reset)) from pg_stat_database"
+
+# Consumers wait for the listed slots, whose standbys need their catalog_xmin after a promotion.
+IDLE_HORIZONS = """
+select slot_name, pg_current_wal_flush_lsn()::text from pg_replication_slots
+where slot_type = 'physical' and not active and inactive_since < now() - interval '1min' and coalesce(xmin, catalog_xmin) is not null
+  and invalidation_reason is null and slot_name <> all (string_to_array(current_setting('synchronized_standby_slots'), ','))
+"""
+
+
+class Upkeep:
+    def __init__(self) -> None:
+        self.due, self.is_corrupt = 0.0, False
+        self.checksums: tuple[float, float] | None = None  # the times of the last failure and of the last reset, until they are recorded
+
+    def maintain_server(self, connection: Connection, store: Store, is_primary: bool) -> None:
+        if not is_primary and store.text("leader"):
+            unblock_replay(connection, store.text("leader"))
+        if time.monotonic() < self.due:
+            return
+        self.due = time.monotonic() + INTERVAL_SECONDS
+        [(failed, reset)] = query(connection, CHECKSUMS)
+        self.checksums = failed or 0, reset or 0
+        for slot, position in query(connection, IDLE_HORIZONS) if is_primary else ():
+            print(f"Releasing the xmin of replication slot {slot}, whose standby is absent.", flush=True)
+            release_horizon(slot, position)
+
+    def maintain_volume(self, store: Store, unconfirmed_seconds: float) -> None:
+        if checksums := self.checksums:
+            self.checksums, self.is_corrupt = None, record_checksum_failure(*checksums)
+        if 0.5 < unconfirmed_seconds < 3 * store.failover_timeout() and not store.json("config").get("quorate", {}).get("archive"):
+            retain_wal()
+
+
+def unblock_replay(connection: Connection, leader: str) -> None:
+    """Clients may reconnect at once, and conflict again."""
+    for _ in range(20):
+        [(upstream, is_blocked)] = query(connection, REPLAY)
+        if upstream == f"{leader}.{ZONE}" or not is_blocked:
+            return
+        if count := query(connection, END_TRANSACTIONS)[0][0]:
+            print(f"Terminated {count} sessions, because a query held up replay after a change of the primary.", flush=True)
+        time.sleep(0.1)
+
+
+def record_checksum_failure(failed: float, reset: float) -> bool:
+    """A crash resets the server's statistics, but only pg_stat_reset() or a clone ends the record. Returns whether there is one."""
+    recorded = read_json(fitness.CHECKSUM_FAILURE).get("at", 0)
+    if failed > recorded:
+        write_json(fitness.CHECKSUM_FAILURE, {"format_version": "1.0", "at": failed})
+    elif not failed and reset > recorded > 0:
+        os.remove(fitness.CHECKSUM_FAILURE)
+    return os.path.exists(fitness.CHECKSUM_FAILURE)
+
+
+def retain_wal() -> None:
+    """A checkpoint that no standby receives recycles the WAL that pg_rewind needs, but only the segments that are marked as archived."""
+    for mark in glob.glob(f"{DATA}/pg_wal/archive_status/*.done") if not fitness.volume_problem(fitness.ROOMY) else ():
+        with contextlib.suppress(FileNotFoundError):
+            os.remove(mark)
+
+
+def release_horizon(slot: str, position: str) -> None:
+    """Sends empty hot standby feedback, for which there is no SQL function or client. Recreating the slot would release its WAL too
+    (PostgreSQL's manual, "Streaming Replication Protocol")."""
+    def message(kind: bytes, body: bytes) -> bytes:
+        return kind + struct.pack("!I", len(body) + 4) + body
+
+    login = f"user\0{role('replicator')}\0replication\0true\0application_name\0read:feedback\0\0"
+    with socket.socket(socket.AF_UNIX) as connection, connection.makefile("rb") as responses:
+        connection.settimeout(2)
+        connection.connect(probes.SOCKET)
+        connection.sendall(message(b"", struct.pack("!HH", 3, 0) + login.encode())
+                           + message(b"Q", f'START_REPLICATION SLOT "{slot}" PHYSICAL {position}\0'.encode())
+                           + message(b"d", b"h" + bytes(24)) + message(b"X", b""))
+        responses.read(1 << 20)

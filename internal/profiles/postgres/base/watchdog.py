@@ -1,0 +1,180 @@
+"""Observes a member from outside Patroni's loop, which can block, and decides when a primary gives up its role (decision 51). Each probe
+has a thread of its own. The thread that decides never touches the volume or the server."""
+from __future__ import annotations
+
+import contextlib
+import functools
+import json
+import math
+import os
+import threading
+import time
+import traceback
+from collections.abc import Callable
+from typing import Any, Generic, TypeVar
+
+import fitness
+import probes
+import stalls
+import upkeep
+from clients import DATA, IS_MEMBER, NAME, ZONE, Failure, Store, connect, patroni, query
+from fitness import STALL_SECONDS, UNCONFIRMED
+from stalls import Peer, Sample, Sender
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from clients import Connection
+
+Result = TypeVar("Result")
+
+SAMPLE = rf"""
+select not pg_is_in_recovery(),
+  (coalesce(case when pg_is_in_recovery() then pg_last_wal_receive_lsn() else pg_current_wal_flush_lsn() end, '0/0') - '0/0')::bigint,
+  count(*) > 0, coalesce(string_agg(pid || wait_event, ',' order by pid) filter (where wait_event_type = 'IO'), ''),
+  (select coalesce(substring(names from '^\d+')::int, (names <> '')::int) from current_setting('synchronous_standby_names') names),
+  (select json_agg(json_build_array(application_name, sync_state = 'sync', sent_lsn - '0/0', coalesce(case current_setting(
+    'synchronous_commit') when 'remote_apply' then replay_lsn else flush_lsn end - '0/0', 0), coalesce(reply_time::text, '')))
+    from pg_stat_replication where sent_lsn is not null and {IS_MEMBER})
+from pg_stat_get_activity(null)
+where wait_event in ('WALInsert', 'WALBufMapping', 'WALWrite', 'WalWrite', 'WalSync', 'WalInitWrite', 'WalInitSync')
+"""
+
+# The seconds between two probes of another member, and after which an answer from one or from etcd no longer counts.
+PEER_SECONDS, FRESH_SECONDS = 5, 12
+
+
+class Probe(Generic[Result]):
+    """Repeats a call that may block for ever. A Failure is a response without a result, unless it is a timeout."""
+
+    def __init__(self, call: Callable[[], Result], interval: float) -> None:
+        self.result: Result | None = None
+        self.began: float | None = None
+        self.is_wanted = True
+        threading.Thread(target=self.repeat, args=(call, interval), daemon=True).start()
+
+    def repeat(self, call: Callable[[], Result], interval: float) -> None:
+        while self.is_wanted:
+            self.began = self.began or time.monotonic()
+            try:
+                self.result, self.began = call(), None
+            except Failure as failure:
+                self.result, self.began = None, self.began if probes.has_timed_out(failure) else None
+            except Exception:
+                self.result = self.began = None
+                traceback.print_exc()
+            time.sleep(interval)
+
+    def pending_seconds(self) -> float:
+        return time.monotonic() - began if (began := self.began) else 0
+
+    def latest(self, seconds: float = FRESH_SECONDS) -> Result | None:
+        return self.result if self.pending_seconds() < seconds else None
+
+
+def read_peer(name: str, store: Store | None) -> Peer:
+    """Either the member's API or its record in etcd suffices, so that this works without the local sidecar or without that port."""
+    status: dict[str, Any] = {}
+    try:
+        status = dict(patroni("/patroni", host=f"{name}.{ZONE}", timeout=2))
+    except (Failure, ValueError):
+        if store:
+            status = {**json.loads(store.text(f"members/{name}") or "{}"), "sync_standby": name in store.synchronous_standbys()}
+    tags = status.get("tags", {})
+    return Peer(name, bool(status.get("sync_standby")),
+                (status.get("state"), status.get("role")) == ("running", "replica") and not tags.get("slow"),
+                not tags.get("nofailover"), bool(status.get("pause")),
+                status.get("xlog", {}).get("received_location") or status.get("xlog_location") or 0,
+                frozenset(tags.get("reaches", ())), frozenset(tags.get("unreachable", ())))
+
+
+class Watchdog:
+    def __init__(self, store: Store) -> None:
+        self.store, self.checked = store, time.monotonic()  # the last store that could be read
+        self.progress, self.replaced = stalls.Progress(self.checked), stalls.Wait()
+        self.is_primary = self.is_suspect = False
+        self.slow_at = -math.inf
+        self.connection: Connection | None = None
+        self.upkeep = upkeep.Upkeep()
+        self.routes: dict[str, Probe[str]] = {}
+        self.peers: dict[str, Probe[Peer | None]] = {}
+        self.etcd, self.postmaster = Probe(Store, 2), Probe(probes.wait_for_postmaster, 2)
+        self.volume, self.server = Probe(self.probe_volume, 1), Probe(self.probe_server, 1)
+
+    def probe_volume(self) -> int:
+        with contextlib.suppress(OSError):
+            self.upkeep.maintain_volume(self.store, self.progress.standbys.seconds(time.monotonic()))
+        probes.flush_volume()
+        with contextlib.suppress(OSError):
+            return os.stat(f"{DATA}/pg_wal").st_mtime_ns
+        return 0
+
+    def probe_server(self) -> Sample:
+        """The connection stays open, so that it works while all others are in use."""
+        if not self.connection or self.connection.closed:
+            self.is_primary, self.connection = False, None
+            self.connection = connect()
+        [(self.is_primary, position, has_waiters, calls, required, senders)] = query(self.connection, SAMPLE)
+        with contextlib.suppress(Failure, OSError):
+            self.upkeep.maintain_server(self.connection, self.store, self.is_primary)
+        return Sample(self.is_primary, position, has_waiters, calls, required, [Sender(*row) for row in senders or ()])
+
+    def probe_route(self, name: str) -> str:
+        return "" if self.is_primary else probes.why_unreachable(name)
+
+    def probe_peer(self, name: str) -> Peer | None:
+        return read_peer(name, self.etcd.latest()) if self.is_suspect else None
+
+    def follow_members(self) -> None:
+        """The record of a primary whose loop is blocked expires."""
+        records = {key.removeprefix("members/") for key in self.store.entries if key.startswith("members/")}
+        names = {*records, *self.store.eligible_members()} - {NAME}
+        for name in set(self.routes) - names:
+            self.routes.pop(name).is_wanted = self.peers.pop(name).is_wanted = False
+        for name in names - set(self.routes):
+            self.routes[name] = Probe(functools.partial(self.probe_route, name), PEER_SECONDS)
+            self.peers[name] = Probe(functools.partial(self.probe_peer, name), 1)
+
+    def check(self) -> str:
+        """Publishes its observations. Returns why the primary must stop, or ""."""
+        now, current, sample = time.monotonic(), self.etcd.latest(), self.server.latest(STALL_SECONDS)
+        if now - self.checked > STALL_SECONDS:  # the probes may have been suspended too
+            self.progress, self.replaced = stalls.Progress(now), stalls.Wait()
+        self.checked, self.store = now, current or self.store
+        self.follow_members()
+        peers = [probe.latest() or Peer(name) for name, probe in self.peers.items()]
+        self.progress.observe(now, sample, self.volume.result)
+        if not sample and (received := max((peer.position for peer in peers), default=0)) > self.progress.position:
+            self.progress.advance(now, received)  # the server is too busy for the probe, but commits
+        durations = self.progress.stalls(now, self.volume.pending_seconds(),
+                                         max(self.server.pending_seconds(), self.postmaster.pending_seconds()))
+        leader, timeout = self.store.text("leader"), self.store.failover_timeout()
+        is_leader = leader == NAME or not leader and self.is_primary
+        self.is_suspect = is_leader and max(durations.values()) > STALL_SECONDS / 2
+        if self.volume.pending_seconds() > timeout / 4:
+            self.slow_at = now
+
+        stall = next((code for code, seconds in durations.items() if seconds >= STALL_SECONDS), "")
+        seconds = durations.get(stall, 0)
+        if stall == UNCONFIRMED:
+            stall = stalls.blame_primary(NAME, sample, peers) or stall
+        requested, is_paused = current.switchover_target() if current else "", self.store.json("config").get("pause")
+        is_at_fault = is_leader and stall not in ("", UNCONFIRMED)
+        obstacle = "Patroni is paused" if is_paused else stalls.find_obstacle(peers, requested)
+        self.publish(stall, obstacle if is_at_fault else "", is_slow=now - self.slow_at < timeout)
+
+        # Patroni demotes such a primary within a cycle, unless it is blocked. Until then, clients' commits would wait for ever.
+        is_replaced = current and leader != NAME and leader == current.json("sync").get("leader")
+        self.replaced.observe(now, bool(self.is_primary and is_replaced and not is_paused and self.etcd.pending_seconds() < 2))
+        if self.replaced.seconds(now) >= STALL_SECONDS:
+            return f"{leader} has replaced it"
+        if is_at_fault and not obstacle and (requested or seconds >= timeout):
+            return f"it has been unable to commit for {seconds:.0f} seconds ({stall})"
+        return ""
+
+    def publish(self, stall: str, obstacle: str, is_slow: bool) -> None:
+        routes = {name: "timed out" if probe.pending_seconds() > 3 else probe.result for name, probe in self.routes.items()}
+        fitness.write_watchdog({
+            "format_version": "1.0", "at": self.checked, "flushed": self.progress.flushed, "stall": stall, "obstacle": obstacle,
+            "slow": is_slow, "corrupt": self.upkeep.is_corrupt, "unreachable": sorted(name for name in routes if routes[name]),
+            "reaches": sorted(name for name in routes if routes[name] == "") + ["etcd"] * bool(self.etcd.latest()),
+        })

@@ -1,0 +1,61 @@
+import unittest
+
+from pod import NAME, OTHER, STANDBY
+
+import stalls
+from stalls import Peer, Sample, Sender
+
+SUCCESSOR = Peer(STANDBY, True, True, True, position=100, reaches=frozenset({OTHER, "etcd"}))
+FOLLOWER = Peer(OTHER, False, True, True, position=100, reaches=frozenset({STANDBY, "etcd"}))
+
+
+def sample(second, position=100, confirmed=None, **changes):
+    senders = [Sender(name, name == STANDBY, confirmed or position, confirmed or position, str(second // 10)) for name in (STANDBY, OTHER)]
+    return Sample(True, position, False, "", 1, senders)._replace(**changes)
+
+
+class Stalls(unittest.TestCase):
+    def stalled(self, sample_at, volume=0, server=0, segments_at=lambda _: 0):
+        """Returns the stalls that have lasted 20 seconds after a minute."""
+        progress = stalls.Progress(0)
+        for second in range(61):
+            progress.observe(second, sample_at(second), segments_at(second))
+        return [code for code, seconds in progress.stalls(60, volume, server).items() if seconds >= 20]
+
+    def test_idle_server_is_judged_by_its_probes(self):
+        self.assertEqual([self.stalled(sample), self.stalled(sample, volume=19), self.stalled(lambda _: None)], [[], [], []])
+        self.assertEqual([self.stalled(sample, volume=20), self.stalled(sample, server=20)], [["volume-stalled"], ["server-stalled"]])
+
+    def test_any_flush_outweighs_the_probes(self):
+        self.assertEqual(self.stalled(lambda t: sample(t, 100 + t // 19, has_wal_waiters=True), volume=60, server=60), [])
+
+    def test_waiting_for_wal_is_a_stall_unless_a_call_completes(self):
+        self.assertEqual(self.stalled(lambda t: sample(t, has_wal_waiters=True)), ["server-stalled"])
+        self.assertEqual(self.stalled(lambda t: sample(t, has_wal_waiters=True, wal_calls=str(t // 9))), [])
+        self.assertEqual(self.stalled(lambda t: sample(t, has_wal_waiters=True), segments_at=lambda t: t // 9), [])
+
+    def test_every_required_standby_must_confirm(self):
+        for sample_at in lambda t: sample(t, 200 + t, 100), lambda _: sample(0), lambda t: sample(t, 100 + t, required=2):
+            self.assertEqual(self.stalled(sample_at), ["no-standby"])
+        for sample_at in lambda t: sample(t, 900, 100 + t), lambda t: sample(t, required=0, senders=[]):
+            self.assertEqual(self.stalled(sample_at), [])
+
+    def test_primary_is_blamed_only_on_the_evidence_of_both_standbys(self):
+        cut = [peer._replace(unreachable={NAME}) for peer in (SUCCESSOR, FOLLOWER)]
+        for peers, sent, want in (
+            (cut, 200, "primary-unreachable"), (cut[:1], 200, ""), ([cut[0], Peer(OTHER)], 100, ""), ([cut[0], FOLLOWER], 200, ""),
+            ([SUCCESSOR, FOLLOWER], 100, "server-stalled"), ([SUCCESSOR, FOLLOWER], 150, ""),
+        ):
+            self.assertEqual(stalls.blame_primary(NAME, sample(0, 200, sent), peers), want, peers)
+
+    def test_successor_needs_every_condition(self):
+        self.assertFalse(stalls.find_obstacle([SUCCESSOR, FOLLOWER]))
+        for change in {"is_running": False}, {"is_paused": True}, {"reaches": {"etcd"}}, {"reaches": {STANDBY, OTHER}}:
+            self.assertTrue(stalls.find_obstacle([SUCCESSOR._replace(**change), FOLLOWER]), change)
+            self.assertTrue(stalls.find_obstacle([SUCCESSOR, FOLLOWER._replace(**change)]), change)
+        for field in "is_synchronous", "is_fit":
+            self.assertTrue(stalls.find_obstacle([SUCCESSOR._replace(**{field: False}), FOLLOWER]))
+
+    def test_switchover_needs_a_synchronous_target_but_no_other_standby(self):
+        self.assertFalse(stalls.find_obstacle([SUCCESSOR, Peer(OTHER)], STANDBY))
+        self.assertTrue(stalls.find_obstacle([SUCCESSOR, FOLLOWER], OTHER))
