@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/dbclient"
@@ -24,6 +25,8 @@ type StatusLimits struct {
 	Reports time.Duration
 	// Placement limits all attempts of the placement query together, unless it is zero.
 	Placement time.Duration
+	// Patient runs the commands that identify a stalled replica, and so must not give up on one that is slower than its peers.
+	Patient dbclient.Client
 }
 
 // Status is the database's evidence for `quorate status` and `quorate monitor`.
@@ -31,7 +34,7 @@ type Status struct {
 	// Input has the member list, the reports, the replication rules and the placement. Its Evidence includes evidence.Health.
 	planner.Input
 	HealthProblems []string
-	// Diagnosis has the reports of the replicas that responded to hooks.diagnosis.
+	// Diagnosis has the reports of hooks.diagnosis.
 	Diagnosis diagnosis.Reports
 }
 
@@ -44,15 +47,17 @@ func (s Status) IsHealthUnchecked() bool {
 // ForStatus collects the evidence for a survival check. It does not retry, and does not repeat a query for the replication rules that ran
 // while the clusters were observed.
 func (c Collector) ForStatus(ctx context.Context, in planner.Input, limits StatusLimits) (out Status) {
-	var reports diagnosis.Reports
-	c.runBoth(func() { out = c.collectForSurvivalCheck(ctx, in, limits) }, func() {
+	diagnose := sync.OnceValue(func() (reports diagnosis.Reports) {
 		if hook := in.EffectiveProfile().Hooks.Diagnosis; hook != nil {
 			var err error
-			reports, err = c.Database.Diagnose(ctx, *hook, StatesToReport(in))
-			c.Database.ReportQueryError(ctx, "diagnosis", "", err) // the health check covers a replica that does not respond
+			reports, err = limits.Patient.Diagnose(ctx, *hook, StatesToReport(in))
+			c.Database.ReportQueryError(ctx, "diagnosis", "", err)
 		}
+		return reports
 	})
-	out.Diagnosis = reports
+	c.Database, limits.Patient = c.Database.ForStatus(diagnose), limits.Patient.ForStatus(diagnose)
+	c.runBoth(func() { out = c.collectForSurvivalCheck(ctx, in, limits) }, func() { diagnose() })
+	out.Diagnosis = diagnose()
 	return out
 }
 
@@ -72,10 +77,14 @@ func (c Collector) collectForSurvivalCheck(ctx context.Context, in planner.Input
 	in = out.Input
 	in.Reports, in.Evidence = reported.Reports, in.Evidence.With(kind, reported.Evidence[kind])
 
+	checker := c
+	if in.Profile.Hooks.Diagnosis != nil { // such a profile's health check also takes its time to name a cause
+		checker.Database = limits.Patient
+	}
 	var healthErr error
 	var archived outcome
 	c.runBoth(func() { out.Input = c.collectStatusPlacement(ctx, c.collectStatusLeadership(ctx, in), limits) }, func() {
-		if out.HealthProblems, healthErr = c.checkHealthGivenReports(ctx, in); !in.ReadOnly {
+		if out.HealthProblems, healthErr = checker.checkHealthGivenReports(ctx, in); !in.ReadOnly {
 			archived = c.archiveStatus(ctx, in, statusArchiveWait)
 		}
 	})
@@ -83,7 +92,23 @@ func (c Collector) collectForSurvivalCheck(ctx context.Context, in planner.Input
 		archived.store(&out.Input)
 	}
 	out.Evidence = out.Evidence.With(evidence.Health, c.classify(healthErr))
-	return out
+	return c.findStalledMembers(ctx, out, limits)
+}
+
+// findStalledMembers repeats reports that a failed health check contradicts. An idle member with a stalled volume serves reads until the
+// next write, which may be that of the health check. A monitor leaves this to its next refresh.
+func (c Collector) findStalledMembers(ctx context.Context, s Status, limits StatusLimits) Status {
+	if s.Profile.Hooks.OwnStatus == nil || c.Database.Schedule != nil || len(s.HealthProblems) == 0 || !doAllMembersRespond(s.Reports) {
+		return s
+	}
+	limits.Patient.Timeout = limits.Reports
+	reports := limits.Patient.ReplicaReports(ctx, s.EffectiveProfile(), StatesToReport(s.Input))
+	if slices.ContainsFunc(reports, func(r regions.ReplicaReport) bool { return !r.HasQuorum() && !r.Unqueried }) {
+		s.Reports = reports
+		s.Input = c.collectStatusLeadership(ctx, s.Input)
+		s.HealthProblems, _ = c.checkHealthGivenReports(ctx, s.Input) // the reports replace the check, so it cannot fail
+	}
+	return s
 }
 
 func (c Collector) runBoth(first, second func()) {

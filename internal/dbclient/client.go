@@ -9,6 +9,7 @@ import (
 	"context"
 	"time"
 
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -38,7 +39,12 @@ type Client struct {
 	// time, and may return before Exec does.
 	Schedule func(context.Context, Query) (answers.Output, error)
 
-	isReusable func(stdout string) bool
+	isReusable  func(stdout string) bool
+	isDiagnosis bool
+	// onMemberFailure is called by queryRunning for each ready member that failed, one at a time.
+	onMemberFailure func(regions.ReplicaID, error)
+	// statusDiagnosis is set by ForStatus.
+	statusDiagnosis func() diagnosis.Reports
 }
 
 // Query is a command for Client.Schedule.
@@ -49,6 +55,15 @@ type Query struct {
 	// IsReusable is set for an expensive query. It reports whether an output may be cached while no pod changes.
 	IsReusable func(stdout string) bool
 	Run        func(context.Context) (answers.Output, error)
+	// IsDiagnosis is set for hooks.diagnosis. It explains why other commands hang, so it must not wait for them.
+	IsDiagnosis bool
+}
+
+// ForStatus returns a client whose ReplicaReports describe the service that applications get. They do not believe a member that names a
+// leader while its reads hang, and they use the diagnosis instead of a quorum read that has to commit. diagnose may block.
+func (c Client) ForStatus(diagnose func() diagnosis.Reports) Client {
+	c.statusDiagnosis = diagnose
+	return c
 }
 
 // WithReusableOutput returns a client whose queries have Query.IsReusable.
@@ -93,7 +108,7 @@ func (c Client) ReadyPods(state regions.ClusterState) []Pod {
 func (c Client) Run(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (out answers.Output, err error) {
 	exec := func(ctx context.Context) (answers.Output, error) { return c.Exec(ctx, id, argv) }
 	if c.Schedule != nil {
-		out, err = c.Schedule(ctx, Query{id, argv, timeout, c.isReusable, exec})
+		out, err = c.Schedule(ctx, Query{id, argv, timeout, c.isReusable, exec, c.isDiagnosis})
 	} else {
 		ctx, cancel := c.Clock.WithTimeout(ctx, timeout)
 		defer cancel()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/diagnosis"
@@ -31,14 +32,21 @@ func (c Client) CompareConfiguration(ctx context.Context, p kustomize.Profile, s
 	}), members...), err
 }
 
-// Diagnose runs hooks.diagnosis in every running replica, and returns the reports of those that responded.
+// Diagnose runs hooks.diagnosis in every running replica, and returns the reports of those that responded. A ready member that did not
+// has a diagnosis.FailedReport, unless the command was forbidden.
 func (c Client) Diagnose(ctx context.Context, hook kustomize.Hook, states []regions.ClusterState) (diagnosis.Reports, error) {
+	var failed diagnosis.Reports
+	c.isDiagnosis, c.onMemberFailure = true, func(id regions.ReplicaID, err error) {
+		if c.Forbidden == nil || !c.Forbidden(err) {
+			failed = append(failed, diagnosis.FailedReport(id, strings.TrimPrefix(LastMessage(err.Error()), id.String()+": ")))
+		}
+	}
 	readers, members, err := queryWithReadReplicas(ctx, c, states, isRunning, hook, diagnosis.ParseReport)
 	for _, r := range readers { // only a member knows whether the database accepts writes
 		own := diagnosis.Report{Replica: r.Replica, FormatVersion: r.FormatVersion, Volume: r.Volume, Findings: r.Findings}
 		members = append(members, own)
 	}
-	return members, err
+	return append(members, failed...), err
 }
 
 // ScriptChecksums returns the output of scripts.checksums.
@@ -120,7 +128,9 @@ func queryRunning[R any](ctx context.Context, c Client, states []regions.Cluster
 		if err == nil {
 			reports = append(reports, all[i])
 		} else if ready[i] {
-			failed = cmp.Or(failed, err)
+			if failed = cmp.Or(failed, err); c.onMemberFailure != nil {
+				c.onMemberFailure(pods[i].ID, err)
+			}
 		}
 	}
 	if len(reports) == 0 {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -194,11 +195,20 @@ func (c Client) reportFromOwnStatus(ctx context.Context, p kustomize.Profile, po
 	own := p.Hooks.OwnStatus
 	outputs := c.runReportHooks(ctx, pod, &own.Status, &own.Members, p.Hooks.Serves)
 	report := answers.ReadOwnStatus(*own, pod.ID, outputs[0], outputs[2])
+	if c.statusDiagnosis != nil && report.HasLeader && !report.Serves && !report.Learner && hasTimedOut(outputs[2]) {
+		report.HasLeader = false // a member that is blocked on its volume names its last leader for ever
+	}
 	report.Members = c.parseMembers(p, outputs[1], all)
 	if report.Members == nil && report.HasQuorum() && !report.Learner { // older versions can list their members only with a quorum
 		report.Members = c.parseMembers(p, c.runReportHooks(ctx, pod, memberListHook(p))[0], all)
 	}
 	return report
+}
+
+// hasTimedOut distinguishes a command that hung from one that the database rejected, as it does during an alarm.
+func hasTimedOut(out answers.Output) bool {
+	text := out.Failure + out.Stderr
+	return strings.Contains(text, context.DeadlineExceeded.Error()) || strings.Contains(text, "timed out")
 }
 
 func (c Client) reportFromQuorumHooks(ctx context.Context, p kustomize.Profile, pod Pod, all []regions.ClusterState) regions.ReplicaReport {
@@ -218,6 +228,15 @@ func (c Client) reportFromQuorumHooks(ctx context.Context, p kustomize.Profile, 
 // runQuorumHooks returns the outputs of quorumRead, noQuorum, clusterID and the member list. If commands are scheduled, noQuorum runs
 // first: without a quorum the others may hang, and would block the only query that can report the loss.
 func (c Client) runQuorumHooks(ctx context.Context, p kustomize.Profile, pod Pod) []answers.Output {
+	if c.statusDiagnosis != nil && p.Hooks.Acknowledgements != nil { // only a commit needs the followers of such a database
+		if takesPart, isKnown := c.statusDiagnosis().TakesPartInCommits(pod.ID); isKnown {
+			var read answers.Output
+			if !takesPart {
+				read = answers.Output{ExitCode: 1, Stderr: "the replica neither accepts writes nor follows a leader that does"}
+			}
+			return slices.Insert(c.runReportHooks(ctx, pod, p.Hooks.NoQuorum, p.Hooks.ClusterID, memberListHook(p)), 0, read)
+		}
+	}
 	if c.Schedule == nil {
 		return c.runReportHooks(ctx, pod, p.Hooks.Serves, p.Hooks.NoQuorum, p.Hooks.ClusterID, memberListHook(p))
 	}

@@ -1,5 +1,6 @@
 // Package diagnosis is the protocol of a profile's hooks.diagnosis: what each running replica reports about its volume, its warnings, and
-// whether the database accepts writes (docs/reference/profiles.md). A plan depends only on Finding.Blocks. The package is pure.
+// whether the database accepts writes (docs/reference/profiles.md). A plan depends only on Finding.Blocks, and a switchover also on
+// Reports.Writable. The package is pure.
 package diagnosis
 
 import (
@@ -136,6 +137,34 @@ func (rs Reports) Followers(t *regions.Topology) []Follower {
 		found := lists.Filter(rs[at].Followers, func(f Follower) bool { return f.Replica == r.ID })
 		return found[:min(len(found), 1)]
 	})
+}
+
+// CodeFailed is the code of a ready member whose diagnosis failed or timed out. quorate adds that finding itself.
+const CodeFailed = "diagnosis-failed"
+
+// FailedReport stands in for the report of such a member.
+func FailedReport(id regions.ReplicaID, reason string) Report {
+	return Report{Replica: id, Findings: []Finding{{
+		Replica: id, Code: CodeFailed, Message: "its diagnosis failed: " + regions.SafeLine(reason),
+		Next: "check its volume and its node, and see `quorate logs " + id.String() + "`",
+	}}}
+}
+
+// IsFailure reports whether the finding is that of a FailedReport.
+func (f Finding) IsFailure() bool { return f.Code == CodeFailed }
+
+// TakesPartInCommits reports whether a replica is a leader that accepts writes, or follows one. That is unknown if no replica knows
+// whether the database accepts writes, or if this one has not reported.
+func (rs Reports) TakesPartInCommits(id regions.ReplicaID) (takesPart, isKnown bool) {
+	for _, r := range rs {
+		isKnown = isKnown || r.Replica == id && r.FormatVersion != ""
+		if r.Writable != nil && *r.Writable &&
+			(r.Replica == id || slices.ContainsFunc(r.Followers, func(f Follower) bool { return f.Replica == id })) {
+			return true, true
+		}
+	}
+	writable, _ := rs.Writable()
+	return false, isKnown && writable != nil
 }
 
 // CodeRestartPending is the code of a replica whose container must start again to get a fix.

@@ -61,6 +61,8 @@ type SurvivalFacts struct {
 	Corrupt, NoSpace bool
 	// NotWritable is set if a replica reports that no leader accepts writes.
 	NotWritable bool
+	// WritableUnknown is set if no replica reports whether a leader accepts writes, and one that may know has failed to report.
+	WritableUnknown bool
 
 	// Unreachable are the unreachable clusters. HasUnplannedOutage is set if one of them is not evacuated.
 	Unreachable        []string
@@ -183,6 +185,7 @@ func (f SurvivalFacts) evidenceRules() []checkRule {
 			f.HealthCheckFailed && allReady && f.Run == NoRun,
 			GoalUnknown, "health-check-failed", "all replicas are ready, but the database health check failed",
 		},
+		{f.WritableUnknown, GoalUnknown, "writable-unknown", "a diagnosis failed, and no replica confirms that writes succeed"},
 	}
 }
 

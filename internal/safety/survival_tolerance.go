@@ -20,6 +20,7 @@ const (
 	MemberLearner      MemberState = "learner"
 	MemberStray        MemberState = "not-a-member"
 	MemberUnresponsive MemberState = "unresponsive"
+	MemberStalled      MemberState = "stalled"
 )
 
 // ToleranceInput is the evidence for a deployment's current fault tolerance.
@@ -138,6 +139,8 @@ func (in ToleranceInput) memberStateOf(a quorum.Assessment, r regions.ReplicaRep
 		return MemberLearner
 	case r.NoLeader:
 		return MemberNoLeader
+	case !r.HasQuorum() && r.MemberID != "": // it reports its status, but its reads hang
+		return MemberStalled
 	case !r.HasQuorum() && !in.CertificateUrgent:
 		return MemberUnresponsive
 	}

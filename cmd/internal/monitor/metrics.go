@@ -209,6 +209,10 @@ func (m *metricSet) addDiagnosis(s *view.Status) {
 		m.add("quorate_database_writable", "1 if the database has a leader that accepts writes. Absent while no replica knows.",
 			oneIf(*s.Writable))
 	}
+	if c := s.NotWritableCause; c != nil {
+		m.add("quorate_not_writable_info", "Why the database accepts no writes, and the replica that reports it.", 1,
+			"cluster", c.Replica.Cluster, "replica", c.Replica.Pod(), "code", c.Code)
+	}
 	for _, w := range s.Warnings {
 		m.add("quorate_replica_warning", "1 for each warning that a replica reports.", 1, "cluster", w.Replica.Cluster,
 			"replica", w.Replica.Pod(), "code", w.Code)

@@ -128,6 +128,13 @@ spec:
 	}
 }
 
+func newStalledSnapshot(t *testing.T) Snapshot {
+	t.Helper()
+	s, cause := newSnapshot(t, unchanged), diagnosis.Finding{Replica: regions.ReplicaID{Cluster: "a", Pool: "db"}, Code: "stalled"}
+	s.Status.AddDiagnosis(diagnosis.Reports{{Writable: new(false), Cause: &cause}})
+	return s
+}
+
 func unchanged(*planner.Observation) {}
 
 // makeUnreachable also ends the run, during which a weaker goal applies.
@@ -170,14 +177,16 @@ func TestAllMetrics(t *testing.T) {
 	t.Parallel()
 	text := formatMetrics(t, newSnapshot(t, unchanged))
 	golden.Assert(t, text, "metrics.golden")
-	// The sample omits no metric.
+	text += formatMetrics(t, newStalledSnapshot(t))
+	assert.Assert(t, strings.Contains(text, `quorate_not_writable_info{deployment="db",cluster="a",replica="db-0",code="stalled"`))
+	// The samples omit no metric.
 	assert.DeepEqual(t, metricNamesIn(text), metricNamesIn(readFile(t, "metrics.go")+readFile(t, "metrics_drains.go")))
 }
 
 func TestDocsAndRulesNameExportedMetrics(t *testing.T) {
 	t.Parallel()
 	labels := map[string][]string{}
-	for _, family := range allFamilies(newSnapshot(t, unchanged)) {
+	for _, family := range append(allFamilies(newSnapshot(t, unchanged)), allFamilies(newStalledSnapshot(t))...) {
 		for _, sample := range family.Metric {
 			labels[family.GetName()] = append(labels[family.GetName()], lists.Map(sample.Label, (*dto.LabelPair).GetName)...)
 		}

@@ -36,7 +36,8 @@ var (
 
 // QueryLimiter protects the database from a monitor. It runs one command at a time in each replica, backs off after a timeout, and caches
 // the results of expensive queries. Closing an exec stream does not stop its process, so a command that has timed out keeps its stream
-// and blocks its replica until it exits. The zero value caches nothing. It is safe for concurrent use.
+// and blocks its replica until it exits. The diagnosis waits only for an earlier diagnosis. The zero value caches nothing. It is safe for
+// concurrent use.
 type QueryLimiter struct {
 	// CacheTTL is how long a result is reused, unless a pod changes.
 	CacheTTL time.Duration
@@ -49,7 +50,8 @@ type QueryLimiter struct {
 
 type replicaQueries struct {
 	container string // the pod's UID and restart count; empty until it is observed
-	running   *runningQuery
+	// The diagnosis runs beside the other commands.
+	running, diagnosing *runningQuery
 	// backoffs is by command, so that one slow query does not disable the others.
 	backoffs map[string]queryBackoff
 }
@@ -151,22 +153,26 @@ func (l *QueryLimiter) startIfFree(ctx context.Context, q dbclient.Query) (_ *ru
 	defer l.mu.Unlock()
 	replica, key, now := l.queriesOf(q.Replica), q.Replica.String()+"\x00"+strings.Join(q.Argv, "\x00"), time.Now()
 	cache := l.cache // if a pod changes meanwhile, the result is discarded with this map
+	slot := &replica.running
+	if q.IsDiagnosis {
+		slot = &replica.diagnosing
+	}
 	switch {
 	case q.IsReusable != nil && now.Before(cache[key].expires):
 		return &runningQuery{out: cache[key].Output}, true
 	case now.Before(replica.backoffs[key].until):
 		return &runningQuery{err: errBackingOff}, true
-	case replica.running != nil:
-		return replica.running, false
+	case *slot != nil:
+		return *slot, false
 	}
 	r := &runningQuery{deadline: now.Add(q.Timeout + queryGrace), done: make(chan struct{})}
-	replica.running = r
+	*slot = r
 	go func() {
 		defer close(r.done)
 		r.out, r.err = runUntilExit(ctx, q)
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		replica.running, replica.backoffs[key] = nil, replica.backoffs[key].next(q, r.deadline)
+		*slot, replica.backoffs[key] = nil, replica.backoffs[key].next(q, r.deadline)
 		if r.err == nil && r.out.ExitCode == 0 && q.IsReusable != nil && q.IsReusable(r.out.Stdout) {
 			cache[key] = cachedOutput{r.out, now.Add(l.CacheTTL)}
 		}

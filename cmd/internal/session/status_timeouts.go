@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"maps"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
@@ -63,6 +64,8 @@ func (t *StatusTimeouts) newDetector() *stragglerDetector {
 // their peers. A nil detector never intervenes.
 type stragglerDetector struct {
 	fixed time.Duration
+	// awaitsStarted exempts the commands that have started from the comparison with their peers.
+	awaitsStarted bool
 
 	mu sync.Mutex
 	// readClusters has the timings of the clusters that were read completely.
@@ -107,6 +110,18 @@ func (d *stragglerDetector) forTombstonedCluster() *stragglerDetector {
 		return nil
 	}
 	return (&StatusTimeouts{Fixed: d.fixed}).newDetector()
+}
+
+// forDiagnosis returns a detector with awaitsStarted and without verdicts, or nil.
+func (d *stragglerDetector) forDiagnosis() *stragglerDetector {
+	if d == nil {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	out := (&StatusTimeouts{Fixed: d.fixed}).newDetector()
+	out.awaitsStarted, out.readClusters = d.fixed == 0, maps.Clone(d.readClusters)
+	return out
 }
 
 // readCluster calls read, and cancels it if the cluster sends nothing for stragglerMargin longer than any cluster that was read
@@ -214,6 +229,9 @@ func (d *stragglerDetector) finishCommand(timings *commandTimings, took time.Dur
 }
 
 func (d *stragglerDetector) checkReplica(id regions.ReplicaID, peers *commandTimings, elapsed time.Duration, timer *requestTimer) error {
+	if d.awaitsStarted && timer.snapshot().upgraded {
+		return nil
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if verdict, known := d.lateReplicas[id]; known {

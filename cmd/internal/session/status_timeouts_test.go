@@ -71,13 +71,17 @@ type threeServers = [3]fakeAPIServer
 // newStatusClusters returns clusters one, two and three with one replica each. Their requests go to the servers, not to the network.
 func newStatusClusters(t *testing.T, profile string, timeouts *StatusTimeouts, servers threeServers) *Clusters {
 	t.Helper()
+	required := "tls: {mode: disabled}"
+	if profile == "postgres" {
+		required = "sidecars: {etcd: {image: example.com/etcd:v3.6.16}}"
+	}
 	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:
   profile: `+profile+`
   image: example.com/database:v3.6.16
-  tls: {mode: disabled}
+  `+required+`
   dns: {zone: bank.example.com}
   regions:
     - {name: a, clusters: [{name: one, replicas: 1}]}

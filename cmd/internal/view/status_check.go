@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/safety"
 )
 
@@ -22,6 +23,7 @@ func (s *Status) CheckSurvival() safety.SurvivalCheck {
 		ReadinessOnly:     s.ReadinessOnly,
 		SeparateDatabases: f.Tombstones.WithQuorum, UnqueriedTombstones: f.Tombstones.UnqueriedClusters,
 		TombstoneConflict: f.Tombstones.Conflict,
+		WritableUnknown:   s.Writable == nil && slices.ContainsFunc(s.Warnings, diagnosis.Finding.IsFailure),
 	})
 }
 

@@ -37,6 +37,17 @@ func TestOnlyAnUnwritableDatabaseFailsTheCheck(t *testing.T) {
 	assert.Assert(t, check.Result == safety.GoalNotMet && check.Reason == "not-writable", check)
 }
 
+func TestFailedDiagnosisIsNeverHealthy(t *testing.T) {
+	t.Parallel()
+	for reason, other := range map[string]diagnosis.Report{"writable-unknown": {}, "": {Writable: new(true)}} {
+		s := newStatusFixture(t)
+		s.diagnosis = diagnosis.Reports{other, diagnosis.FailedReport(regions.ReplicaID{Cluster: "use1", Pool: "bank"}, "timed out")}
+		state, _ := s.buildStatus().Classify()
+		assert.Equal(t, state, condition.NeedsAttention)
+		assert.Equal(t, s.buildStatus().CheckSurvival().Reason, reason)
+	}
+}
+
 func TestUsageMeasuredInThePod(t *testing.T) {
 	t.Parallel()
 	s := newStatusFixture(t)

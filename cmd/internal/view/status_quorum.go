@@ -39,6 +39,7 @@ func describeMemberState(m safety.MemberState) (word, reason string) {
 		safety.MemberNoLeader:     {"NoQuorum", "the member cannot reach a quorum"},
 		safety.MemberLearner:      {"Learner", "the member is a learner without a vote"},
 		safety.MemberStray:        {"NotAMember", "the replica is not a member of the database"},
+		safety.MemberStalled:      {"Stalled", "its reads time out, so a volume or the network may be stalled"},
 		safety.MemberUnresponsive: {"Unresponsive", "the member does not respond to queries"},
 	}[m]
 	return texts[0], texts[1]

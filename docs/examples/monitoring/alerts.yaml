@@ -24,7 +24,21 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Database {{ $labels.quorate_deployment }} accepts no writes.
+          description: >-
+            {{ with printf "quorate_not_writable_info{quorate_deployment=%q}" $labels.quorate_deployment | query }}{{ with first . -}}
+            Replica {{ .Labels.quorate_cluster }}/{{ .Labels.quorate_replica }} reports {{ .Labels.code }}.{{ end }}{{ end }}
           runbook_url: https://git.example.com/quorate/docs/guides/postgres.md#troubleshooting
+
+      # A primary that hangs cannot report that it accepts no writes.
+      - alert: QuorateWritableUnknown
+        expr: |
+          max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_replica_warning{code="diagnosis-failed"}) == 1
+            unless on (quorate_deployment) quorate_database_writable
+        for: 2m
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: The diagnosis of {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} fails, and writes may be failing too.
+          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
 
       - alert: QuorateSplitBrain
         expr: max by (quorate_deployment) (quorate_state_info{state="split-brain"}) == 1

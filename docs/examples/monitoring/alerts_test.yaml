@@ -341,6 +341,35 @@ tests:
           - value: 1
             labels: '{alertname="QuorateReplicaWarning", deployment="bank", quorate_cluster="use1", quorate_replica="bank-0", code="recent-crash"}'
 
+  - name: the diagnosis of one primary hangs, and another reports a stalled volume
+    interval: 1m
+    input_series:
+      - series: quorate_replica_warning{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0", code="diagnosis-failed"}
+        values: 1x4
+      - series: quorate_replica_warning{quorate_deployment="other", quorate_cluster="usw1", quorate_replica="db-0", code="diagnosis-failed"}
+        values: 1x4
+      - series: quorate_not_writable_info{quorate_deployment="other", quorate_cluster="use1", quorate_replica="db-0", code="volume-stalled"}
+        values: 1x4
+      - series: quorate_database_writable{quorate_deployment="other"}
+        values: 0x4
+      - series: quorate_monitor_data_current{quorate_deployment="bank"}
+        values: 1x4
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {value: 1, labels: '{alertname="QuorateNotWritable", deployment="other"}'}
+          - {value: 1, labels: '{alertname="QuorateWritableUnknown", deployment="bank", quorate_cluster="use1", quorate_replica="bank-0"}'}
+    alert_rule_test:
+      - alertname: QuorateNotWritable
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, deployment: other, quorate_deployment: other}
+            exp_annotations:
+              summary: Database other accepts no writes.
+              description: Replica use1/db-0 reports volume-stalled.
+              runbook_url: https://git.example.com/quorate/docs/guides/postgres.md#troubleshooting
+
   - name: one endpoint is down, one is degraded, and one follows a failover
     interval: 1m
     input_series:
