@@ -66,6 +66,11 @@ func (r Switchover) addStep(ps *planState, b *planBuilder) {
 		region, why := ps.Topology.RegionOf(choice.Target.Cluster), "the leader is "+choice.Leader.String()
 		if !choice.HasLeader() {
 			why = "no replica serves as the leader, and this one has every acknowledged write"
+		} else if choice.TakesOver {
+			why = "the leader " + choice.Leader.String() + " cannot commit, and this replica has every acknowledged write"
+		}
+		if choice.TakesOver && ps.Topology.UsesLogicalReplication() {
+			b.addNote("as in a failover, a logical replication slot that is not synchronised to " + choice.Target.String() + " is lost")
 		}
 		b.chainStep(Step{
 			ID: "switchover", Kind: KindSwitchover, Cluster: choice.Target.Cluster, Region: region,

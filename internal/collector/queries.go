@@ -108,8 +108,18 @@ func (c Collector) placement(ctx context.Context, in planner.Input, _ *planner.P
 	return outcome{func(in *planner.Input) { in.Placing = &placing }, err}
 }
 
-func (c Collector) identities(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
+func (c Collector) identities(ctx context.Context, in planner.Input, plan *planner.Plan) outcome {
 	reports, err := c.Database.ReportsIfIdentitiesDiffer(ctx, in.EffectiveProfile(), StatesToReport(in))
+	if err != nil && len(reports) == 0 {
+		if choice := c.selectTakeOver(ctx, in, plan); choice.TakesOver { // a stalled leader counts like one that is down
+			reports, err = c.Database.ReportsIfIdentitiesDiffer(ctx, in.EffectiveProfile(),
+				lists.Filter(StatesToReport(in), func(s regions.ClusterState) bool {
+					return slices.ContainsFunc(s.MemberPods(), func(pod regions.PodState) bool {
+						return pod.ID != choice.Leader && choice.Of(pod.ID).Err == nil
+					})
+				}))
+		}
+	}
 	return outcome{func(in *planner.Input) { in.Reports = reports }, err}
 }
 
@@ -143,6 +153,17 @@ func (c Collector) leadership(ctx context.Context, in planner.Input, plan *plann
 	}
 	choice := c.Database.SelectSuccessor(ctx, in.EffectiveProfile(), StatesToReport(in), candidates)
 	return outcome{func(in *planner.Input) { in.Leadership = choice }, leadershipError(choice.Status)}
+}
+
+// selectTakeOver returns the zero value unless the plan is a switchover that can replace a leader without its help.
+func (c Collector) selectTakeOver(ctx context.Context, in planner.Input, plan *planner.Plan) leadership.Selection {
+	if how := in.Profile.Hooks.Handover; plan != nil && how != nil && how.TakeOver != nil {
+		if _, is := plan.Request.(planner.Switchover); is {
+			c.leadership(ctx, in, plan).store(&in)
+			return in.Leadership
+		}
+	}
+	return leadership.Selection{}
 }
 
 // leadershipError returns nil if any replica responded.

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-func (c Collector) slots(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
+func (c Collector) slots(ctx context.Context, in planner.Input, plan *planner.Plan) outcome {
 	hook := in.EffectiveProfile().Hooks.Diagnosis
 	if hook == nil {
 		return outcome{err: errNotInProfile}
@@ -17,5 +17,11 @@ func (c Collector) slots(ctx context.Context, in planner.Input, _ *planner.Plan)
 	atRisk := lists.Filter(reports.Findings(), func(f diagnosis.Finding) bool {
 		return f.Blocks && !in.Topology.IsReadPool(f.Replica.Pool)
 	})
+	if err != nil || len(atRisk) > 0 {
+		// A leader that cannot commit synchronises no slot, so waiting would only prolong the outage.
+		if choice := c.selectTakeOver(ctx, in, plan); choice.TakesOver || choice.HasLeader() && choice.Target == choice.Leader {
+			atRisk, err = nil, nil
+		}
+	}
 	return outcome{func(in *planner.Input) { in.SlotsAtRisk = atRisk }, err}
 }

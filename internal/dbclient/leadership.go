@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
@@ -54,27 +55,69 @@ func LastMessage(output string) (message string) {
 	return regions.SafeLine(message)
 }
 
-// SelectSuccessor is SelectLeader for a switchover that the user requested. Without a leader, it chooses a candidate that may take over.
+// SelectSuccessor is SelectLeader for a switchover that the user requested. Without a leader that can commit, it chooses a candidate that
+// may take over.
 func (c Client) SelectSuccessor(ctx context.Context, p kustomize.Profile, states []regions.ClusterState,
 	groups [][]regions.ReplicaID,
 ) leadership.Selection {
-	choice, takeOver := c.SelectLeader(ctx, p, states, groups), p.Hooks.Handover.TakeOver
-	if takeOver == nil || slices.ContainsFunc(choice.Replicas, func(r leadership.Replica) bool { return r.IsLeader }) {
-		return choice
+	if p.Hooks.Handover.TakeOver == nil || len(groups) == 0 {
+		return c.SelectLeader(ctx, p, states, groups)
 	}
-	for _, pod := range lists.FlatMap(states, c.RunningPods) { // a follower without a leader may not be ready
-		if choice.HasTarget() || !slices.Contains(slices.Concat(groups...), pod.ID) {
-			continue
-		}
-		if out, err := c.RunHook(ctx, pod, takeOver.Check); err == nil && out.Succeeded(takeOver.Check) {
-			choice.Target = pod.ID
-		} else {
-			choice.Rejected = append(choice.Rejected, leadership.Rejection{
-				ID: pod.ID, Reason: "cannot take over: " + LastMessage(cmp.Or(out.Failure, out.Stderr+out.Stdout)),
-			})
-		}
+	choice := c.selectTransferOrTakeOver(ctx, p, states, groups)
+	if !choice.HasTarget() && c.SelectLeader(ctx, p, states, nil).Leader != choice.Leader { // a failover overlapped the queries
+		return c.selectTransferOrTakeOver(ctx, p, states, groups)
 	}
 	return choice
+}
+
+func (c Client) selectTransferOrTakeOver(ctx context.Context, p kustomize.Profile, states []regions.ClusterState,
+	groups [][]regions.ReplicaID,
+) (choice leadership.Selection) {
+	var reports diagnosis.Reports
+	c.RunConcurrently(2, 0, func(i int) { // each waits for a stalled leader
+		if i == 0 {
+			choice = c.SelectLeader(ctx, p, states, groups)
+		} else if p.Hooks.Diagnosis != nil {
+			reports, _ = c.Diagnose(ctx, *p.Hooks.Diagnosis, states) // the reports include the failures
+		}
+	})
+	if !c.needsTakeOver(ctx, p, states, choice, reports) {
+		return choice
+	}
+	check := p.Hooks.Handover.TakeOver.Check
+	var rejected []leadership.Rejection
+	for _, pod := range lists.FlatMap(states, c.RunningPods) { // a follower without a leader may not be ready
+		if !slices.Contains(slices.Concat(groups...), pod.ID) {
+			continue
+		}
+		out, err := c.RunHook(ctx, pod, check)
+		if err == nil && out.Succeeded(check) {
+			return leadership.Selection{Status: choice.Status, Target: pod.ID, Rejected: rejected, TakesOver: true}
+		}
+		rejected = append(rejected, leadership.Rejection{
+			ID: pod.ID, Reason: "cannot take over: " + LastMessage(cmp.Or(out.Failure, out.Stderr+out.Stdout)),
+		})
+	}
+	if len(rejected) > 0 {
+		choice.Rejected = rejected
+	}
+	return choice
+}
+
+// needsTakeOver reports whether there is no leader that could transfer its role. A stalled leader may still claim it.
+func (c Client) needsTakeOver(ctx context.Context, p kustomize.Profile, states []regions.ClusterState, choice leadership.Selection,
+	reports diagnosis.Reports,
+) bool {
+	switch writable, _ := reports.Writable(); {
+	case !choice.HasLeader():
+		return !slices.ContainsFunc(choice.Replicas, func(r leadership.Replica) bool { return r.IsLeader })
+	case choice.Target == choice.Leader, p.Hooks.Diagnosis == nil:
+		return false
+	case writable != nil:
+		return !*writable
+	}
+	leader := lists.Filter(lists.FlatMap(states, c.ReadyPods), func(pod Pod) bool { return pod.ID == choice.Leader })
+	return !choice.HasTarget() && c.checkHealthOf(ctx, p, states, leader) != ""
 }
 
 // SelectLeader queries the ready replicas, and chooses a leader from the groups of candidates (see leadership.Status.Select).

@@ -17,11 +17,11 @@ type LeadershipTransfer struct {
 	Move Hook `yaml:"transfer"`
 	// MaxLag is the highest replication lag of a switchover's target, in the query's PositionUnit. Without it, the lag is only shown.
 	MaxLag *int64 `yaml:"maxLag" json:"-"`
-	// TakeOver lets `quorate switchover` work while no replica reports that it is the leader. It is optional.
+	// TakeOver lets `quorate switchover` work while there is no leader that can commit. It is optional.
 	TakeOver *TakeOver `yaml:"takeOver" json:"-"`
 }
 
-// TakeOver makes a follower the leader while the leader's server is down. Both commands run in that follower's pod.
+// TakeOver makes a follower the leader while the leader's server is down or stalled. Both commands run in that follower's pod.
 type TakeOver struct {
 	// Check changes nothing, and fails with the reason unless the replica has every acknowledged write and can serve.
 	Check Hook `yaml:"check"`

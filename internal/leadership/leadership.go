@@ -156,6 +156,8 @@ type Selection struct {
 	Target regions.ReplicaID
 	// Rejected are the candidates that were tried before the target.
 	Rejected []Rejection
+	// TakesOver is set if no leader can commit, so that the target must take the role instead of receiving it.
+	TakesOver bool
 }
 
 // HasTarget reports whether a candidate qualifies.

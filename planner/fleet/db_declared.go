@@ -28,6 +28,9 @@ type fakeDeclared struct {
 	diagnosis     string    // the output of hooks.diagnosis in every replica
 	// haveAllCommits are the latest primary and its synchronous standby, if the profile has hooks.acknowledgements.
 	haveAllCommits databaseMembers
+	// stalled is a replica that stays ready and keeps its role, but cannot commit. Its stalledVerbs time out.
+	stalled      regions.ReplicaID
+	stalledVerbs []string
 }
 
 const declaredClusterID = "simulated"

@@ -24,7 +24,7 @@ func simulatedVerb(argv []string) string {
 
 func (d *fakeDeclared) isMutatingCommand(argv []string) bool {
 	return slices.Contains([]string{
-		verbInit, verbTransfer, verbRegister, verbPromote, verbRemove, verbDrain, verbUndrain, verbConfigure, verbRestart,
+		verbInit, verbTransfer, verbTakeOver, verbRegister, verbPromote, verbRemove, verbDrain, verbUndrain, verbConfigure, verbRestart,
 	}, simulatedVerb(argv)) || simulatedVerb(argv) == verbArchive && !parseArchiveRequest(argv).isQuery()
 }
 
@@ -44,7 +44,7 @@ func (d *fakeDeclared) affectedCluster(queried regions.ReplicaID, argv []string)
 func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	pod := d.sim.clusters[id.Cluster].pods[id.Pod()]
 	switch verb := simulatedVerb(argv); {
-	case verb == "" && !d.canConnect(id, argv):
+	case verb == "" && !d.canConnect(id, argv), id == d.stalled && slices.Contains(d.stalledVerbs, verb):
 		return timeoutResult()
 	case verb == "", verb == verbSelfTest: // the first is a connectivity check or a certificate reload
 	case verb == verbChecksums:
@@ -56,7 +56,7 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 	case verb == verbClusterID:
 		return rollout.ExecResult{Stdout: d.id}
 	case verb == verbDiagnose:
-		return rollout.ExecResult{Stdout: d.diagnosis}
+		return d.diagnose(id)
 	case verb == verbVersion:
 		return rollout.ExecResult{Stdout: d.versions.limited(d.versions.current)}
 	case verb == verbIdentity:
@@ -65,6 +65,13 @@ func (d *fakeDeclared) execCommand(id regions.ReplicaID, argv []string) rollout.
 		return d.execAsMember(id, pod.dataVolume.member, argv)
 	}
 	return rollout.ExecResult{}
+}
+
+func (d *fakeDeclared) diagnose(id regions.ReplicaID) rollout.ExecResult {
+	if id == d.stalled && id == d.leader {
+		return rollout.ExecResult{Stdout: `{"format_version":"1.0","writable":false,"cause":{"code":"volume-stalled"}}`}
+	}
+	return rollout.ExecResult{Stdout: d.diagnosis}
 }
 
 // execAsMember runs the commands whose result depends on the member's place in the database.
@@ -101,6 +108,13 @@ func (d *fakeDeclared) execWithQuorum(id regions.ReplicaID, verb string, args []
 		return d.listMembers()
 	case verbTransfer:
 		return d.transferLeadership(id, args)
+	case verbCheckTakeOver, verbTakeOver:
+		if d.haveAllCommits.byReplica(id) == nil {
+			return failedResult("it may lack acknowledged commits")
+		}
+		if verb == verbTakeOver {
+			d.setLeader(id)
+		}
 	case verbRegister:
 		d.registerMember(parseMemberName(args[0]))
 	case verbPromote:
@@ -132,7 +146,7 @@ func (d *fakeDeclared) listMembers() rollout.ExecResult {
 		rows = append(rows, map[string]any{
 			"id": e.decimalID(), "address": address, "started": e.started, "live": live, "learner": e.learner, "copies": e.dataUnits,
 			"host": e.peerHost, "healthy": live && !e.learner && d.isInSync(e) && !slices.Contains(behind, e.replica) &&
-				!d.sim.isLagging(e.replica),
+				!d.sim.isLagging(e.replica) && e.replica != d.stalled,
 		})
 	}
 	return jsonResult(rows)
@@ -152,7 +166,7 @@ func (d *fakeDeclared) transferLeadership(from regions.ReplicaID, named []string
 	candidates := slices.DeleteFunc(d.liveVoters(), func(e *databaseMember) bool {
 		return e.replica == from || len(named) > 0 && e.decimalID() != named[0]
 	})
-	if from != d.leader || len(candidates) == 0 {
+	if from != d.leader || from == d.stalled || len(candidates) == 0 {
 		return failedResult("not the leader, or no such follower")
 	}
 	d.setLeader(candidates[d.sim.rng.IntN(len(candidates))].replica)

@@ -20,6 +20,7 @@ const simulatedProgram = "simulated"
 const (
 	verbInit, verbClusterID, verbHealth   = "init", "cluster-id", "health"
 	verbLeader, verbTransfer              = "leader", "transfer"
+	verbCheckTakeOver, verbTakeOver       = "check-take-over", "take-over"
 	verbRead, verbNoQuorum                = "read", "no-quorum"
 	verbIdentity, verbVersion             = "identity", "version"
 	verbDiagnose                          = "diagnose"
@@ -98,6 +99,11 @@ func simulatedHooks(declared kustomize.Hooks) kustomize.Hooks {
 	if transfer := declared.Handover; transfer != nil {
 		query := kustomize.LeaderQuery{Hook: *simulatedHook(&transfer.Ask.Hook, verbLeader), Member: "id", Leader: "leader"}
 		out.Handover = &kustomize.LeadershipTransfer{Ask: query}
+		if t := transfer.TakeOver; t != nil {
+			out.Handover.TakeOver = &hooks.TakeOver{
+				Check: *simulatedHook(&t.Check, verbCheckTakeOver), Run: *simulatedHook(&t.Run, verbTakeOver),
+			}
+		}
 		switch {
 		case transfer.IsStepDown():
 			out.Handover.Move = *simulatedHook(&transfer.Move, verbTransfer)

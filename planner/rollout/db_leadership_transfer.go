@@ -144,7 +144,7 @@ func (h leadershipTransfer) runTransferCommand(ctx context.Context, seen cluster
 	}
 	result, err := h.databaseClient().execInReplica(ctx, target, argv, move.TimeoutDuration())
 	if err != nil {
-		return err
+		return asAbandonedCommand(err, target, move.TimeoutDuration())
 	}
 	if !result.Succeeded(move) {
 		return fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))

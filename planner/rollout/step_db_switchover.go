@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
@@ -81,19 +82,58 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 		return choice, nil
 	case pause != "":
 		return choice, errors.New(pause)
+	case s.step.Payload.Asked && s.run.isStopRequested(ctx): // the selection is slow if a replica hangs
+		return choice, cmp.Or(context.Cause(ctx), ErrStopped)
 	}
 	err = s.runCommand(ctx, seen, choice)
 	isLeading := func(ctx context.Context) bool { return s.isLeading(ctx, seen, choice.Target) }
-	if err != nil && !isLeading(ctx) { // the command may time out although leadership has moved
-		return choice, fmt.Errorf("cannot transfer leadership to %s: %w", choice.Target, err)
+	// The command may time out although leadership has moved, and a takeover may collide with a failover that is still in progress.
+	if err == nil || choice.TakesOver || isLeading(ctx) {
+		unconfirmed := s.retryDuringElection(ctx, choice.Target.String()+" to become the leader and serve requests", isLeading)
+		if unconfirmed == nil {
+			return choice, nil
+		}
+		if err == nil {
+			return choice, hintedError{fmt.Errorf("the leader may have changed: %w", unconfirmed), checkLeaderHint}
+		}
 	}
-	return choice, s.retryDuringElection(ctx, choice.Target.String()+" to become the leader and serve requests", isLeading)
+	if abandoned, is := errors.AsType[abandonedCommandError](err); is {
+		e := s.run.newStepEvent(EventNote, s.step, fmt.Sprintf("warning: the command may still be running in %s, and can make %s the "+
+			"leader until it exits. Allow %s for that", abandoned.replica, choice.Target, abandoned.timeout))
+		e.Code = codeSwitchoverPending
+		s.run.emitEvent(e)
+		return choice, hintedError{fmt.Errorf("the outcome of the transfer to %s is unknown: %w", choice.Target, err), checkLeaderHint}
+	}
+	return choice, fmt.Errorf("cannot transfer leadership to %s: %w", choice.Target, err)
 }
 
-// runCommand runs in the leader's pod, or in the target's if there is no leader.
+const (
+	// codeSwitchoverPending is the Event.Code of the warning about an abandonedCommandError.
+	codeSwitchoverPending = "switchover-pending"
+	checkLeaderHint       = "the leader may still change, so check `quorate status` before you re-run the command"
+)
+
+// abandonedCommandError means that quorate stopped waiting for a command. Closing an exec stream does not stop its process.
+type abandonedCommandError struct {
+	error
+	replica regions.ReplicaID
+	timeout time.Duration
+}
+
+func (e abandonedCommandError) Unwrap() error { return e.error }
+
+// asAbandonedCommand wraps the error of an exec, unless the command cannot have started.
+func asAbandonedCommand(err error, replica regions.ReplicaID, timeout time.Duration) error {
+	if errors.Is(err, ErrForbidden) || errors.Is(err, ErrDenied) {
+		return err
+	}
+	return abandonedCommandError{err, replica, timeout}
+}
+
+// runCommand runs in the leader's pod, or in the target's for a takeover.
 func (s switchoverStep) runCommand(ctx context.Context, seen clusterSnapshot, choice leadership.Selection) error {
 	to := choice.Target.String()
-	if choice.HasLeader() {
+	if !choice.TakesOver {
 		transfer := leadershipTransfer{stepBase: s.stepBase, target: choice.Leader}
 		return transfer.runTransferCommand(ctx, seen, to, choice.Of(choice.Target).Member)
 	}
@@ -102,11 +142,11 @@ func (s switchoverStep) runCommand(ctx context.Context, seen clusterSnapshot, ch
 	}
 	hook := s.run.Profile.Hooks.Handover.TakeOver.Run
 	result, err := s.databaseClient().runHook(ctx, choice.Target, hook)
-	if err == nil && !result.Succeeded(hook) {
-		err = fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
-	}
 	if err != nil {
-		return err
+		return asAbandonedCommand(err, choice.Target, hook.TimeoutDuration())
+	}
+	if !result.Succeeded(hook) {
+		return fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
 	}
 	return s.journalWrite("leadership of "+to, "")
 }

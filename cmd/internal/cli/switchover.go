@@ -25,6 +25,8 @@ func switchoverCommand(a *app) *cobra.Command {
 			"The target must be a ready voter within the profile's replication lag limit. Both the target and the current leader must " +
 			"pass the database health check, and a majority of regions must be reachable. Other replicas may be down. Writes that are " +
 			"in progress during the transfer may fail.\n\n" +
+			"If the profile supports it, a replica that has every acknowledged write can also take over from a leader that is down or " +
+			"cannot commit. Once the transfer has started in a pod, an interrupt does not stop it.\n\n" +
 			"To have rollouts return the leader to a region, set spec.preferredLeaderRegions. See docs/guides/leader.md.",
 		Example: "  quorate switchover us-east1\n  quorate switchover use1/db-1 --dry-run",
 		Args:    exactlyOneArg("one region or replica name"),
