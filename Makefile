@@ -213,7 +213,7 @@ test-sandbox: ## test the sandbox's own lifecycle, crash recovery and cleanup (L
 test-cgroup-v2: needs-runc build-sandbox ## run the containers sandbox in a QEMU virtual machine that has only cgroup v2 (Debian, root)
 	@.ci/cgroup-v2
 
-test-lock: ## model-check the deployment lock, planner/rollout/lock.pml, with spin (needs cc)
+test-lock: ## model-check the deployment lock and PostgreSQL's failover, planner/rollout/*.pml, with spin (needs cc)
 	@. .ci/lib.sh; .ci/packages spin || skip_stage 'lock model check: missing dependencies'; .ci/lock-model $(LOCK_MODEL)
 
 BUGS ?= 1
