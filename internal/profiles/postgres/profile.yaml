@@ -3,7 +3,8 @@
 apiVersion: quorate.dev/v1alpha1
 kind: Profile
 name: postgres
-compatibleDigests: ["sha256:dbc2bde3848d0f1a60d14acc01fdc86ef1bf66b3376b68451d0180a4534cf3ee"] # 7c8976ed
+# Of 7c8976ed and 1fcec4ee.
+compatibleDigests: ["sha256:dbc2bde3848d0f1a60d14acc01fdc86ef1bf66b3376b68451d0180a4534cf3ee", "sha256:e3adeceb1b808eb837fa529a31b4c2febf9937fedc18ad0ea2e4b470f05c3122"]
 
 # A commit needs the primary and one standby, and a failover needs two etcd members: two of three pods in either case.
 model: quorum-group

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // newestPostgres selects PostgreSQL 18 with Patroni 4.1.
@@ -35,10 +36,40 @@ func TestPatroniInputs(t *testing.T) { runPatroniTests(t, "testdata/patroni_inpu
 func TestPatroniNewestInputs(t *testing.T) {
 	runPatroniTests(t, "testdata/patroni_inputs.py", newestPostgres)
 }
+func TestPatroniEligibility(t *testing.T) { runPatroniTests(t, "testdata/patroni_eligibility.py", "") }
+func TestPatroniNewestEligibility(t *testing.T) {
+	runPatroniTests(t, "testdata/patroni_eligibility.py", newestPostgres)
+}
+func TestPatroniStalls(t *testing.T) { runPatroniTests(t, "testdata/patroni_stalls.py", "") }
+func TestPatroniNewestStalls(t *testing.T) {
+	runPatroniTests(t, "testdata/patroni_stalls.py", newestPostgres)
+}
+func TestPatroniRejoin(t *testing.T) { runPatroniTests(t, "testdata/patroni_rejoin.py", "") }
+func TestPatroniNewestRejoin(t *testing.T) {
+	runPatroniTests(t, "testdata/patroni_rejoin.py", newestPostgres)
+}
+func TestPatroniLoad(t *testing.T) { runPatroniTests(t, "testdata/patroni_load.py", "") }
+
+func TestPatroniMatrixPrimary(t *testing.T)      { runPatroniMatrix(t, "primary") }
+func TestPatroniMatrixSynchronous(t *testing.T)  { runPatroniMatrix(t, "synchronous") }
+func TestPatroniMatrixAsynchronous(t *testing.T) { runPatroniMatrix(t, "other") }
+func TestPatroniMatrixRandom(t *testing.T)       { runPatroniMatrix(t, "random") }
+
+func runPatroniMatrix(t *testing.T, prefix string) {
+	skipUnlessConfigured(t)
+	const file = "testdata/patroni_matrix.py"
+	list := subprocess.Run(t, exec.CommandContext(t.Context(), "python3", "-B", file, "--list"))
+	runNamedPatroniTests(t, file, "", regexp.MustCompile(`test_`+prefix+`_\w+`).FindAllString(list.Stdout, -1))
+}
 
 // runPatroniTests runs each test of a file in namespaces of its own, without Kubernetes.
 func runPatroniTests(t *testing.T, file, version string, variables ...string) {
 	skipUnlessConfigured(t)
+	matches := regexp.MustCompile(`def (test_\w+)`).FindAllStringSubmatch(mustReadFile(t, file), -1)
+	runNamedPatroniTests(t, file, version, lists.Map(matches, func(match []string) string { return match[1] }), variables...)
+}
+
+func runNamedPatroniTests(t *testing.T, file, version string, tests []string, variables ...string) {
 	scripts, err := filepath.Abs("../../../../internal/profiles/postgres/base")
 	assert.NilError(t, err)
 	env := append(os.Environ(), "ROOTFS="+postgresRoot(t, version), "SCRIPTS="+scripts, "QUORATE="+binaryPaths.quorate,
@@ -47,16 +78,16 @@ func runPatroniTests(t *testing.T, file, version string, variables ...string) {
 	if version == newestPostgres {
 		env = append(env, "FAST_FAILOVER=1") // the other version keeps the timing of 7c8976ed
 	}
-	tests := regexp.MustCompile(`def (test_\w+)`).FindAllStringSubmatch(mustReadFile(t, file), -1)
 	assert.Assert(t, len(tests) > 0)
 	for _, test := range tests {
-		t.Run(test[1], func(t *testing.T) {
+		t.Run(test, func(t *testing.T) {
 			t.Parallel()
 			cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
-				"sh", "-ec", `mount -t tmpfs run /run; python3 -B "$1" -k "*.$0"`, test[1], file)
+				"sh", "-ec", `mount -t tmpfs run /run; python3 -B "$1" -k "*.$0"`, test, file)
 			cmd.Env = env
 			r := subprocess.Run(t, cmd)
 			assert.Assert(t, r.Code == 0 && strings.Contains(r.Stderr, "Ran 1 test"), r.Stderr)
+			t.Log(r.Stderr) // it has the write gaps
 		})
 	}
 }

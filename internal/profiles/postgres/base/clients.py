@@ -232,6 +232,10 @@ def api_password() -> str:
     return hmac.new(os.environ["QUORATE_API_SECRET"].encode(), read_identity().get("generation", "").encode(), "sha256").hexdigest()
 
 
+def api_headers() -> dict[str, str]:
+    return {"Authorization": "Basic " + encode(f"member:{api_password()}")}
+
+
 def request(what: str, host: str, port: int, path: str, body: Body | None = None, headers: Mapping[str, str] | None = None,
             timeout: float = 5) -> tuple[int, str]:
     try:
@@ -255,8 +259,7 @@ if TYPE_CHECKING:
 
 def patroni(path: str, body: Body | None = None, host: str = "127.0.0.1", timeout: float = 5) -> PatroniStatus | str:
     """Calls Patroni's REST API. A GET returns the decoded response, even if PostgreSQL is down."""
-    headers = None if body is None else {"Authorization": "Basic " + encode(f"member:{api_password()}")}
-    status, text = request("Patroni", host, 8008, path, body, headers, timeout)
+    status, text = request("Patroni", host, 8008, path, body, None if body is None else api_headers(), timeout)
     if body is None:
         member: PatroniStatus = json.loads(text)
         return member

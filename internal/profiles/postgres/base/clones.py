@@ -53,6 +53,5 @@ def clone() -> None:
         rewinds.report_failure("clone-fails", f"attempt {failures} to clone, from {replica_of(source)}, has failed", error)
         previous, sources = sources, wait_for_sources(rewinds.backoff(attempt), sources)
         attempt = attempt + 1 if sources[0] == previous[0] else 0
-    for path in fitness.REJOIN_FAILURE, fitness.CHECKSUM_FAILURE:
-        with contextlib.suppress(FileNotFoundError):
-            os.remove(path)
+    with contextlib.suppress(FileNotFoundError):
+        os.remove(fitness.CHECKSUM_FAILURE)

@@ -76,7 +76,6 @@ if TYPE_CHECKING:
         seconds_since_crash: float | None
         archiver_failed: bool | None
         checksum_failures: int | None
-        is_streaming: bool
         standbys: list[tuple[str, bool, float | None]] | None
 
 # After a crash, the postmaster starts a new checkpointer. A standby replies at least every ten seconds.
@@ -92,7 +91,6 @@ select row_to_json(s) from (select pg_is_in_recovery() as standby,
     where backend_type = 'checkpointer' and backend_start > pg_postmaster_start_time() + '5s') as seconds_since_crash,
   (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed,
   (select sum(checksum_failures) from pg_stat_database) as checksum_failures,
-  exists (select from pg_stat_wal_receiver where status = 'streaming') as is_streaming,
   (select json_agg(json_build_array(application_name, sync_state = 'sync', extract(epoch from
     case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end)) order by application_name)
     from pg_stat_replication where state = 'streaming' and usename ~ '^replicator_' and reply_time > now() - interval '20s')
@@ -130,7 +128,7 @@ def stall_finding(code: str) -> Finding:
 def data_findings(server: Server | None) -> Iterator[Finding]:
     if server and server["checksum_failures"] or os.path.exists(fitness.CHECKSUM_FAILURE):
         yield finding("checksum-failures", "it has read a corrupt data page", f"see {LOGS}, check the storage, and run `{REPLACE}`")
-    if (failure := read_json(fitness.REJOIN_FAILURE)) and (not server or server["standby"] and not server["is_streaming"]):
+    if failure := read_json(fitness.REJOIN_FAILURE):
         yield finding(failure["code"], failure["message"], "fix that cause, and it retries within five minutes"
                       + f", or run `{REPLACE}`" * (failure["code"] == "rewind-fails"))
 

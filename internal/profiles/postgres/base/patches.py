@@ -20,6 +20,7 @@ from patroni import global_config
 from patroni.api import RestApiHandler
 from patroni.collections import CaseInsensitiveDict, CaseInsensitiveSet
 from patroni.dcs.etcd import DnsCachingResolver
+from patroni.exceptions import DCSError
 from patroni.ha import Ha
 from patroni.postgresql import Postgresql, misc
 from patroni.postgresql.bootstrap import Bootstrap
@@ -124,6 +125,14 @@ def recover(original: Method, ha: Ha) -> str:
         server.set_role(role)
         server.set_state(CRASHED)
     return str(original(ha))
+
+
+def update_lock(original: Method, ha: Ha, *arguments: Any) -> bool:
+    """Patroni enters failsafe mode if etcd times out, but demotes the primary if it returns an error. If another member has the key, the
+    next cycle demotes it."""
+    if not (is_renewed := bool(original(ha, *arguments))) and ha.state_handler.role == "primary" and not ha._async_executor.busy:
+        raise DCSError("cannot renew the leader key")
+    return is_renewed
 
 
 def write_pgpass(original: Method, config: ConfigHandler, record: dict[str, Any]) -> dict[str, str]:
@@ -310,6 +319,7 @@ WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (waits.until_next_leader, Ha, "process_unhealthy_cluster", "_run_cycle"),
     (waits.is_failover_possible, Ha, "is_failover_possible", "process_manual_failover_from_leader"),
     (demote, Ha, "demote", "process_manual_failover_from_leader"),
+    (update_lock, Ha, "update_lock", "process_healthy_cluster"),
     (recover, Ha, "recover", "_run_cycle"),
     (get_effective_tags, Ha, "get_effective_tags", "touch_member"),
     (is_healthiest_node, Ha, "is_healthiest_node", "process_unhealthy_cluster"),

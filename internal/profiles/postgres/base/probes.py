@@ -61,7 +61,7 @@ def why_unreachable(member: str) -> str:
     """Returns "" if that member's server responds, even with a refusal. The result needs several full packets, as WAL does."""
     try:
         with contextlib.closing(connect(role("quorate"), f"{member}.{ZONE}")) as connection:
-            query(connection, "select repeat(' ', 20000)")
+            query(connection, "select repeat(' ', 10000)")
     except Failure as failure:
         return "" if "FATAL" in str(failure) else str(failure)
     return ""

@@ -1,6 +1,7 @@
 """The commands of profile.yaml that differ in a read replica."""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import signal
@@ -10,7 +11,7 @@ import diagnosis
 import fitness
 import probes
 import reader_server
-from clients import VOLUME, connect, read_json, request
+from clients import VOLUME, Failure, connect, query, read_json, request
 from lifecycle import wait_for
 from reader import PID_FILE
 
@@ -43,6 +44,8 @@ def diagnose() -> None:
         return
     usage, status = os.statvfs(VOLUME), json.loads(request("the read replica", "127.0.0.1", 8008, "/patroni")[1])
     capacity, findings = usage.f_blocks * usage.f_frsize, [found] if (found := diagnosis.volume_finding()) else []
+    with contextlib.suppress(Failure):  # its status says why it is down
+        findings += diagnosis.data_findings(query(connect(), diagnosis.SERVER)[0][0])
     if "problem" in status:
         findings.append(diagnosis.finding("not-serving", status["problem"], status["next"]))
     print(json.dumps({"format_version": "1.0", "volume": {"used_bytes": capacity - fitness.free_bytes(), "capacity_bytes": capacity},

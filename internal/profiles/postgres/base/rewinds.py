@@ -45,15 +45,13 @@ class Attempts:
         self.source, self.failures, self.due = source if error else "", failures + 1, time.monotonic() + backoff(failures)
         if error:
             report_failure("rewind-fails", f"attempt {self.failures} to rewind from {replica_of(source)} has failed", error)
-        else:
-            with contextlib.suppress(FileNotFoundError):
-                os.remove(fitness.REJOIN_FAILURE)
 
 
 attempts = Attempts()
 
 
 def report_failure(code: str, what: str, error: str) -> None:
+    """The watchdog removes the file once this member streams."""
     print(message := f"{what}: {' '.join(error.split())[-300:]}", flush=True)
     fitness.try_to_write(fitness.REJOIN_FAILURE, {"format_version": "1.0", "code": code, "message": message})
 

@@ -14,7 +14,7 @@ from typing import NoReturn
 
 import etcd_leader
 import fitness
-from clients import NAME, ZONE, Failure, Store, etcd, patroni, read_json
+from clients import NAME, ZONE, Failure, Store, api_headers, etcd, read_json, request
 from watchdog import Watchdog
 
 # It is in memory, and outlives the container.
@@ -26,9 +26,11 @@ has_stepped_down = threading.Event()
 
 
 def run(argv: list[str], store: Store) -> NoReturn:
+    is_terminating = False
+
     def forward(number: int, _: object) -> None:
-        if number != signal.SIGHUP:
-            is_terminating.set()
+        nonlocal is_terminating
+        is_terminating |= number != signal.SIGHUP
         if not has_stepped_down.is_set():
             os.kill(child, number)
 
@@ -36,41 +38,46 @@ def run(argv: list[str], store: Store) -> NoReturn:
         import ctypes
 
         ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-    child, is_terminating = os.posix_spawnp(argv[0], argv, {**os.environ, "QUORATE_WATCHDOG": "on"}), threading.Event()
+    child = os.posix_spawnp(argv[0], argv, {**os.environ, "QUORATE_WATCHDOG": "on"})
     for number in signal.SIGHUP, signal.SIGINT, signal.SIGTERM:
         signal.signal(number, forward)
     watchdog, is_released = Watchdog(store), threading.Event()
     threading.Thread(target=etcd_leader.keep_with_standby, daemon=True).start()
-    threading.Thread(target=watch, args=(watchdog, is_released), daemon=True).start()
+    threading.Thread(target=watch, args=(watchdog, api_headers(), is_released), daemon=True).start()
     with contextlib.suppress(ChildProcessError):
         while (exited := os.wait())[0] != child or has_stepped_down.is_set():
             pass
         os._exit(os.waitstatus_to_exitcode(exited[1]) & 255)
     is_released.wait()
-    while not is_terminating.wait(0.5):
+    while not is_terminating:
         if watchdog.volume.pending_seconds() < fitness.STALL_SECONDS:
             os.execv(sys.executable, sys.orig_argv)
+        time.sleep(0.5)
     os._exit(0)
 
 
-def watch(watchdog: Watchdog, is_released: threading.Event) -> NoReturn:
+def watch(watchdog: Watchdog, headers: dict[str, str], is_released: threading.Event) -> NoReturn:
+    """Computing the headers would read the volume."""
     while True:
         time.sleep(0.5)
         try:
             if (reason := watchdog.check()) and not has_stepped_down.is_set():
                 try:
-                    step_down(reason, watchdog.store.failover_timeout(), list(watchdog.peers))
+                    step_down(reason, watchdog.store.failover_timeout(), list(watchdog.peers), headers)
                 finally:
                     is_released.set()
         except Exception:
             traceback.print_exc()
 
 
-def step_down(reason: str, timeout: int, standbys: list[str]) -> None:
+def step_down(reason: str, timeout: int, standbys: list[str], headers: dict[str, str]) -> None:
     """Any shutdown would write to the volume. Logging comes last, because it can block too."""
     def release(standby: str) -> None:
         with contextlib.suppress(Failure):  # the lease then expires
-            patroni("/standby", {"released": NAME}, f"{standby}.{ZONE}") if standby else Store().release(NAME)
+            if standby:
+                request("Patroni", f"{standby}.{ZONE}", 8008, "/standby", {"released": NAME}, headers)
+            else:
+                Store().release(NAME)
 
     has_stepped_down.set()
     with contextlib.suppress(OSError), open(STEPPED_DOWN, "w") as file:

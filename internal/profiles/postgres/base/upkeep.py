@@ -1,7 +1,6 @@
 """Small tasks that the watchdog's probes perform, because they must not wait for Patroni's loop, or block it."""
 from __future__ import annotations
 
-import contextlib
 import glob
 import os
 import socket
@@ -11,6 +10,7 @@ import time
 import fitness
 import probes
 from clients import DATA, ZONE, Store, query, read_json, role, write_json
+from repository import SEGMENT_BITS, parse_segment
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -41,6 +41,7 @@ where slot_type = 'physical' and not active and inactive_since < now() - interva
 class Upkeep:
     def __init__(self) -> None:
         self.due, self.is_corrupt = 0.0, False
+        self.redo = 0  # of the last checkpoint before the standbys stopped confirming WAL
         self.checksums: tuple[float, float] | None = None  # the times of the last failure and of the last reset, until they are recorded
 
     def maintain_server(self, connection: Connection, store: Store, is_primary: bool) -> None:
@@ -49,6 +50,8 @@ class Upkeep:
         if time.monotonic() < self.due:
             return
         self.due = time.monotonic() + INTERVAL_SECONDS
+        if os.path.exists(fitness.REJOIN_FAILURE) and (is_primary or query(connection, REPLAY)[0][0]):
+            os.remove(fitness.REJOIN_FAILURE)
         [(failed, reset)] = query(connection, CHECKSUMS)
         self.checksums = failed or 0, reset or 0
         for slot, position in query(connection, IDLE_HORIZONS) if is_primary else ():
@@ -58,8 +61,11 @@ class Upkeep:
     def maintain_volume(self, store: Store, unconfirmed_seconds: float) -> None:
         if checksums := self.checksums:
             self.checksums, self.is_corrupt = None, record_checksum_failure(*checksums)
-        if 0.5 < unconfirmed_seconds < 3 * store.failover_timeout() and not store.json("config").get("quorate", {}).get("archive"):
-            retain_wal()
+        if 1.5 < unconfirmed_seconds < 3 * store.failover_timeout() and not store.json("config").get("quorate", {}).get("archive"):
+            self.redo = self.redo or read_redo_position()
+            retain_wal(self.redo)
+        else:
+            self.redo = 0
 
 
 def unblock_replay(connection: Connection, leader: str) -> None:
@@ -83,10 +89,16 @@ def record_checksum_failure(failed: float, reset: float) -> bool:
     return os.path.exists(fitness.CHECKSUM_FAILURE)
 
 
-def retain_wal() -> None:
+def read_redo_position() -> int:
+    """It is checkPointCopy.redo in pg_control.h. A query would wait for a checkpoint's lock."""
+    with open(f"{DATA}/global/pg_control", "rb") as file:
+        return int(struct.unpack("40xQ", file.read(48))[0])
+
+
+def retain_wal(redo: int) -> None:
     """A checkpoint that no standby receives recycles the WAL that pg_rewind needs, but only the segments that are marked as archived."""
-    for mark in glob.glob(f"{DATA}/pg_wal/archive_status/*.done") if not fitness.volume_problem(fitness.ROOMY) else ():
-        with contextlib.suppress(FileNotFoundError):
+    for mark in glob.glob(f"{DATA}/pg_wal/archive_status/{'?' * 24}.done") if not fitness.volume_problem(fitness.ROOMY) else ():
+        if parse_segment(os.path.basename(mark))[1] >= redo >> SEGMENT_BITS:
             os.remove(mark)
 
 

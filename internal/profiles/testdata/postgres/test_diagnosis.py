@@ -10,7 +10,7 @@ import fitness
 
 SERVER = {"standby": False, "connections": 10, "connection_limit": 94, "id_age": 1000, "oldest_database": "shop",
           "has_synchronous_standby": True, "seconds_since_crash": None, "standbys": None, "archiver_failed": None,
-          "checksum_failures": 0, "is_streaming": False}
+          "checksum_failures": 0}
 
 
 class Diagnosis(pod.TestCase):
@@ -68,7 +68,6 @@ class Diagnosis(pod.TestCase):
         pod.write(fitness.CHECKSUM_FAILURE, '{"format_version": "1.0", "at": 1772323200.5}')
         pod.write(fitness.REJOIN_FAILURE, '{"format_version": "1.0", "code": "rewind-fails", "message": "text"}')
         self.assertEqual(self.diagnose(standby=True)[1], ["checksum-failures", "rewind-fails"])
-        self.assertEqual(self.diagnose(standby=True, is_streaming=True)[1], ["checksum-failures"])
 
     def test_unknown_slots_block_a_disruption(self):
         pod.write(f"{diagnosis.DATA}/patroni.dynamic.json", {"ignore_slots": [{"type": "logical"}]})

@@ -3,6 +3,7 @@ import json
 import os
 import signal
 import ssl
+import sys
 from unittest import mock
 
 import pod
@@ -14,6 +15,7 @@ import leadership
 import lifecycle
 import repository
 import rewinds
+import upkeep
 from clients import Failure
 
 
@@ -302,6 +304,15 @@ class Rewind(pod.TestCase):
                     os.utime(f"{self.data}/{path}", (0, 0))
                 pod.output_of(rewinds.pg_rewind, rewind)
                 self.assertEqual((bool(os.listdir(self.data)), os.listdir(f"{self.root}/data")), (is_kept, ["pgdata"]))
+
+    def test_wal_is_retained_from_the_last_confirmed_checkpoint_for_a_limited_time(self):
+        tasks = upkeep.Upkeep()
+        for seconds, redo, recyclable in (1, 2, 5), (2, 2, 2), (30, 4, 2), (0, 4, 5), (2, 4, 4), (100, 4, 5):
+            pod.write(f"{self.data}/global/pg_control", "\0" * 40 + (redo << 24).to_bytes(8, sys.byteorder).decode())
+            for number in range(5):
+                pod.write(f"{self.data}/pg_wal/archive_status/{pod.segment_name(1, number)}.done")
+            tasks.maintain_volume(clients.Store(), seconds)
+            self.assertEqual(len(os.listdir(f"{self.data}/pg_wal/archive_status")), recyclable)
 
     def test_source_must_still_be_the_primary(self):
         self.etcd.set(leader=STANDBY, sync={"leader": OTHER, "sync_standby": STANDBY})

@@ -191,7 +191,7 @@ class Nearest(Distant):
 
     def test_isolated_primary_demotes_itself_before_its_successor_is_promoted(self):
         self.cut_off(self.primary)
-        wait_for("the demotion", lambda: "received fast shutdown request" in self.primary.log().partition("Demoting self")[2], 60)
+        wait_for("the demotion", lambda: "received immediate shutdown request" in self.primary.log(), 60)
         self.assertNotIn("received promote request", self.near.log() + self.far.log())
 
     def test_switchovers(self):

@@ -403,5 +403,19 @@ class Image(TestCase):
            "echo 'ConfigHandler.set_synchronous_standby_names = lambda self, value: None' >> config.py")
         self.assertEqual(self.check(), 1)
 
+    def test_patroni_that_the_launcher_cannot_change_does_not_start(self):
+        package = pathlib.Path(self.other.root, "usr/lib/python3/dist-packages/patroni")
+        sh(f"find {package} -name '*.pyc' -delete")
+        for name, old, new in (("ha.py", "on_shutdown=", "after_shutdown="), ("ha.py", "mode: str)", "mode: str, reason=None)"),
+                               ("postgresql/__init__.py", "STOP_POLLING_INTERVAL", "INTERVAL"), ("postgresql/rewind.py", " stderr=", "")):
+            text = (package / name).read_text()
+            (package / name).write_text(text.replace(old, new))
+            self.other.kill_container()
+            self.other.start_container()
+            self.assertEqual(self.other.container.wait(60), 1, old)
+            (package / name).write_text(text)
+        self.other.start_container()
+        self.wait_until_healthy()
+
 
 unittest.main()

@@ -23,7 +23,7 @@ class Rejoin(TestCase):
     def fail_over_after_a_checkpoint(self):
         """No standby receives it. Returns whether it has recycled the WAL of the previous one."""
         common = self.primary.query("select redo_wal_file from pg_control_checkpoint()")
-        with self.primary.cut_inbound("server"):
+        with self.primary.firewall("OUTPUT -p tcp --sport 5432 -j DROP"):
             self.primary.psql("select pg_logical_emit_message(false, '', '', true), pg_sleep(6); checkpoint")
             self.primary.kill_container()
         self.wait_for_client()
@@ -114,7 +114,7 @@ class WithArchive(Rejoin):
             self.wait_for_finding(clone, "clone-fails")
         self.expect_recovery()
         self.assertEqual(clone.query("select count(*) from cold"), "1000")
-        self.assertNotIn("clone-fails", clone.findings())
+        wait_for("the warning to end", lambda: "clone-fails" not in clone.findings())
         self.assertIn("checksum-failures", self.primary.findings())
 
 

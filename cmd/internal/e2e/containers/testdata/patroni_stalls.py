@@ -4,9 +4,19 @@ import time
 import unittest
 
 from patroni_cluster import INIT_SETTINGS, sh, wait_for
-from patroni_faults import TIMEOUT, TestCase
+from patroni_faults import TIMEOUT, TestCase, commands
 
 FOR_EVER = 3600
+
+REJECT_RENEWALS = """
+import os
+from patroni.dcs import etcd3
+def keep_alive(*arguments, original=etcd3.Etcd3Client.lease_keepalive, **options):
+    if os.path.exists("/tmp/reject"):
+        raise etcd3.Unknown(2, "not a primary lessor", 200)
+    return original(*arguments, **options)
+etcd3.Etcd3Client.lease_keepalive = keep_alive
+"""
 
 
 class Stalls(TestCase):
@@ -104,6 +114,16 @@ class Busy(Stalls):
             time.sleep(1.5 * TIMEOUT)
             self.assertFalse(self.primary.is_healthy())
 
+    def test_no_demotion_if_etcd_rejects_a_renewal(self):
+        """A sidecar that was etcd's leader does so after a stall, but only if a request is pending at that moment."""
+        with open(f"{self.primary.root}/scripts/eligibility.py", "a") as file:
+            file.write(REJECT_RENEWALS)
+        self.primary.kill_container()
+        self.expect_recovery()
+        with self.no_failover(), commands(f"touch {self.primary.root}/tmp/reject", f"rm {self.primary.root}/tmp/reject"):
+            time.sleep(8)
+        self.assertIn("not a primary lessor", self.primary.log())
+
     def test_interrupted_switchover_does_not_happen_later(self):
         with self.no_failover():
             with self.primary.frozen(": checkpointer"):
@@ -160,7 +180,8 @@ class Switchover(Stalls):
 
     def test_switchover_leaves_a_frozen_volume(self):
         with self.primary.frozen("data_volume"):
-            self.assertEqual([self.primary.admin("switchover", self.other.name).returncode, self.other.admin("take-over").returncode], [1, 1])
+            self.assertEqual(self.primary.admin("switchover", self.other.name).returncode, 1)
+            self.assertEqual(self.other.admin("take-over").returncode, 1)
             self.expect_success(self.primary.admin("switchover", self.synchronous.name))
             self.expect_takeover()
 
