@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/internal/leadership"
@@ -91,6 +92,7 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 	if err == nil || choice.TakesOver || isLeading(ctx) {
 		unconfirmed := s.retryDuringElection(ctx, choice.Target.String()+" to become the leader and serve requests", isLeading)
 		if unconfirmed == nil {
+			s.waitForFencedLeader(ctx, choice)
 			return choice, nil
 		}
 		if err == nil {
@@ -149,6 +151,23 @@ func (s switchoverStep) runCommand(ctx context.Context, seen clusterSnapshot, ch
 		return fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
 	}
 	return s.journalWrite("leadership of "+to, "")
+}
+
+// waitForFencedLeader lets the previous leader's readiness catch up with a takeover, because the run's final fault tolerance is based on
+// it. A timeout is no failure.
+func (s switchoverStep) waitForFencedLeader(ctx context.Context, choice leadership.Selection) {
+	if !choice.TakesOver {
+		return
+	}
+	_ = s.retryDuringElection(ctx, "the previous leader to follow "+choice.Target.String()+" or become unready",
+		func(ctx context.Context) bool {
+			seen, err := s.run.observeAll(ctx, s.run.activeClusters())
+			if err != nil {
+				return true
+			}
+			ready := s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), nil).Replicas
+			return !slices.ContainsFunc(ready, func(r leadership.Replica) bool { return r.Role == leadership.Unknown })
+		})
 }
 
 // isLeading reports whether most replicas follow the target, and a read that needs a quorum succeeds on it.
