@@ -111,7 +111,7 @@ func (c Client) needsTakeOver(ctx context.Context, p kustomize.Profile, states [
 	switch writable, _ := reports.Writable(); {
 	case !choice.HasLeader():
 		return !slices.ContainsFunc(choice.Replicas, func(r leadership.Replica) bool { return r.IsLeader })
-	case choice.Target == choice.Leader, p.Hooks.Diagnosis == nil:
+	case choice.Target == choice.Leader, p.Hooks.Diagnosis == nil, !p.Hooks.Handover.TakeOver.FencesLeader:
 		return false
 	case writable != nil:
 		return !*writable

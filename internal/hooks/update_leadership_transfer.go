@@ -27,6 +27,8 @@ type TakeOver struct {
 	Check Hook `yaml:"check"`
 	// Run must check that again.
 	Run Hook `yaml:"run"`
+	// FencesLeader declares that Run is also safe while a leader that cannot commit is still running.
+	FencesLeader bool `yaml:"fencesLeader"`
 }
 
 // CanTransfer reports whether the profile has a command that moves leadership.

@@ -101,7 +101,7 @@ func simulatedHooks(declared kustomize.Hooks) kustomize.Hooks {
 		out.Handover = &kustomize.LeadershipTransfer{Ask: query}
 		if t := transfer.TakeOver; t != nil {
 			out.Handover.TakeOver = &hooks.TakeOver{
-				Check: *simulatedHook(&t.Check, verbCheckTakeOver), Run: *simulatedHook(&t.Run, verbTakeOver),
+				Check: *simulatedHook(&t.Check, verbCheckTakeOver), Run: *simulatedHook(&t.Run, verbTakeOver), FencesLeader: t.FencesLeader,
 			}
 		}
 		switch {

@@ -394,6 +394,7 @@ hooks:
       argv: [python3, /scripts/admin.py, switchover, "{target}"]
       timeout: 2m
     takeOver:
+      fencesLeader: true
       check:
         argv:
           - sh

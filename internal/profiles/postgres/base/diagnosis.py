@@ -224,7 +224,9 @@ def report_stall(code: str) -> None:
     """It uses neither the volume nor the server."""
     report: Report = {"format_version": "1.0", "findings": [stall_finding(code)]}
     with contextlib.suppress(Failure):
-        if Store(stale=True).json("sync").get("leader") == NAME:
+        if (store := Store(stale=True)).json("sync").get("leader") == NAME:
+            for name in [] if fitness.read_watchdog().get("obstacle") else store.synchronous_standbys()[:1]:
+                report["findings"][0]["next"] += f". Wait for the failover, or run `quorate switchover {replica_of(name)}`"
             report.update({"writable": False, "cause": report["findings"][0]})
     print(json.dumps(report))
 

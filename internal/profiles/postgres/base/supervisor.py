@@ -106,6 +106,8 @@ def wait_for_successor() -> None:
     back. The server then starts as the primary without a promotion, so its synchronous standby remains eligible."""
     if not (until := read_json(STEPPED_DOWN).get("until")):
         return
+    history = fitness.read_history()
+    fitness.write_history({**history, "stopping": history.get("server", "")})  # it was no crash
     print("Waiting for a successor to become the primary.", flush=True)
     while True:
         is_late = time.monotonic() >= until

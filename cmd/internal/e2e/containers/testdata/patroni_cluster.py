@@ -43,7 +43,7 @@ def configuration(**changes):
 
 
 class Member:
-    pod = "db-0"
+    pod, flushes_etcd = "db-0", False
 
     def __init__(self, directory, cluster, address):
         self.cluster, self.address, self.name = cluster, address, f"{self.pod}.{cluster}"
@@ -79,7 +79,7 @@ class Member:
             "listen-peer-urls": "https://0.0.0.0:2380", "initial-advertise-peer-urls": f"https://{self.address}:2380",
             "listen-client-urls": "https://127.0.0.1:2379", "advertise-client-urls": "https://127.0.0.1:2379",
             "initial-cluster": ",".join(f"db-0.{name}=https://192.0.2.{i}:2380" for i, name in enumerate(CLUSTERS, 1)),
-            "heartbeat-interval": 250, "election-timeout": 2500, "log-level": "error", "unsafe-no-fsync": "true",
+            "heartbeat-interval": 250, "election-timeout": 2500, "log-level": "error", "unsafe-no-fsync": not self.flushes_etcd,
         }
         self.sidecar = self.spawn("etcd", os.environ["ETCD"], *(f"--{name}={value}" for name, value in flags.items()))
 

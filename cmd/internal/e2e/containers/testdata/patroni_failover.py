@@ -150,7 +150,7 @@ class Failover(TestCase):
         self.primary.start_container()
         wait_for("the primary to return", self.primary.is_primary)
         self.expect_leader_for(6, self.primary)
-        self.assertEqual(self.primary.report("diagnose")["cause"]["code"], "no-standby")
+        wait_for("the cause", lambda: self.primary.report("diagnose")["cause"]["code"] == "primary-unreachable", 20)
         self.primary.kill()
         self.expect_takeover()
         sh(f"ip netns exec {self.primary.cluster} iptables -F")

@@ -87,6 +87,8 @@ def send(pids, number):
 class Member(patroni_cluster.Member):
     """Each fault is a context manager, and takes the name of a part."""
 
+    flushes_etcd = True
+
     def __init__(self, *arguments):
         super().__init__(*arguments)
         self.volumes = {"data_volume": f"{self.root}/data", "etcd_volume": f"{self.directory}/etcd"}
@@ -123,14 +125,18 @@ class Member(patroni_cluster.Member):
 
     @contextlib.contextmanager
     def killed(self, part):
-        """A container stays down until the fault ends. A volume returns I/O errors, and then gets a new pod."""
+        """A container stays down until the fault ends. A volume returns I/O errors, and is then mounted in a new container."""
         if part == "network":
             with self.firewall(*(f"{chain} eth0 -p tcp -j REJECT --reject-with tcp-reset" for chain in ("INPUT -i", "OUTPUT -o"))):
                 yield
         elif part in self.volumes:
             sh(f"xfs_io -x -c shutdown {self.volumes[part]}")
             yield
-            self.kill()
+            if part == "data_volume":
+                self.kill_container()
+            else:
+                self.sidecar.kill()
+                self.sidecar.wait()
             # The other members' mount namespaces still have the failed file system, so this mounts a copy.
             sh(f"umount --lazy {self.volumes[part]}; cd {self.devices}; cp --sparse=always {part} copy; mv copy {part}")
             self.mount(part)

@@ -31,21 +31,21 @@ class Matrix(TestCase):
         self.assertEqual([member.name for member in self.members if member.was_cloned()], [])
 
     def random_rounds(self, seed):
-        """The faults overlap, and end in any order. Commits may stop meanwhile."""
+        """One fault stops the primary. All overlap, and end in any order. Commits may stop meanwhile."""
         generator = random.Random(seed)
-        parts = sorted({(role, part) for role in ROLES for part, _ in FAULTS if part != "both_volumes"})
+        parts = sorted({part for part, _ in FAULTS} - {"both_volumes"})
         for _ in range(3):
             self.exceed_wal_keep_size()
-            first = generator.choice([pair for pair in parts if pair[0] == "primary"])
-            chosen = [first, *generator.sample([pair for pair in parts if pair != first], generator.choice((1, 2)))]
+            chosen = [("primary", *generator.choice([fault for fault in FAULTS if fault[0] in parts and fault not in HARMLESS]))]
+            others = [pair for pair in itertools.product(ROLES, parts) if pair != chosen[0][:2]]
+            for role, part in generator.sample(others, generator.choice((1, 2))):
+                chosen.append((role, *generator.choice([fault for fault in FAULTS if fault[0] == part])))
             with contextlib.ExitStack() as everything:
                 faults = []
-                for role, part in generator.sample(chosen, len(chosen)):
-                    mode = generator.choice([mode for name, mode in FAULTS if name == part])
+                for role, part, mode in generator.sample(chosen, len(chosen)):
                     print(time.strftime("%T"), getattr(self, role).name, role, part, mode, file=sys.stderr)
-                    fault = everything.enter_context(contextlib.ExitStack())
-                    fault.enter_context(getattr(getattr(self, role), mode)(part))
-                    faults += [] if mode == "killed" and part.endswith("volume") else [fault]  # no pod restarts with a frozen volume
+                    faults.append(everything.enter_context(contextlib.ExitStack()))
+                    faults[-1].enter_context(getattr(getattr(self, role), mode)(part))
                     time.sleep(generator.choice((0, 3, TIMEOUT, 1.5 * TIMEOUT)))
                 for fault in generator.sample(faults, len(faults)):
                     time.sleep(generator.choice((0, 5, TIMEOUT)))

@@ -26,7 +26,7 @@ class Rejoin(TestCase):
         with self.primary.firewall("OUTPUT -p tcp --sport 5432 -j DROP"):
             self.primary.psql("select pg_logical_emit_message(false, '', '', true), pg_sleep(6); checkpoint")
             self.primary.kill_container()
-        self.wait_for_client()
+            self.wait_for_client()
         return not os.path.exists(f"{self.primary.root}/data/pgdata/pg_wal/{common}")
 
 

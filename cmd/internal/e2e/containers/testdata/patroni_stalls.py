@@ -46,6 +46,8 @@ class Busy(Stalls):
             self.expect_cause("volume-stalled")
             self.expect_takeover()
             self.assertEqual(self.primary.findings(), ["volume-stalled"])
+        self.expect_recovery()
+        self.assertEqual(self.members[0].findings(), [])
 
     def test_wal_senders_are_frozen(self):
         with self.primary.frozen(": walsender"):
