@@ -78,7 +78,7 @@ func (c Client) selectTransferOrTakeOver(ctx context.Context, p kustomize.Profil
 		if i == 0 {
 			choice = c.SelectLeader(ctx, p, states, groups)
 		} else if p.Hooks.Diagnosis != nil {
-			reports, _ = c.Diagnose(ctx, *p.Hooks.Diagnosis, states) // the reports include the failures
+			reports, _ = queryRunning(ctx, c, states, *p.Hooks.Diagnosis, diagnosis.ParseReport) // without any, the health check decides
 		}
 	})
 	if !c.needsTakeOver(ctx, p, states, choice, reports) {

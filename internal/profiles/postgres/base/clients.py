@@ -236,13 +236,17 @@ def api_headers() -> dict[str, str]:
     return {"Authorization": "Basic " + encode(f"member:{api_password()}")}
 
 
+def tls_context() -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=CA)
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # a CA from the user may lack extensions that Go does not require
+    context.load_cert_chain(CERT, KEY)
+    return context
+
+
 def request(what: str, host: str, port: int, path: str, body: Body | None = None, headers: Mapping[str, str] | None = None,
             timeout: float = 5) -> tuple[int, str]:
     try:
-        context = ssl.create_default_context(cafile=CA)
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # a CA from the user may lack extensions that Go does not require
-        context.load_cert_chain(CERT, KEY)
-        connection = http.client.HTTPSConnection(host, port, context=context, timeout=timeout)
+        connection = http.client.HTTPSConnection(host, port, context=tls_context(), timeout=timeout)
         connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body), headers or {})
         response = connection.getresponse()
         return response.status, response.read().decode()
@@ -307,6 +311,13 @@ class Store:
         """Returns the standbys that Patroni may promote."""
         return [name for name in (self.json("sync").get("sync_standby") or "").split(",") if name]
 
+    def member_names(self) -> list[str]:
+        return [key.removeprefix("members/") for key in self.entries if key.startswith("members/")]
+
+    def member(self, name: str) -> dict[str, Any]:
+        """Returns the record that its Patroni publishes, or {}."""
+        return dict(json.loads(self.text(f"members/{name}") or "{}"))
+
     def eligible_members(self) -> list[str]:
         """Returns the members with every acknowledged commit: the last primary, and those standbys."""
         return [name for name in (self.json("sync").get("leader"), *self.synchronous_standbys()) if name]
@@ -351,7 +362,7 @@ class Store:
                             "success": [{"request_delete_range": {"key": key}}]})
 
 
-def connect(user: str = "postgres", host: str = HOST, socket: str = "/tmp", database: str = "postgres") -> Connection:
+def connect(user: str = "postgres", host: str = HOST, socket: str = "/tmp", database: str = "postgres", **more: str) -> Connection:
     """Connects to PostgreSQL, through the socket if it is this replica's."""
     import psycopg2
 
@@ -363,7 +374,7 @@ def connect(user: str = "postgres", host: str = HOST, socket: str = "/tmp", data
     options = " ".join(f"-c {setting}" for setting in settings)
     try:
         connection = psycopg2.connect(dbname=database, user=user, connect_timeout=3, tcp_user_timeout=6000, options=options,
-                                      **where)
+                                      keepalives_idle=10, keepalives_interval=5, **where, **more)
     except psycopg2.Error as error:
         raise Failure(" ".join(str(error).split())) from None
     connection.autocommit = True

@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-import json
 import os
 import time
 
@@ -17,8 +16,7 @@ def list_sources(store: Store) -> list[str]:
     leader = store.text("leader")
     if leader in ("", NAME) or leader != store.json("sync").get("leader", leader):
         return []
-    members = {key.removeprefix("members/"): json.loads(store.text(key)) for key in store.entries if key.startswith("members/")}
-    standbys = [name for name, member in members.items() if name not in (NAME, leader) and member.get("replication_state") == "streaming"]
+    standbys = [name for name in set(store.member_names()) - {NAME, leader} if store.member(name).get("replication_state") == "streaming"]
     return [leader, *([] if NAME in store.eligible_members() else sorted(standbys))]
 
 

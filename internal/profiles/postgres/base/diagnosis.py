@@ -76,7 +76,7 @@ if TYPE_CHECKING:
         seconds_since_crash: float | None
         archiver_failed: bool | None
         checksum_failures: int | None
-        standbys: list[tuple[str, bool, float | None]] | None
+        standbys: list[tuple[str, bool, float | None, bool]] | None
 
 # After a crash, the postmaster starts a new checkpointer. A standby replies at least every ten seconds.
 SERVER = """
@@ -92,9 +92,9 @@ select row_to_json(s) from (select pg_is_in_recovery() as standby,
   (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed,
   (select sum(checksum_failures) from pg_stat_database) as checksum_failures,
   (select json_agg(json_build_array(application_name, sync_state = 'sync', extract(epoch from
-    case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end)) order by application_name)
-    from pg_stat_replication where state = 'streaming' and usename ~ '^replicator_' and reply_time > now() - interval '20s')
-    as standbys
+    case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end),
+    reply_time > now() - interval '20s') order by application_name)
+    from pg_stat_replication where state = 'streaming' and usename ~ '^replicator_') as standbys
   from pg_database order by id_age desc limit 1) s
 """
 
@@ -121,7 +121,7 @@ def stall_finding(code: str) -> Finding:
     return finding(code, probes.describe_stall(code), {
         fitness.VOLUME_STALLED: "check the node's kernel log and the storage",
         fitness.SERVER_STALLED: f"check the node and {LOGS}, then run `quorate restart {CLUSTER}/{POD}`",
-        fitness.UNREACHABLE: f"check the firewalls, NetworkPolicies, load balancers and DNS records of {CLUSTER}",
+        fitness.UNREACHABLE: f"check the firewalls, NetworkPolicies, load balancers and DNS records of {CLUSTER}, and {LOGS}",
     }.get(code, "check the standbys, and the network to them"))
 
 
@@ -131,6 +131,15 @@ def data_findings(server: Server | None) -> Iterator[Finding]:
     if failure := read_json(fitness.REJOIN_FAILURE):
         yield finding(failure["code"], failure["message"], "fix that cause, and it retries within five minutes"
                       + f", or run `{REPLACE}`" * (failure["code"] == "rewind-fails"))
+
+
+def route_finding(store: Store) -> Finding | None:
+    """Nothing else needs that route until a failover."""
+    for name in fitness.read_watchdog().get("unreachable", ()):
+        if store.member(name).get("replication_state") == "streaming" and probes.why_unreachable(name):
+            return finding("standby-unreachable", f"it cannot connect to port 5432 of {replica_of(name)}, so commits may not resume if the "
+                           "primary fails", "check the network between their clusters")
+    return None
 
 
 def crash_finding(server: Server | None) -> Finding | None:
@@ -253,7 +262,7 @@ def diagnose() -> None:
     elif not is_known and read_json(f"{DATA}/patroni.dynamic.json").get("ignore_slots"):  # logical replication is enabled
         found.append({**finding("slot-unsynchronised", "its slots are unknown, because its server does not answer", f"see {LOGS}"),
                       "blocks": True})
-    found += data_findings(server)
+    found += [*data_findings(server), route_finding(store) if store and server else None]
     findings = [item for item in (*found, crash_finding(server), *(server_findings(server) if server else ()), *pod_findings()) if item]
     if store and store.text("leader") == NAME and is_known:
         cause = why_primary_cannot_commit(store, server, findings, stall)
@@ -261,9 +270,11 @@ def diagnose() -> None:
     elif store and store.text("initialize") and not store.text("leader") and has_data():
         report.update({"writable": False, "cause": why_there_is_no_primary(store)})
     if server and not server["standby"] and server["standbys"]:
+        replying = fitness.read_watchdog().get("replying", [])  # reply_time depends on the standby's clock
         report.update({"format_version": "1.1", "followers": [
             {"replica": replica_of(name), "acknowledges": is_synchronous, "delay_seconds": delay}
-            for name, is_synchronous, delay in server["standbys"] if re.fullmatch(r"[a-z0-9-]+-\d+\.[a-z0-9-]+", name)]})
+            for name, is_synchronous, delay, has_replied in server["standbys"]
+            if (has_replied or name in replying) and re.fullmatch(r"[a-z0-9-]+-\d+\.[a-z0-9-]+", name)]})
     if any("blocks" in item for item in findings):
         report["format_version"] = "1.2"
     print(json.dumps({**report, "findings": findings}))

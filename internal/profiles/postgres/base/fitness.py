@@ -33,6 +33,8 @@ if TYPE_CHECKING:
         obstacle: str  # why a primary that cannot commit keeps its role
         slow: bool  # a recent flush took more than a quarter of the failover timeout
         corrupt: bool
+        failing: bool  # flushes return I/O errors
+        replying: list[str]  # the standbys
         reaches: list[str]  # members, and "etcd" for a majority of it
         unreachable: list[str]
 
@@ -64,6 +66,8 @@ def free_bytes() -> int:
 
 def volume_problem(needed: int = FULL) -> Literal["", "read-only", "full"]:
     """Opening a file for writing also detects a file system that an error has shut down, and waits for no journal."""
+    if read_watchdog().get("failing"):
+        return "read-only"
     try:
         with contextlib.suppress(FileNotFoundError):
             os.close(os.open(f"{DATA}/PG_VERSION", os.O_WRONLY))
@@ -107,6 +111,17 @@ def find_processes(text: bytes) -> dict[str, bytes]:
                 if parent == server:
                     found[identity] = title
     return found
+
+
+def shutdown_progress(processes: set[str]) -> object:
+    """Returns a value that changes while those processes exit, send WAL or write a checkpoint. The archiver has its own time limits, and
+    the watchdog judges a volume that the checkpointer waits for."""
+    titles = {identity: title for identity, title in find_processes(b"postgres: ").items() if identity in processes}
+    written, is_waiting = [], any(b": archiver archiving" in title for title in titles.values())
+    for pid in (identity.split("@")[0] for identity, title in titles.items() if b": checkpointer" in title):
+        with contextlib.suppress(OSError), open(f"{PROCESSES}/{pid}/io") as counters, open(f"{PROCESSES}/{pid}/stat") as state:
+            written, is_waiting = counters.readlines(), is_waiting or ") D " in state.read()
+    return titles, written, is_waiting and time.monotonic()
 
 
 def unsent_bytes(pid: str) -> int:

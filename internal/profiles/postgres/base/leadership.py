@@ -62,7 +62,8 @@ def request_switchover(leader: str, target: str) -> None:
         Store().put({"failover": json.dumps({"leader": leader, "member": target})}, lease["ID"])
         with contextlib.suppress(Failure):  # it only ends the wait for the next cycle
             patroni("/standby", {"name": target}, f"{leader}.{ZONE}", timeout=1)
-        store = wait_for(f"{replica_of(leader)} to give up its role, so the request is withdrawn", find_outcome, SWITCHOVER_SECONDS, 0.5)
+        store = wait_for(f"{replica_of(leader)} to give up its role. It keeps that role, unless it has begun to shut down",
+                         find_outcome, SWITCHOVER_SECONDS, 0.5)
     finally:
         with contextlib.suppress(Failure):
             etcd("lease/revoke", lease)
@@ -126,7 +127,7 @@ def select_all_standbys(target: str) -> Iterator[None]:
     needs_selection = target not in store.synchronous_standbys()
     try:
         if needs_selection:
-            set_count(len([key for key in store.entries if key.startswith("members/")]) - 1)
+            set_count(len(store.member_names()) - 1)
         yield
     finally:
         if needs_selection or store.json("config").get("synchronous_node_count") != usual:

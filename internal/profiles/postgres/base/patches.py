@@ -54,6 +54,8 @@ FULL_SECONDS = 10
 
 # For how long a shutdown waits for a standby that receives nothing.
 STALLED_SECONDS = 4
+# For how long it waits if none of the server's processes makes progress.
+SHUTDOWN_SECONDS = 20
 
 # libpq has no environment variables for most of these, and Patroni builds the connection strings.
 SERVICE_FILE = "/tmp/copy-service.conf"
@@ -195,6 +197,9 @@ def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) 
     watch.observe(stopping=watch.history.get("server", ""))
     threading.Thread(target=end_stalled_shutdown, args=(watch.history["stopping"], has_crashed, stopped), daemon=True).start()
     threading.Thread(target=read_slots.end_senders, args=(stopped,), daemon=True).start()
+    if server.role == "primary" and not rewinds.has_archive():  # no standby may receive the shutdown checkpoint
+        with contextlib.suppress(OSError):
+            rewinds.retain_wal(rewinds.read_redo_position())
     if options.get("on_shutdown"):
         options.update(on_shutdown=waits.after_wal_senders(options["on_shutdown"]), checkpoint=False)  # demote has run it
     try:
@@ -205,14 +210,19 @@ def stop(original: Method, server: Postgresql, *arguments: Any, **options: Any) 
 
 def end_stalled_shutdown(checkpointer: str, has_crashed: bool, stopped: threading.Event) -> None:
     """A fast shutdown never ends if the server is recovering from a crash, such as that of its last checkpoint on a full volume. Patroni
-    would wait for it, and keep the leader key. It also waits for a standby that is lost, until wal_sender_timeout."""
+    would wait for it, and keep the leader key. It also waits for a standby that is lost, until wal_sender_timeout, and for any process
+    that is frozen."""
+    processes, progress, stalled = set(fitness.find_processes(b"postgres: ")), None, 0
     unchanged: collections.Counter[object] = collections.Counter()
     while not stopped.wait(1):
         pid, status = fitness.postmaster()
         if status == "stopping":
             end_stalled_senders(unchanged)
-        if status == "stopping" and (has_crashed or checkpointer and fitness.find_checkpointer() not in ("", checkpointer)):
-            log.warning("The server has crashed, so it gets an immediate shutdown.")
+            previous, progress = progress, fitness.shutdown_progress(processes)
+            stalled = stalled + 1 if progress == previous else 0
+            has_crashed |= bool(checkpointer) and fitness.find_checkpointer() not in ("", checkpointer)
+        if status == "stopping" and (has_crashed or stalled >= SHUTDOWN_SECONDS):
+            log.warning("The server has %s, so it gets an immediate shutdown.", "crashed" if has_crashed else "stalled")
             with contextlib.suppress(ProcessLookupError):
                 os.kill(int(pid), signal.SIGQUIT)
             return

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import fcntl
 import os
 import select
@@ -10,17 +11,21 @@ import socket
 import time
 
 import fitness
-from clients import VOLUME, ZONE, Failure, connect, query, role
+from clients import VOLUME, ZONE, Failure, connect, query, role, tls_context
 
 FLUSHED, FLUSH_LOCK, SOCKET = f"{VOLUME}/flush-probe", "/dev/shm/flush-probe.lock", "/tmp/.s.PGSQL.5432"
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
 
 
-def flush_volume() -> None:
-    """An error is no stall: fitness.volume_problem reports it."""
-    with contextlib.suppress(OSError), open(os.open(FLUSHED, os.O_WRONLY | os.O_CREAT, 0o660), "wb", buffering=0) as file:
-        file.write(b"\n")
-        os.fdatasync(file)
+def flush_volume() -> bool:
+    """Returns False after an I/O error. fitness.volume_problem finds the other errors itself."""
+    try:
+        with open(os.open(FLUSHED, os.O_WRONLY | os.O_CREAT, 0o660), "wb", buffering=0) as file:
+            file.write(b"\n")
+            os.fdatasync(file)
+    except OSError as error:
+        return error.errno != errno.EIO
+    return True
 
 
 def flushes_within(seconds: int) -> bool:
@@ -63,8 +68,25 @@ def why_unreachable(member: str) -> str:
         with contextlib.closing(connect(role("quorate"), f"{member}.{ZONE}")) as connection:
             query(connection, "select repeat(' ', 10000)")
     except Failure as failure:
-        return "" if "FATAL" in str(failure) else str(failure)
+        return "" if "FATAL" in str(failure) or has_timed_out(failure) and completes_handshake(f"{member}.{ZONE}") else str(failure)
     return ""
+
+
+def completes_handshake(host: str) -> bool:
+    """Unlike a login, that waits for no lock."""
+    with contextlib.suppress(OSError), socket.create_connection((host, 5432), timeout=2) as connection:
+        connection.sendall(SSL_REQUEST)
+        connection.recv(1)
+        with tls_context().wrap_socket(connection, server_hostname=host):
+            return True
+    return False
+
+
+def accepts_replication(member: str) -> bool:
+    with contextlib.suppress(Failure):
+        connect(role("replicator"), f"{member}.{ZONE}", replication="true", application_name="read:probe").close()
+        return True
+    return False
 
 
 def find_stall() -> str:
@@ -80,5 +102,5 @@ def describe_stall(code: str) -> str:
     return {
         fitness.VOLUME_STALLED: "its data volume completes no writes",
         fitness.SERVER_STALLED: "its server does not respond, or makes no progress with its WAL",
-        fitness.UNREACHABLE: "no standby can connect to its port 5432, so commits wait",
+        fitness.UNREACHABLE: "no standby can connect to its port 5432 and stream its WAL",
     }.get(code, "no standby confirms its WAL, so commits wait") + (f", and it remains the primary because {obstacle}" if obstacle else "")

@@ -9,12 +9,14 @@ import logging
 import os
 import re
 import shutil
+import struct
 import subprocess
 import time
 from collections.abc import Callable
 
 import fitness
 from clients import ZONE, Failure, Store, connect, query, read_json, replica_of, role
+from repository import SEGMENT_BITS, parse_lsn, parse_segment
 
 VOLUME = "/data"
 DATA, BEGUN, DAMAGED = f"{VOLUME}/pgdata", f"{VOLUME}/rewind-begun", f"{VOLUME}/rewind-failed"
@@ -93,6 +95,17 @@ def fetch_segment(name: str) -> bool:
     return result.returncode == 0
 
 
+def fetch_with_retries(name: str) -> bool:
+    """After pg_rewind has written, giving up costs a clone. The attempts take ten minutes."""
+    for failures in range(7):
+        try:
+            return fetch_segment(name)
+        except Failure as failure:
+            report_failure("rewind-fails", "it cannot finish its rewind", str(failure))
+        time.sleep(backoff(failures))
+    return fetch_segment(name)
+
+
 def pg_rewind(rewind: Callable[[], bool]) -> str:
     """Returns the error, if any."""
     def keep_output(record: logging.LogRecord) -> bool:
@@ -122,6 +135,19 @@ def pg_rewind(rewind: Callable[[], bool]) -> str:
         remove_damaged_data()
 
 
+def read_redo_position() -> int:
+    """It is checkPointCopy.redo in pg_control.h. A query would wait for a checkpoint's lock."""
+    with open(f"{DATA}/global/pg_control", "rb") as file:
+        return int(struct.unpack("40xQ", file.read(48))[0])
+
+
+def retain_wal(redo: int) -> None:
+    """A checkpoint that no standby receives recycles the WAL that pg_rewind needs, but only the segments that are marked as archived."""
+    for mark in glob.glob(f"{DATA}/pg_wal/archive_status/{'?' * 24}.done") if not fitness.volume_problem(fitness.ROOMY) else ():
+        if parse_segment(os.path.basename(mark))[1] >= redo >> SEGMENT_BITS:
+            os.remove(mark)
+
+
 def keep_wal() -> None:
     """pg_rewind deletes the segments that the primary has recycled, even those from which the replay of the last common checkpoint starts.
     After a failover under heavy writes, that could leave the primary without any standby."""
@@ -134,14 +160,14 @@ def keep_wal() -> None:
 def restore_wal() -> None:
     """Restores only segments that end before that checkpoint's record, so they are common to both histories."""
     with contextlib.suppress(OSError), open(f"{DATA}/backup_label") as file:
-        if label := re.search(r"\(file (\w{24})\)\nCHECKPOINT LOCATION: (\w+)/(\w+)", file.read()):
-            for number in range(int(label[1][8:16], 16) << 8 | int(label[1][16:], 16), int(label[2], 16) << 8 | int(label[3], 16) >> 24):
+        if label := re.search(r"\(file (\w{24})\)\nCHECKPOINT LOCATION: (\S+)", file.read()):
+            for number in range(parse_segment(label[1])[1], parse_lsn(label[2]) >> SEGMENT_BITS):
                 name = f"{label[1][:8]}{number >> 8:08X}{number & 255:08X}"
                 if os.path.exists(f"{DATA}/pg_wal/{name}"):
                     continue
                 if os.path.exists(f"{KEPT_WAL}/{name}"):
                     os.link(f"{KEPT_WAL}/{name}", f"{DATA}/pg_wal/{name}")
-                elif not fetch_segment(name):
+                elif not fetch_with_retries(name):
                     raise Failure(f"WAL segment {name}, which the replay needs, has been recycled")
 
 

@@ -1,7 +1,6 @@
 """Small tasks that the watchdog's probes perform, because they must not wait for Patroni's loop, or block it."""
 from __future__ import annotations
 
-import glob
 import os
 import socket
 import struct
@@ -9,8 +8,8 @@ import time
 
 import fitness
 import probes
-from clients import DATA, ZONE, Store, query, read_json, role, write_json
-from repository import SEGMENT_BITS, parse_segment
+import rewinds
+from clients import ZONE, Store, query, read_json, role, write_json
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -62,8 +61,8 @@ class Upkeep:
         if checksums := self.checksums:
             self.checksums, self.is_corrupt = None, record_checksum_failure(*checksums)
         if 1.5 < unconfirmed_seconds < 3 * store.failover_timeout() and not store.json("config").get("quorate", {}).get("archive"):
-            self.redo = self.redo or read_redo_position()
-            retain_wal(self.redo)
+            self.redo = self.redo or rewinds.read_redo_position()
+            rewinds.retain_wal(self.redo)
         else:
             self.redo = 0
 
@@ -87,19 +86,6 @@ def record_checksum_failure(failed: float, reset: float) -> bool:
     elif not failed and reset > recorded > 0:
         os.remove(fitness.CHECKSUM_FAILURE)
     return os.path.exists(fitness.CHECKSUM_FAILURE)
-
-
-def read_redo_position() -> int:
-    """It is checkPointCopy.redo in pg_control.h. A query would wait for a checkpoint's lock."""
-    with open(f"{DATA}/global/pg_control", "rb") as file:
-        return int(struct.unpack("40xQ", file.read(48))[0])
-
-
-def retain_wal(redo: int) -> None:
-    """A checkpoint that no standby receives recycles the WAL that pg_rewind needs, but only the segments that are marked as archived."""
-    for mark in glob.glob(f"{DATA}/pg_wal/archive_status/{'?' * 24}.done") if not fitness.volume_problem(fitness.ROOMY) else ():
-        if parse_segment(os.path.basename(mark))[1] >= redo >> SEGMENT_BITS:
-            os.remove(mark)
 
 
 def release_horizon(slot: str, position: str) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import json
 import math
 import os
 import threading
@@ -32,11 +31,18 @@ select not pg_is_in_recovery(),
   (coalesce(case when pg_is_in_recovery() then pg_last_wal_receive_lsn() else pg_current_wal_flush_lsn() end, '0/0') - '0/0')::bigint,
   count(*) > 0, coalesce(string_agg(pid || wait_event, ',' order by pid) filter (where wait_event_type = 'IO'), ''),
   (select coalesce(substring(names from '^\d+')::int, (names <> '')::int) from current_setting('synchronous_standby_names') names),
-  (select json_agg(json_build_array(application_name, sync_state = 'sync', sent_lsn - '0/0', coalesce(case current_setting(
-    'synchronous_commit') when 'remote_apply' then replay_lsn else flush_lsn end - '0/0', 0), coalesce(reply_time::text, '')))
+  (select json_agg(json_build_array(application_name, sync_state = 'sync', sent_lsn - '0/0', coalesce(case
+    when current_setting('synchronous_commit') = 'remote_apply' and 'SyncRep' in (select wait_event from pg_stat_get_activity(null))
+    then replay_lsn else flush_lsn end - '0/0', 0), coalesce(reply_time::text, '')))
     from pg_stat_replication where sent_lsn is not null and {IS_MEMBER})
 from pg_stat_get_activity(null)
 where wait_event in ('WALInsert', 'WALBufMapping', 'WALWrite', 'WalWrite', 'WalSync', 'WalInitWrite', 'WalInitSync')
+"""
+
+# The upstream of a standby that has replayed all its WAL, and whose last attempt to stream has failed.
+RETRYING = r"""
+select substring(current_setting('primary_conninfo') from 'host=(\S+)') from pg_stat_get_activity(null)
+where wait_event = 'RecoveryRetrieveRetryInterval'
 """
 
 # The seconds between two probes of another member, and after which an answer from one or from etcd no longer counts.
@@ -78,7 +84,7 @@ def read_peer(name: str, store: Store | None) -> Peer:
         status = dict(patroni("/patroni", host=f"{name}.{ZONE}", timeout=2))
     except (Failure, ValueError):
         if store:
-            status = {**json.loads(store.text(f"members/{name}") or "{}"), "sync_standby": name in store.synchronous_standbys()}
+            status = {**store.member(name), "sync_standby": name in store.synchronous_standbys()}
     tags = status.get("tags", {})
     return Peer(name, bool(status.get("sync_standby")),
                 (status.get("state"), status.get("role")) == ("running", "replica") and not tags.get("slow"),
@@ -92,7 +98,9 @@ class Watchdog:
         self.store, self.checked = store, time.monotonic()  # the last store that could be read
         self.progress, self.replaced = stalls.Progress(self.checked), stalls.Wait()
         self.is_primary = self.is_suspect = False
-        self.slow_at = -math.inf
+        self.blamed, self.replaceable = stalls.Wait(), stalls.Wait()
+        self.slow_at, self.flush_errors = -math.inf, 0
+        self.retried: dict[str, float] = {}  # by upstream
         self.connection: Connection | None = None
         self.upkeep = upkeep.Upkeep()
         self.routes: dict[str, Probe[str]] = {}
@@ -103,22 +111,31 @@ class Watchdog:
     def probe_volume(self) -> int:
         with contextlib.suppress(OSError):
             self.upkeep.maintain_volume(self.store, self.progress.standbys.seconds(time.monotonic()))
-        probes.flush_volume()
+        self.flush_errors = 0 if probes.flush_volume() else self.flush_errors + 1
         with contextlib.suppress(OSError):
             return os.stat(f"{DATA}/pg_wal").st_mtime_ns
         return 0
 
-    def probe_server(self) -> Sample:
+    def probe_server(self) -> Sample | None:
         """The connection stays open, so that it works while all others are in use."""
         if not self.connection or self.connection.closed:
             self.is_primary, self.connection = False, None
-            self.connection = connect()
+            try:
+                self.connection = connect()
+            except Failure:
+                if any(title.rstrip(b" \0").endswith(b" waiting") for title in fitness.find_processes(b"[local]").values()):
+                    return None  # the login waits for a lock
+                raise
         [(self.is_primary, position, has_waiters, calls, required, senders)] = query(self.connection, SAMPLE)
         with contextlib.suppress(Failure, OSError):
+            for [upstream] in () if self.is_primary else query(self.connection, RETRYING):
+                self.retried[upstream] = time.monotonic()
             self.upkeep.maintain_server(self.connection, self.store, self.is_primary)
         return Sample(self.is_primary, position, has_waiters, calls, required, [Sender(*row) for row in senders or ()])
 
     def probe_route(self, name: str) -> str:
+        if time.monotonic() - self.retried.get(f"{name}.{ZONE}", -math.inf) < 3 and probes.accepts_replication(name):
+            return "it sends no WAL"
         return "" if self.is_primary else probes.why_unreachable(name)
 
     def probe_peer(self, name: str) -> Peer | None:
@@ -126,8 +143,7 @@ class Watchdog:
 
     def follow_members(self) -> None:
         """The record of a primary whose loop is blocked expires."""
-        records = {key.removeprefix("members/") for key in self.store.entries if key.startswith("members/")}
-        names = {*records, *self.store.eligible_members()} - {NAME}
+        names = {*self.store.member_names(), *self.store.eligible_members()} - {NAME}
         for name in set(self.routes) - names:
             self.routes.pop(name).is_wanted = self.peers.pop(name).is_wanted = False
         for name in names - set(self.routes):
@@ -149,14 +165,18 @@ class Watchdog:
                                          max(self.server.pending_seconds(), self.postmaster.pending_seconds()))
         leader, timeout = self.store.text("leader"), self.store.failover_timeout()
         is_leader = leader == NAME or not leader and self.is_primary
-        self.is_suspect = is_leader and max(durations.values()) > STALL_SECONDS / 2
+        is_reported = any(NAME in self.store.member(name).get("tags", {}).get("unreachable", ()) for name in self.peers)
+        self.is_suspect = is_leader and (is_reported or max(durations.values()) > STALL_SECONDS / 2)
+        blame = stalls.blame_primary(NAME, sample, peers)
+        self.blamed.observe(now, blame == fitness.UNREACHABLE)
+        # A stateful firewall spares the standbys' connections, but keeps clients out.
+        durations[UNCONFIRMED] = max(durations[UNCONFIRMED], min(self.blamed.seconds(now), now - self.progress.flushed))
         if self.volume.pending_seconds() > timeout / 4:
             self.slow_at = now
 
         stall = next((code for code, seconds in durations.items() if seconds >= STALL_SECONDS), "")
-        seconds = durations.get(stall, 0)
-        if stall == UNCONFIRMED:
-            stall = stalls.blame_primary(NAME, sample, peers) or stall
+        seconds, is_local = durations.get(stall, 0), stall != UNCONFIRMED
+        stall = stall if is_local else blame or stall
         requested, is_paused = current.switchover_target() if current else "", self.store.json("config").get("pause")
         is_at_fault = is_leader and stall not in ("", UNCONFIRMED)
         obstacle = "Patroni is paused" if is_paused else stalls.find_obstacle(peers, requested)
@@ -167,14 +187,19 @@ class Watchdog:
         self.replaced.observe(now, bool(self.is_primary and is_replaced and not is_paused and self.etcd.pending_seconds() < 2))
         if self.replaced.seconds(now) >= STALL_SECONDS:
             return f"{leader} has replaced it"
-        if is_at_fault and not obstacle and (requested or seconds >= timeout):
+        # Standbys that have just returned publish the results of their probes one by one.
+        self.replaceable.observe(now, is_at_fault and not obstacle)
+        is_certain = is_local or self.replaceable.seconds(now) >= FRESH_SECONDS
+        if is_at_fault and not obstacle and (requested or is_certain and seconds >= timeout):
             return f"it has been unable to commit for {seconds:.0f} seconds ({stall})"
         return ""
 
     def publish(self, stall: str, obstacle: str, is_slow: bool) -> None:
-        routes = {name: "timed out" if probe.pending_seconds() > 3 else probe.result for name, probe in self.routes.items()}
+        routes = {name: "timed out" if probe.pending_seconds() > 6 else probe.result for name, probe in self.routes.items()}
         fitness.write_watchdog({
             "format_version": "1.0", "at": self.checked, "flushed": self.progress.flushed, "stall": stall, "obstacle": obstacle,
             "slow": is_slow, "corrupt": self.upkeep.is_corrupt, "unreachable": sorted(name for name in routes if routes[name]),
+            "failing": self.flush_errors > 1,
+            "replying": [name for name, (_, at) in self.progress.replies.items() if self.checked < at + 20],
             "reaches": sorted(name for name in routes if routes[name] == "") + ["etcd"] * bool(self.etcd.latest()),
         })

@@ -38,7 +38,9 @@ class Diagnosis(pod.TestCase):
         self.assertEqual(self.diagnose(archiver_failed=True), (True, ["archiving-fails", "tablespace-outside-volume", "restart-pending"]))
 
     def test_followers_are_the_members_among_the_replication_clients(self):
-        self.sql.rows["row_to_json"] = [({**SERVER, "standbys": [[STANDBY, True, 0.02], ["pg_basebackup", False, None]]},)]
+        self.publish(replying=[STANDBY])  # its clock is behind
+        standbys = [[STANDBY, True, 0.02, False], [pod.OTHER, False, None, False], ["pg_basebackup", False, None, True]]
+        self.sql.rows["row_to_json"] = [({**SERVER, "standbys": standbys},)]
         report = json.loads(pod.output_of(diagnosis.diagnose))
         self.assertEqual(report["followers"], [{"replica": "us1/db-0", "acknowledges": True, "delay_seconds": 0.02}])
 

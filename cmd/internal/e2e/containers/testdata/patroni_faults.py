@@ -15,15 +15,16 @@ from patroni_cluster import INIT_SETTINGS, sh, wait_for
 TIMEOUT = INIT_SETTINGS["failoverTimeoutSeconds"]
 PORTS = {"server": "5432", "patroni": "8008", "sidecar": "2380", "network": "5432,8008,2380"}
 
-# Each flush takes a tenth of a second for every byte of /tmp/flush-delay, until that file is removed.
+# Each flush takes a tenth of a second for every byte of /tmp/flush-delay, until that file is removed. /tmp/flush-error fails it.
 SLOW_FLUSH = r"""
+#include <errno.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 static int delayed(long number, int file) {
   struct stat delay;
   for (long waited = 0; stat("/tmp/flush-delay", &delay) == 0 && waited < delay.st_size; waited++) usleep(100000);
-  return syscall(number, file);
+  return access("/tmp/flush-error", F_OK) ? syscall(number, file) : (errno = EIO, -1);
 }
 int fsync(int file) { return delayed(SYS_fsync, file); }
 int fdatasync(int file) { return delayed(SYS_fdatasync, file); }

@@ -36,6 +36,13 @@ class WithoutArchive(Rejoin):
         self.assertFalse(self.fail_over_after_a_checkpoint())
         self.expect_rewind(self.primary)
 
+    def test_isolated_primary_retains_that_wal_in_a_shutdown(self):
+        self.exceed_wal_keep_size()
+        with self.primary.frozen("network"):
+            self.primary.stop_container()
+            self.wait_for_client()
+        self.expect_rewind(self.primary)
+
     def test_rewind_waits_for_space(self):
         former = self.primary
         former.kill_container()

@@ -53,6 +53,19 @@ class Busy(Stalls):
         with self.primary.frozen(": walsender"):
             self.expect_takeover()
 
+    def test_wal_senders_cannot_read_the_wal(self):
+        self.wait_for_client()
+        segment = f"{self.primary.root}/data/pgdata/pg_wal/" + self.primary.query("select pg_walfile_name(pg_current_wal_lsn())")
+        with commands(f"chmod 200 {segment}", f"chmod 600 {segment}"):
+            self.primary.query("select pg_terminate_backend(pid) from pg_stat_replication")
+            self.wait_for_step_down()
+        self.expect_takeover()
+
+    def test_switchover_ends_a_shutdown_that_hangs(self):
+        with self.primary.frozen(": background writer"):
+            self.expect_success(self.primary.admin("switchover", self.synchronous.name))
+            self.expect_takeover()
+
     def test_only_etcd_connects_the_primary(self):
         with self.primary.cut_inbound("server"), self.primary.cut_inbound("patroni"), self.primary.cut_outbound("patroni"):
             self.expect_takeover()
@@ -93,8 +106,21 @@ class Busy(Stalls):
         self.expect_success(self.primary.run("patronictl resume"))
 
     def test_no_step_down_if_the_standbys_cannot_reach_each_other(self):
-        self.expect_primary_to_wait(self.other.firewall(f"OUTPUT -d {self.synchronous.address} -p tcp --dport 5432 -j DROP"),
-                                    self.primary.frozen("data_volume"))
+        with self.other.firewall(f"OUTPUT -d {self.synchronous.address} -p tcp --dport 5432 -j DROP"):
+            wait_for("the warning", lambda: "standby-unreachable" in self.other.findings())
+            self.expect_primary_to_wait(self.primary.frozen("data_volume"))
+
+    def test_no_step_down_when_both_standbys_return(self):
+        with self.no_failover():
+            self.expect_primary_to_wait(self.synchronous.cut_outbound("server"), self.other.cut_outbound("server"))
+            time.sleep(TIMEOUT)
+
+    def test_no_step_down_for_refused_logins(self):
+        alter = "set synchronous_commit = local; alter role " + self.primary.query("select min(usename) from pg_stat_replication")
+        self.expect_success(self.primary.psql(f"{alter} nologin"))
+        self.primary.query("select pg_terminate_backend(pid) from pg_stat_replication")
+        (undo := contextlib.ExitStack()).callback(self.primary.psql, f"{alter} login")
+        self.assertEqual(self.expect_primary_to_wait(undo), "no-standby")
 
     def test_no_step_down_if_the_successor_has_no_etcd(self):
         self.expect_primary_to_wait(self.synchronous.killed("sidecar"), self.primary.frozen("data_volume"))
@@ -106,9 +132,10 @@ class Busy(Stalls):
         self.assertEqual(self.expect_primary_to_wait(*(m.frozen(": walreceiver") for m in (self.synchronous, self.other))), "no-standby")
 
     def test_no_step_down_for_lock_waits(self):
-        """No session can log in or commit."""
+        """No session can log in or commit, and the watchdog loses its own."""
+        disconnect = "select pg_terminate_backend(pid) from pg_stat_activity where state = 'idle' and application_name = ''"
         with self.no_failover():
-            self.expect_success(self.primary.psql(f"lock commits, pg_authid, pg_class; select pg_sleep({2 * TIMEOUT})"))
+            self.expect_success(self.primary.psql(f"lock commits, pg_authid, pg_class; {disconnect}; select pg_sleep({2 * TIMEOUT})"))
 
     def test_no_step_down_while_it_commits_without_a_postmaster(self):
         self.wait_for_client()
@@ -169,6 +196,18 @@ class Idle(Stalls):
             self.assertFalse(self.synchronous.is_healthy())
             self.expect_cause("primary-unreachable")
             self.expect_takeover()
+
+    def test_idle_primary_behind_a_stateful_firewall(self):
+        self.wait_until_settled()
+        with self.primary.firewall("INPUT -p tcp --syn --dport 5432 -j DROP"):
+            self.expect_cause("primary-unreachable")
+            self.expect_takeover()
+
+    def test_idle_primary_whose_flushes_fail(self):
+        self.wait_until_settled()
+        with commands(f"touch {self.primary.root}/tmp/flush-error", f"rm {self.primary.root}/tmp/flush-error"):
+            self.expect_takeover()
+            self.assertIn("volume-read-only", self.primary.findings())
 
     def test_idle_synchronous_standby_with_a_frozen_volume(self):
         self.wait_until_settled()
