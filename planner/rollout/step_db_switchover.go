@@ -86,17 +86,21 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 	case s.step.Payload.Asked && s.run.isStopRequested(ctx): // the selection is slow if a replica hangs
 		return choice, cmp.Or(context.Cause(ctx), ErrStopped)
 	}
-	err = s.runCommand(ctx, seen, choice)
+	return choice, s.transferAndVerify(ctx, seen, choice)
+}
+
+func (s switchoverStep) transferAndVerify(ctx context.Context, seen clusterSnapshot, choice leadership.Selection) error {
+	err := s.runCommand(ctx, seen, choice)
 	isLeading := func(ctx context.Context) bool { return s.isLeading(ctx, seen, choice.Target) }
 	// The command may time out although leadership has moved, and a takeover may collide with a failover that is still in progress.
 	if err == nil || choice.TakesOver || isLeading(ctx) {
 		unconfirmed := s.retryDuringElection(ctx, choice.Target.String()+" to become the leader and serve requests", isLeading)
 		if unconfirmed == nil {
 			s.waitForFencedLeader(ctx, choice)
-			return choice, nil
+			return nil
 		}
 		if err == nil {
-			return choice, hintedError{fmt.Errorf("the leader may have changed: %w", unconfirmed), checkLeaderHint}
+			return hintedError{fmt.Errorf("the leader may have changed: %w", unconfirmed), checkLeaderHint}
 		}
 	}
 	if abandoned, is := errors.AsType[abandonedCommandError](err); is {
@@ -104,9 +108,9 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 			"leader until it exits. Allow %s for that", abandoned.replica, choice.Target, abandoned.timeout))
 		e.Code = codeSwitchoverPending
 		s.run.emitEvent(e)
-		return choice, hintedError{fmt.Errorf("the outcome of the transfer to %s is unknown: %w", choice.Target, err), checkLeaderHint}
+		return hintedError{fmt.Errorf("the outcome of the transfer to %s is unknown: %w", choice.Target, err), checkLeaderHint}
 	}
-	return choice, fmt.Errorf("cannot transfer leadership to %s: %w", choice.Target, err)
+	return fmt.Errorf("cannot transfer leadership to %s: %w", choice.Target, err)
 }
 
 const (

@@ -165,7 +165,7 @@ def binary_directory() -> str:
 
 def run(program: str, *arguments: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
     """Runs one of PostgreSQL's programs."""
-    return subprocess.run([f"{binary_directory()}/{program}", *arguments], input=stdin, capture_output=True, text=True)
+    return subprocess.run([f"{binary_directory()}/{program}", *arguments], input=stdin, capture_output=True, errors="replace")
 
 
 def has_data() -> bool:

@@ -65,7 +65,9 @@ def attempt(host: str, rewind: Callable[[], bool]) -> bool:
         if (store := Store()).json("sync").get("leader", source) != source:
             raise Failure("it is no longer the primary")
         error = find_lack_of_space(host, store) or pg_rewind(rewind)
-    except Failure as failure:
+    except UnicodeDecodeError as failure:  # Patroni decodes the output, in which pgBackRest can quote any bytes
+        error = failure.object.decode(errors="replace")
+    except (Failure, OSError) as failure:
         error = str(failure)
     attempts.record(source, error)
     return not error

@@ -67,6 +67,7 @@ class Distant(TestCase):
 
     def commits(self):
         lines = "".join(pathlib.Path(member.directory, "commits.log").read_text() for member in self.members).splitlines()
+        lines = [line for line in lines if line[:1].isdigit()]  # libpq prints a warning that arrives during a login
         return sorted(((int(number), float(at)) for number, at in map(str.split, lines)), key=lambda commit: commit[1])
 
     @contextlib.contextmanager

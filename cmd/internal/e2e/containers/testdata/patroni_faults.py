@@ -15,7 +15,8 @@ from patroni_cluster import INIT_SETTINGS, sh, wait_for
 TIMEOUT = INIT_SETTINGS["failoverTimeoutSeconds"]
 PORTS = {"server": "5432", "patroni": "8008", "sidecar": "2380", "network": "5432,8008,2380"}
 
-# Each flush takes a tenth of a second for every byte of /tmp/flush-delay, until that file is removed. /tmp/flush-error fails it.
+# Each flush takes a tenth of a second for every byte of /tmp/flush-delay, until that file is removed. /tmp/flush-error fails it,
+# and /tmp/sender-error fails the reads of WAL senders.
 SLOW_FLUSH = r"""
 #include <errno.h>
 #include <sys/stat.h>
@@ -28,6 +29,11 @@ static int delayed(long number, int file) {
 }
 int fsync(int file) { return delayed(SYS_fsync, file); }
 int fdatasync(int file) { return delayed(SYS_fdatasync, file); }
+extern char am_walsender __attribute__((weak));
+ssize_t pread(int file, void *buffer, size_t size, off_t at) {
+  if (&am_walsender && am_walsender && access("/tmp/sender-error", F_OK) == 0) return errno = EIO, -1;
+  return syscall(SYS_pread64, file, buffer, size, at);
+}
 """
 
 # It has a connection to every member, so it also finds a second primary. It prints each acknowledged commit.
@@ -177,6 +183,9 @@ class Member(patroni_cluster.Member):
 
     def slow_flushes(self, seconds):
         return commands(f"truncate -s {int(seconds * 10)} {self.root}/tmp/flush-delay", f"rm {self.root}/tmp/flush-delay")
+
+    def flag(self, name):
+        return commands(f"touch {self.root}/tmp/{name}", f"rm {self.root}/tmp/{name}")
 
     def cut_inbound(self, part):
         return self.firewall(f"INPUT -i eth0 -p tcp -m multiport --dports {PORTS[part]} -j DROP")

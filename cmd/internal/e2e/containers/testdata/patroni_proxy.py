@@ -175,9 +175,8 @@ class TestProxy(patroni_cluster.TestCase):
     def test_stalled_patroni_closes_no_connection(self):
         session = self.open_session()
         self.primary.admin("reload")
-        os.kill(self.primary.pid, signal.SIGSTOP)
-        time.sleep(10)
-        os.kill(self.primary.pid, signal.SIGCONT)
+        self.expect_success(self.primary.run("p=$(grep -l 'run_patron[i]' /proc/*/cmdline | cut -d/ -f3); kill -STOP $p; sleep 10; "
+                                             "kill -CONT $p"))
         time.sleep(10)
         self.assertIsNone(session.poll())
         self.assertNotIn("Traceback", self.synchronous.log())

@@ -169,7 +169,7 @@ class ReaderTests(patroni_cluster.TestCase):
         reader = self.start_reader()
         wait_for("it to wait", lambda: "no replication slot" in reader.problem())
         self.other.kill_container()
-        wait_for("the refusal", lambda: self.primary.report("compare", configuration(**self.settings)).get("problems"))
+        wait_for("the deferral", lambda: self.primary.report("compare", configuration(**self.settings)).get("deferred"))
         script = pathlib.Path(f"{self.other.root}/scripts/patches.py")
         current = script.read_text()
         script.write_text(current.replace("LAUNCHER = 5", "LAUNCHER = 1"))

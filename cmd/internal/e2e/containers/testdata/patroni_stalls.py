@@ -4,7 +4,7 @@ import time
 import unittest
 
 from patroni_cluster import INIT_SETTINGS, sh, wait_for
-from patroni_faults import TIMEOUT, TestCase, commands
+from patroni_faults import TIMEOUT, TestCase
 
 FOR_EVER = 3600
 
@@ -54,12 +54,10 @@ class Busy(Stalls):
             self.expect_takeover()
 
     def test_wal_senders_cannot_read_the_wal(self):
-        self.wait_for_client()
-        segment = f"{self.primary.root}/data/pgdata/pg_wal/" + self.primary.query("select pg_walfile_name(pg_current_wal_lsn())")
-        with commands(f"chmod 200 {segment}", f"chmod 600 {segment}"):
+        self.primary.psql("select pg_logical_emit_message(true, '', repeat('x', 2000000))")  # more than wal_buffers
+        with self.primary.flag("sender-error"):
             self.primary.query("select pg_terminate_backend(pid) from pg_stat_replication")
-            self.wait_for_step_down()
-        self.expect_takeover()
+            self.assertNotEqual(self.wait_for_client(), self.primary)
 
     def test_switchover_ends_a_shutdown_that_hangs(self):
         with self.primary.frozen(": background writer"):
@@ -149,7 +147,7 @@ class Busy(Stalls):
             file.write(REJECT_RENEWALS)
         self.primary.kill_container()
         self.expect_recovery()
-        with self.no_failover(), commands(f"touch {self.primary.root}/tmp/reject", f"rm {self.primary.root}/tmp/reject"):
+        with self.no_failover(), self.primary.flag("reject"):
             time.sleep(8)
         self.assertIn("not a primary lessor", self.primary.log())
 
@@ -205,7 +203,7 @@ class Idle(Stalls):
 
     def test_idle_primary_whose_flushes_fail(self):
         self.wait_until_settled()
-        with commands(f"touch {self.primary.root}/tmp/flush-error", f"rm {self.primary.root}/tmp/flush-error"):
+        with self.primary.flag("flush-error"):
             self.expect_takeover()
             self.assertIn("volume-read-only", self.primary.findings())
 
