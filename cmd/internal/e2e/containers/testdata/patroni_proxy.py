@@ -183,7 +183,7 @@ class TestProxy(patroni_cluster.TestCase):
 
     def test_another_replica_at_a_stale_address_is_not_used(self):
         text = self.configuration.read_text()
-        self.update(self.configuration, text.replace(f"verifyhost {self.primary.host}", f"verifyhost other.{ZONE}"))
+        self.update(self.configuration, text.replace(f"verifyhost {self.primary.host}", f"verifyhost db-0.other.{ZONE}"))
         wait_for("the proxy to drop it", lambda: "write" not in self.status(), 30)
 
     def test_query_can_be_cancelled_and_the_proxy_stops(self):
