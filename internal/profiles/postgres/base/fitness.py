@@ -38,7 +38,7 @@ if TYPE_CHECKING:
         reaches: list[str]  # members, and "etcd" for a majority of it
         unreachable: list[str]
 
-DATA, PROCESSES = "/data/pgdata", "/proc"
+DATA, PROCESSES, SOCKET = "/data/pgdata", "/proc", "/tmp/.s.PGSQL.5432"
 HISTORY = "/tmp/crashes.json"  # it outlives the container, but not the pod
 WATCHDOG, REJOIN_FAILURE, CHECKSUM_FAILURE = "/dev/shm/watchdog.json", "/tmp/rejoin-failure.json", "/data/checksum-failure.json"
 
@@ -85,6 +85,13 @@ def postmaster() -> tuple[str, str]:
             return (lines[0], "".join(lines[7:8]).strip()) if file.read().strip() == "postgres" else ("", "")
     except OSError:
         return "", ""
+
+
+def remove_stale_locks() -> None:
+    """Any process or thread of a new container may have the ID that they name, and the server would then not start."""
+    for path in (f"{DATA}/postmaster.pid", f"{SOCKET}.lock") if not postmaster()[0] else ():
+        with contextlib.suppress(OSError):
+            os.remove(path)
 
 
 def process(pid: str) -> tuple[str, str]:

@@ -12,6 +12,7 @@ import signal
 import time
 
 import configuration
+import fitness
 import rewinds
 import scratch
 from clients import (
@@ -119,6 +120,7 @@ def start() -> NoReturn:
         raise Failure("The image has no Patroni. Build spec.image from docs/examples/postgres/Dockerfile.")
     rewinds.remove_damaged_data()
     remove_incomplete_copy()
+    fitness.remove_stale_locks()
     with contextlib.suppress(OSError):  # there may be no data yet, and a read-only volume is for `quorate status` to report
         os.chmod(DATA, 0o700)  # fsGroup makes it group-writable
     if had_data := has_data():

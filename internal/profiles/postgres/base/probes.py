@@ -13,7 +13,7 @@ import time
 import fitness
 from clients import VOLUME, ZONE, Failure, connect, query, role, tls_context
 
-FLUSHED, FLUSH_LOCK, SOCKET = f"{VOLUME}/flush-probe", "/dev/shm/flush-probe.lock", "/tmp/.s.PGSQL.5432"
+FLUSHED, FLUSH_LOCK = f"{VOLUME}/flush-probe", "/dev/shm/flush-probe.lock"
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
 
 
@@ -52,7 +52,7 @@ def flushes_within(seconds: int) -> bool:
 def wait_for_postmaster() -> None:
     """Returns once it has started a backend, or is found to be down. That needs no login, lock or connection slot."""
     with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
-        connection.connect(SOCKET)
+        connection.connect(fitness.SOCKET)
         connection.sendall(SSL_REQUEST)
         connection.recv(1)
 

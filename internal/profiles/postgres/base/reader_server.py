@@ -7,6 +7,7 @@ import re
 import signal
 import subprocess
 
+import fitness
 import rewinds
 import volume
 from clients import DATA, NAME, TLS, VOLUME, ZONE, Failure, binary_directory, read_json, role, slot_of, write_json
@@ -103,10 +104,7 @@ class Server:
         timelines = (control.get(name, "0") for name in ("Latest checkpoint's TimeLineID", "Min recovery ending loc's timeline"))
         volume.remove_unused_histories(DATA, max(map(int, timelines)))
         os.chmod(DATA, 0o700)  # fsGroup makes it group-writable
-        with contextlib.suppress(FileNotFoundError):  # a process of this container may have the ID that it names
-            os.remove(f"{DATA}/postmaster.pid")
-        with contextlib.suppress(FileNotFoundError):
-            os.remove("/tmp/.s.PGSQL.5432.lock")
+        fitness.remove_stale_locks()
         open(f"{DATA}/standby.signal", "a").close()
         self.write_settings()
         self.limits = self.needed_limits()

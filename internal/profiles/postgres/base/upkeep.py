@@ -7,7 +7,6 @@ import struct
 import time
 
 import fitness
-import probes
 import rewinds
 from clients import ZONE, Store, query, read_json, role, write_json
 
@@ -97,7 +96,7 @@ def release_horizon(slot: str, position: str) -> None:
     login = f"user\0{role('replicator')}\0replication\0true\0application_name\0read:feedback\0\0"
     with socket.socket(socket.AF_UNIX) as connection, connection.makefile("rb") as responses:
         connection.settimeout(2)
-        connection.connect(probes.SOCKET)
+        connection.connect(fitness.SOCKET)
         connection.sendall(message(b"", struct.pack("!HH", 3, 0) + login.encode())
                            + message(b"Q", f'START_REPLICATION SLOT "{slot}" PHYSICAL {position}\0'.encode())
                            + message(b"d", b"h" + bytes(24)) + message(b"X", b""))

@@ -43,6 +43,14 @@ class WithoutArchive(Rejoin):
             self.wait_for_client()
         self.expect_rewind(self.primary)
 
+    def test_lock_files_name_a_thread_of_the_new_container(self):
+        self.primary.kill_container()
+        self.wait_for_client()
+        sh(f"cd {self.primary.root}; sed -i '1c 5' data/pgdata/postmaster.pid tmp/.s.PGSQL.5432.lock")
+        self.primary.start_container()
+        wait_for("the rewind", lambda: "pg_rewind exit code" in self.primary.log())
+        self.assertFalse("already exists" in self.primary.log())
+
     def test_rewind_waits_for_space(self):
         former = self.primary
         former.kill_container()
