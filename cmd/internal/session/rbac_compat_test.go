@@ -15,10 +15,11 @@ import (
 	"quorate.dev/quorate/planner/access"
 )
 
-// Existing operations must not need new permissions. testdata/rights has the roles of cluster use1 as printed at commit 15f7125.
+// Existing operations must not need new permissions. testdata/rights has the roles of cluster use1 as printed at commit 15f7125, and for
+// PostgreSQL with all features at 1fcec4ee.
 func TestPreviouslyReleasedRolesStillSuffice(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"builtin", "cert-manager"} {
+	for name, modeCount := range map[string]int{"builtin": 12, "cert-manager": 12, "postgres": 23} {
 		topology := filepath.Join("testdata", "rights", name+".yaml")
 		d, err := (&Session{File: topology, Env: func(string) string { return "" }}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
@@ -26,7 +27,7 @@ func TestPreviouslyReleasedRolesStillSuffice(t *testing.T) {
 		printed, err := os.ReadFile(filepath.Join("testdata", "rights", name+".roles.yaml"))
 		assert.NilError(t, err)
 		modes := strings.Split(string(printed), "# mode ")[1:]
-		assert.Equal(t, len(modes), 12) // the other modes were added later
+		assert.Equal(t, len(modes), modeCount) // the other modes were added later
 		for _, text := range modes {
 			mode, documents, _ := strings.Cut(text, "\n")
 			rules := parsePolicyRules(t, documents)
