@@ -51,6 +51,8 @@ func classifyFinding(ps *planState, b *planBuilder, deployed deployedFindings, s
 	switch f.Code {
 	case regions.CodeFractionalSize:
 		return findingIgnored // see refuseFractionalSizes, which also knows the sizes of the PVCs
+	case manifest.CodeObjectTooLarge:
+		return findingIgnored // quorate uses server-side apply, whose dry run checks the other limits
 	case regions.CodeStorageOverridden:
 		if s.keepsVolumes {
 			return findingIgnored // the rollback itself keeps the current size and class; see noteVolumesNotRolledBack

@@ -68,7 +68,7 @@ func Check(t *regions.Topology, c regions.Cluster, objects []map[string]any) []F
 		if regions.IsKind(object, "StatefulSet") {
 			out = append(out, NewWorkload(t, c, object, objects).Findings()...)
 		}
-		out = append(out, CheckSchema(object)...)
+		out = slices.Concat(out, CheckSchema(object), checkSize(object))
 	}
 	for _, object := range objects {
 		out = append(out, checkScriptFiles(object, out)...)
