@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/scripts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -60,6 +61,7 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 	if err != nil {
 		return Rendering{}, fmt.Errorf("cannot render the base of deployment %s: %w", t.Metadata.Name, err)
 	}
+	scripts.UseEditedSources(r.Files)
 	if err := renderOverlays(&r, t, p, userManifests); err != nil {
 		return Rendering{}, fmt.Errorf("cannot render deployment %s: %w", t.Metadata.Name, err)
 	}
@@ -70,7 +72,8 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 // renderBase writes the profile's shared base.
 func renderBase(files map[string][]byte, t *regions.Topology, p Profile) error {
 	v := baseTemplateValues(t, p)
-	if err := renderTemplateDir(files, p.manifests, "base", "base", v); err != nil || !v.PerZone {
+	err := errors.Join(renderTemplateDir(files, p.manifests, "base", "base", v), scripts.RenderPacked(files, p.manifests, "base"))
+	if err != nil || !v.PerZone {
 		return err
 	}
 	return moveStatefulSetToSubdir(files, v)

@@ -2,6 +2,7 @@
 //
 //	profile.yaml  ports, hooks, health check and Facts; decoded by internal/hooks
 //	base/         templates shared by all clusters; absent if the user provides the base
+//	packed/       the scripts of base/ in compressed form, and their loader; see internal/scripts
 //	overlay/      templates of one cluster's overlay
 //	endpoints/    templates of the proxies that spec.endpoints adds to an overlay
 //	readreplicas/ templates of the StatefulSet that a cluster's readReplicas adds to its overlay
@@ -23,7 +24,9 @@ import (
 // ReadReplicasDir is the read replicas' kustomize directory, in a profile and in an overlay.
 const ReadReplicasDir = "readreplicas"
 
-//go:embed cockroachdb etcd generic postgres
+//go:generate python3 -B pack_scripts.py postgres
+
+//go:embed cockroachdb etcd generic postgres postgres/packed/_packed.*
 var profileFS embed.FS
 
 //go:embed shared

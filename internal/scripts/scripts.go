@@ -1,5 +1,5 @@
-// Package scripts describes the ConfigMap with a profile's scripts: its desired files, whether a pod has them, and the previous files that
-// it keeps while an update is untested. The package is pure.
+// Package scripts describes the ConfigMap with a profile's scripts: its desired files, their packed form, whether a pod has them, and the
+// previous files that it keeps while an update is untested. The package is pure.
 package scripts
 
 import (

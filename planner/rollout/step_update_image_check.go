@@ -51,7 +51,10 @@ func (c checkImageStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	files := scripts.FilesOf(scripts.Find(c.run.Topology, c.run.Profile.Scripts, c.run.Desired[cluster]))
+	files, err := scripts.FilesOf(scripts.Find(c.run.Topology, c.run.Profile.Scripts, c.run.Desired[cluster])).Unpacked()
+	if err != nil {
+		return fmt.Errorf("cannot check the image in %s: %w", cluster, err)
+	}
 	for _, name := range check.Scripts {
 		argv = append(argv, strings.ReplaceAll(files[name], "$", "$$")) // the kubelet expands variables in a container's command
 	}

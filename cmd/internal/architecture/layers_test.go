@@ -75,6 +75,7 @@ func layerRules() []layerRule {
 		{"internal/drains", layerPure, []string{"regions"}},
 		{"kustomize", layerPure, []string{
 			"regions", "regions/certificates", "internal/profiles", "internal/hooks", "internal/manifest", "internal/drains",
+			"internal/scripts",
 		}},
 		{"kustomize/answers", layerPure, []string{"regions", "kustomize", "internal/hooks", "internal/survival"}},
 		{"internal/leadership", layerPure, []string{"regions", "kustomize/answers", "internal/hooks"}},
@@ -100,7 +101,7 @@ func layerRules() []layerRule {
 		{"internal/dbimport", layerPure, []string{"internal/hooks", "internal/dbconfig"}},
 		{"internal/sharedsecret", layerPure, nil},
 		{"internal/endpoints", layerPure, []string{"regions"}},
-		{"internal/scripts", layerPure, []string{"regions", "internal/hooks"}},
+		{"internal/scripts", layerPure, []string{"regions", "internal/hooks", "internal/profiles"}},
 		{"internal/diagnosis", layerPure, []string{"regions"}},
 		{"internal/ownership", layerPure, []string{"regions", "planner"}},
 		{"internal/safety", layerPure, []string{"regions", "planner", "internal/quorum", "internal/evidence"}},

@@ -17,15 +17,17 @@ import (
 	"quorate.dev/quorate/internal/lists"
 )
 
-// firstPostgresRelease is the commit of the first release with the postgres profile.
-const firstPostgresRelease = "7c8976ed"
+// The commits of the first release with the postgres profile, and of the last one whose scripts are not packed.
+const firstPostgresRelease, lastUnpackedRelease = "7c8976ed", "1fcec4ee"
 
-// asRelease returns the deployment for a user of that release, which it builds from the repository's history.
-func (d *postgresDeployment) asRelease() *postgresDeployment {
+func (d *postgresDeployment) asRelease() *postgresDeployment { return d.asCommit(firstPostgresRelease) }
+
+// asCommit returns the deployment for a user of a release, which it builds from the repository's history.
+func (d *postgresDeployment) asCommit(commit string) *postgresDeployment {
 	d.t.Helper()
 	dir := d.t.TempDir()
 	r := subprocess.Run(d.t, exec.CommandContext(d.t.Context(), "sh", "-ec",
-		`git -C ../../../.. archive "$0" | tar -xC "$1"; cd "$1"; go build -o quorate ./cmd/quorate`, firstPostgresRelease, dir))
+		`git -C ../../../.. archive "$0" | tar -xC "$1"; cd "$1"; go build -o quorate ./cmd/quorate`, commit, dir))
 	assert.Equal(d.t, r.Code, 0, r.Stderr)
 	released, inner := *d, *d.etcdDeployment
 	inner.program, released.etcdDeployment = filepath.Join(dir, "quorate"), &inner
@@ -103,6 +105,79 @@ func (d *postgresDeployment) checkBrokenScriptStopsAtFirstCluster(operator *post
 	after := d.scriptsVersions()
 	assert.Assert(d.t, after[0] == before[0] && after[1] != before[1] && after[2] == before[2], "only us1 changes: %v, %v", before, after)
 	d.mustRunInPod("us1", "test ! -e /scripts/patches.py && grep -q promote_survivor /scripts/restore.py")
+}
+
+// Packed and plain scripts replace each other under writes, and the release that installed the database can still operate it.
+func TestPostgresPackedScripts(t *testing.T) {
+	d := newPostgresDeployment(t, "packed")
+	d.loadImage("17.1", d.rootfs)
+	d.loadImage("17.98", postgresRoot(t, newestPostgres))
+	d.writeTopology(func(s *topologySettings) { s.Revision, s.Parameters = 2, "work_mem: 5MB" })
+	released := d.asCommit(lastUnpackedRelease)
+	released.install()
+	d.connectionString = released.connectionString
+	c, before := d.startClient("application"), d.processes()
+	isRestartPending := func(s diagnosedStatus) bool { return s.hasWarning("restart-pending") && s.exitCode == 0 }
+
+	c.beginPhase("the scripts are packed")
+	d.writeTopology(func(s *topologySettings) { s.Parameters = "work_mem: 6MB" })
+	plan := d.expectExit(0, "plan").Stdout
+	assert.Assert(t, strings.Count(plan, "built-in scripts") == 1 && !strings.Contains(plan, ".py"), plan)
+	d.mustRunAndLog("apply", "--auto-approve")
+	d.expectEmptyPlan()
+	d.expectPackedScripts(true)
+	d.expectSetting("work_mem", "6MB")
+	assert.DeepEqual(t, d.processes(), before)
+
+	c.beginPhase("the release diagnoses, and checks an image")
+	released.waitForDiagnosis("the packed diagnosis reports the previous Patroni", isRestartPending)
+	d.writeTopology(func(s *topologySettings) { s.Tag = "17.98" })
+	assert.Assert(t, cmp.Contains(released.expectExit(1, "apply", "--auto-approve").Stderr, "[unsupported-image]"))
+	d.writeTopology(func(s *topologySettings) { s.Tag, s.Parameters = "17", "work_mem: 5MB" })
+	d.expectPackedScripts(true)
+
+	c.beginPhase("the release rolls back")
+	released.mustRunAndLog("rollback", "--auto-approve")
+	released.expectEmptyPlan()
+	d.expectPackedScripts(false)
+	d.expectSetting("work_mem", "5MB")
+	assert.DeepEqual(t, d.processes(), before)
+
+	c.beginPhase("the scripts are packed again")
+	d.mustRunAndLog("apply", "--auto-approve")
+	d.expectPackedScripts(true)
+	assert.DeepEqual(t, d.processes(), before)
+
+	c.beginPhase("the primary's region is killed")
+	assert.Equal(t, d.primaryCluster(), "eu1")
+	d.stopClusters("eu1")
+	c.waitForWrites(50)
+
+	c.beginPhase("the region rejoins with packed scripts")
+	d.startClusters("eu1")
+	d.waitUntilHealthy()
+
+	c.beginPhase("the release accepts an image, and replaces the scripts under a Patroni that runs packed ones")
+	d.writeTopology(func(s *topologySettings) { s.Tag = "17.1" })
+	released.mustRunAndLog("apply", "--auto-approve")
+	released.expectEmptyPlan()
+	d.expectPackedScripts(false)
+	expectNoLostCommit(c)
+	for _, phase := range []string{"the scripts are packed", "the release rolls back", "the scripts are packed again"} {
+		c.expectNoErrorIn(phase)
+	}
+}
+
+// expectPackedScripts checks that no pod has a mixture of both forms.
+func (d *postgresDeployment) expectPackedScripts(isPacked bool) {
+	d.t.Helper()
+	check := "! grep -l _packed * && test ! -e _packed.txt"
+	if isPacked {
+		check = `test "$(grep -L _packed *.py | xargs)" = "admin.py run_patroni.py"`
+	}
+	for _, cluster := range d.clusters() {
+		d.mustRunInPod(cluster, "cd /scripts && "+check+" && python3 /scripts/admin.py self-test")
+	}
 }
 
 // The test reports how far archiving falls behind a bulk load if the repository is 100 ms away, without and with revision 2.

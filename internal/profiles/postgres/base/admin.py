@@ -1,5 +1,6 @@
 """The entry point of the pod's containers and of the commands in profile.yaml: admin.py COMMAND [ARGUMENT...]."""
 import _thread
+import gc
 import importlib
 import os
 import signal
@@ -70,6 +71,16 @@ def self_test() -> None:
     sys.modules["patches"].check()
 
 
+def load(module: str) -> object:
+    """Imports create little garbage. Not searching it, now and at the exit, saves more time than unpacking the scripts takes."""
+    gc.disable()
+    try:
+        return importlib.import_module(module)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
 def main(command: str, *arguments: str) -> None:
     module, seconds = COMMANDS[command]
     if os.environ.get("QUORATE_READ_REPLICA") and not (module := READER_MODULES.get(command, "")):
@@ -80,7 +91,7 @@ def main(command: str, *arguments: str) -> None:
     if seconds:  # the handler cannot run while libpq waits for a server
         _thread.start_new_thread(exit_after, (seconds + 5, message))
     try:
-        getattr(importlib.import_module(module), command.replace("-", "_"))(*arguments)
+        getattr(load(module), command.replace("-", "_"))(*arguments)
     except Timeout:
         exit_after(0, message)
     except Exception as error:

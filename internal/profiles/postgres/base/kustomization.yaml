@@ -17,12 +17,17 @@ resources:
 configMapGenerator:
   # The name has no hash suffix, so that a new version of the scripts restarts no pod. quorate updates one cluster at a time.
   - name: {{scalar (print .Name "-scripts")}}
+    # The scripts are too large for client-side apply, so the files in packed/ are stubs that run compressed copies. If you
+    # edit a script in this directory and build it without quorate, remove packed/ from its entry.
     files:
-      [admin.py, archive.py, clients.py, clones.py, configuration.py, diagnosis.py, eligibility.py, etcd_leader.py, fitness.py, health.py,
-       import_check.py, import_copy.py, import_cutover.py, import_source.py, import_state.py, imports.py, jobs.py, leadership.py,
-       lifecycle.py, logical.py, patches.py, primary.py, probes.py, read_slots.py, reader.py, reader_commands.py, reader_server.py,
-       repository.py, repository_check.py, restore.py, rewinds.py, run_patroni.py, scratch.py, slot_findings.py, stalls.py, standbys.py,
-       supervisor.py, upkeep.py, validation.py, volume.py, waits.py, wal.py, watchdog.py]
+      [admin.py, run_patroni.py, packed/_packed.py, packed/_packed.txt, packed/archive.py, packed/clients.py, packed/clones.py,
+       packed/configuration.py, packed/diagnosis.py, packed/eligibility.py, packed/etcd_leader.py, packed/fitness.py, packed/health.py,
+       packed/import_check.py, packed/import_copy.py, packed/import_cutover.py, packed/import_source.py, packed/import_state.py,
+       packed/imports.py, packed/jobs.py, packed/leadership.py, packed/lifecycle.py, packed/logical.py, packed/patches.py,
+       packed/primary.py, packed/probes.py, packed/read_slots.py, packed/reader.py, packed/reader_commands.py, packed/reader_server.py,
+       packed/repository.py, packed/repository_check.py, packed/restore.py, packed/rewinds.py, packed/scratch.py, packed/slot_findings.py,
+       packed/stalls.py, packed/standbys.py, packed/supervisor.py, packed/upkeep.py, packed/validation.py, packed/volume.py,
+       packed/waits.py, packed/wal.py, packed/watchdog.py]
     options:
       disableNameSuffixHash: true
       labels:

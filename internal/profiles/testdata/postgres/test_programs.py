@@ -51,7 +51,7 @@ class Programs(pod.TestCase):
 class Files(unittest.TestCase):
     def test_config_map_has_every_script(self):
         listed = re.findall(r"\w+\.py", (SCRIPTS / "kustomization.yaml").read_text())
-        self.assertEqual(set(listed), {path.name for path in SCRIPTS.glob("*.py")})
+        self.assertEqual(set(listed), {"_packed.py", *(path.name for path in SCRIPTS.glob("*.py"))})
 
     def test_launcher_has_the_version_that_the_commands_expect(self):
         self.assertIn(f"\nLAUNCHER = {clients.LAUNCHER}\n", (SCRIPTS / "patches.py").read_text())

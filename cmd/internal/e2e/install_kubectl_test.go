@@ -1,0 +1,63 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gotest.tools/v3/assert"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/kustomize/build"
+)
+
+// Client-side apply stores each object in an annotation of itself, whose size the unit tests and `quorate validate` must predict.
+func TestOverlaysApplyClientSide(t *testing.T) {
+	t.Parallel()
+	h := sharedSandbox(t, "gate-on")
+	for _, profile := range profiles.All() {
+		t.Run(profile.Name, func(t *testing.T) {
+			h.registerDeploymentName(t, "full-"+profile.Name)
+			dir := t.TempDir()
+			assert.NilError(t, os.CopyFS(dir, os.DirFS("../../../kustomize/testdata/all-features")))
+			cmd := exec.CommandContext(t.Context(), testEnv.quorate, "render", "-f", profile.Name+".yaml", "-o", "out")
+			cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir)
+			output, err := cmd.CombinedOutput()
+			assert.NilError(t, err, "%s", output)
+			for _, cluster := range clusterNames {
+				h.checkClientSideApply(t, cluster, filepath.Join(dir, "out/overlays", cluster))
+			}
+		})
+	}
+}
+
+func (h *sandboxHandle) checkClientSideApply(t *testing.T, cluster, overlay string) {
+	t.Helper()
+	objects, err := build.Objects([]byte(h.kubectl(t, "", "kustomize", overlay)))
+	assert.NilError(t, err)
+	defer func() {
+		output, err := exec.CommandContext(context.WithoutCancel(t.Context()), kubectlPath(t), "--kubeconfig", h.kubeconfig, "--context",
+			cluster, "delete", "-k", overlay, "--wait=false", "--ignore-not-found").CombinedOutput()
+		assert.Check(t, err, "%s", output)
+	}()
+	var applied struct{ Items []unstructured.Unstructured }
+	assert.NilError(t, json.NewDecoder(strings.NewReader(h.kubectl(t, "", "--context", cluster, "apply", "-k", overlay, "-o", "json"))).
+		Decode(&applied))
+	assert.Equal(t, len(applied.Items), len(objects))
+	for i, live := range applied.Items {
+		size := len(corev1.LastAppliedConfigAnnotation) + len(live.GetAnnotations()[corev1.LastAppliedConfigAnnotation])
+		for key, value := range (&unstructured.Unstructured{Object: objects[i]}).GetAnnotations() {
+			size += len(key) + len(value)
+		}
+		assert.Check(t, size == manifest.ClientSideApplyBytes(objects[i]) && size <= manifest.MaxAnnotationBytes*3/4,
+			"%s %s has %d bytes of annotations, and %d were predicted", live.GetKind(), live.GetName(), size,
+			manifest.ClientSideApplyBytes(objects[i]))
+	}
+}

@@ -1,0 +1,36 @@
+apiVersion: quorate.dev/v1alpha1
+kind: Topology
+metadata: {name: full-postgres}
+spec:
+  profile: postgres
+  profileRevision: 2
+  image: example.com/postgres-patroni:17.6
+  sidecars: {etcd: {image: "example.com/etcd:v3.6.16"}}
+  endpoints: {image: "example.com/haproxy:3.2"}
+  failoverTimeout: 20s
+  logicalReplication: enabled
+  parameters: {work_mem: 8MB}
+  archive:
+    secret: archive
+    retentionDays: 14
+    repository: {type: s3, path: /db, s3-bucket: backups, s3-region: us-east-2, s3-endpoint: s3.example.com}
+  storage: {size: 1Gi, className: standard}
+  resources: {requests: {cpu: 10m, memory: 256Mi}, limits: {memory: 1Gi}}
+  podSecurity: restricted
+  networkPolicy: {clients: [{labels: {role: application}}]}
+  locality: {zone: none}
+  helperImage: example.com/quorate:v1.0.0
+  evictionWebhook: {image: example.com/quorate:v1.0.0}
+  scaleInProtection: enabled
+  dns:
+    zone: postgres.db.example.com
+    publish:
+      - serve:
+          inCluster: {image: example.com/quorate:v1.0.0, forwarder: example.com/coredns:v1.15.0, forwarderLimits: enabled}
+  regions:
+    - name: us-west
+      clusters: [{name: usw1, replicas: 1, readReplicas: 2, dnsServers: [127.1.0.53], podCIDRs: [127.11.0.0/16]}]
+    - name: us-east
+      clusters: [{name: use1, replicas: 1, readReplicas: 2, dnsServers: [127.2.0.53], podCIDRs: [127.12.0.0/16]}]
+    - name: eu-west
+      clusters: [{name: euw1, replicas: 1, readReplicas: 2, dnsServers: [127.3.0.53], podCIDRs: [127.13.0.0/16]}]
