@@ -147,6 +147,7 @@ func GroupChanges(changes []planner.ObjectChange) []ChangeGroup {
 	var groups []ChangeGroup
 	index := map[string]int{}
 	for _, c := range changes {
+		c = summariseBuiltinScripts(c)
 		key := fmt.Sprint(c.Object.Kind, "/", c.Object.Name, c.Action, deletedNamespaceSuffix(c), c.Note, c.Fields)
 		if i, known := index[key]; known {
 			groups[i].Clusters = append(groups[i].Clusters, c.Cluster)
