@@ -66,9 +66,9 @@ type dnsServerValues struct {
 	Digest                                  string // see dnsServerConfigDigest
 }
 
-// renderDNSServer writes the DNS server's directory for one cluster. services maps StatefulSets to their governing Services.
-func renderDNSServer(files map[string][]byte, dir string, t *regions.Topology, c regions.Cluster, services map[string]string) error {
-	v, err := newDNSServerValues(services, t, c)
+// renderDNSServer writes the DNS server's directory for one cluster.
+func renderDNSServer(files map[string][]byte, dir string, t *regions.Topology, c regions.Cluster, shared templateValues) error {
+	v, err := newDNSServerValues(shared, t, c)
 	if err != nil {
 		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
@@ -86,12 +86,8 @@ func renderDNSServer(files map[string][]byte, dir string, t *regions.Topology, c
 	return nil
 }
 
-func newDNSServerValues(governing map[string]string, t *regions.Topology, c regions.Cluster) (dnsServerValues, error) {
-	config := t.InClusterDNSServer()
-	if len(c.DNSServers) == 0 || len(c.PodCIDRs) == 0 {
-		return dnsServerValues{}, errors.New("the fields \"dnsServers\" (the server's address) and \"podCIDRs\" (the clients that may " +
-			"query it) are required")
-	}
+// servedTopology returns the topology that the DNS servers read, in canonical form.
+func servedTopology(t *regions.Topology) ([]byte, error) {
 	served := *t.WithCustomizations("", nil) // the DNS server needs no patches or components
 	// An older DNS server would reject these fields.
 	served.Spec.HelperImage, served.Spec.PreferredLeaderRegions = "", nil
@@ -104,11 +100,20 @@ func newDNSServerValues(governing map[string]string, t *regions.Topology, c regi
 			region.Clusters[i].ReadReplicas = min(region.Clusters[i].ReadReplicas, 1)
 		}
 	}
-	canonical, err := regions.CanonicalYAML(&served)
+	return regions.CanonicalYAML(&served)
+}
+
+func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cluster) (dnsServerValues, error) {
+	config := t.InClusterDNSServer()
+	if len(c.DNSServers) == 0 || len(c.PodCIDRs) == 0 {
+		return dnsServerValues{}, errors.New("the fields \"dnsServers\" (the server's address) and \"podCIDRs\" (the clients that may " +
+			"query it) are required")
+	}
+	canonical, err := shared.servedTopology()
 	if err != nil {
 		return dnsServerValues{}, err
 	}
-	services, err := poolServicePairs(governing, t)
+	services, err := poolServicePairs(shared.governingServices, t)
 	if err != nil {
 		return dnsServerValues{}, err
 	}

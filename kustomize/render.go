@@ -150,7 +150,7 @@ func renderOverlay(
 	if err := v.renderClusterComponent(files, dir, v); err != nil || !v.Authority {
 		return err
 	}
-	return renderDNSServer(files, dir, t, c, v.governingServices)
+	return renderDNSServer(files, dir, t, c, v)
 }
 
 func validateRenderable(t *regions.Topology, p Profile, base fs.FS) error {

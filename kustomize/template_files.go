@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -73,10 +74,16 @@ func renderTemplateFile(files map[string][]byte, manifests fs.FS, from, to strin
 	return nil
 }
 
+// hyphenatedNamePattern matches most object names. No Boolean or null has a hyphen, and no number starts with a letter.
+var hyphenatedNamePattern = regexp.MustCompile(`^[a-z][-a-z0-9.]*$`)
+
 // formatYAMLScalar quotes a string if YAML 1.1 or 1.2 would parse it as a number, a boolean or null.
 func formatYAMLScalar(s string) (string, error) {
 	if strings.ContainsAny(s, "\r\n") {
 		return "", fmt.Errorf("%q contains a line break and cannot be rendered", s)
+	}
+	if strings.Contains(s, "-") && hyphenatedNamePattern.MatchString(s) {
+		return s, nil
 	}
 	out, err := yaml.Marshal(s)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
@@ -81,6 +82,7 @@ type templateValues struct {
 	Clients, Monitoring []regions.Peer
 	// governingServices is keyed by StatefulSet.
 	governingServices map[string]string
+	servedTopology    func() ([]byte, error) // computed once for all clusters
 }
 
 // sidecarValues are the settings of one sidecar container and its volume.
@@ -125,6 +127,8 @@ func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
 		volume, mountedAt = regions.CertificatesVolume, t.CertificatesDirectory()
 	}
 	return templateValues{
+		servedTopology: sync.OnceValues(func() ([]byte, error) { return servedTopology(t) }),
+
 		Header:       generatedFileHeader(t),
 		Name:         t.Metadata.Name,
 		Image:        t.Spec.Image,

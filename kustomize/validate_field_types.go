@@ -64,11 +64,26 @@ func checkFieldTypes(objects []map[string]any) []error {
 		if err != nil {
 			continue
 		}
-		if err := explainTypeMismatch(o, typed); err != nil {
+		if err := explainTypeMismatch(withoutFileContents(o), typed); err != nil {
 			errs = append(errs, fmt.Errorf("%s %s: %w", kind, objectName(o), err))
 		}
 	}
 	return errs
+}
+
+// withoutFileContents omits the strings in a ConfigMap's data, which can be large and have the right type.
+func withoutFileContents(object map[string]any) map[string]any {
+	data, hasData := object["data"].(map[string]any)
+	if !hasData || !regions.IsKind(object, "ConfigMap") {
+		return object
+	}
+	object, data = maps.Clone(object), maps.Clone(data)
+	maps.DeleteFunc(data, func(_ string, value any) bool {
+		_, isString := value.(string)
+		return isString
+	})
+	object["data"] = data
+	return object
 }
 
 // explainTypeMismatch returns an error that locates a value of the wrong type, or nil.

@@ -10,13 +10,14 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
+	"sigs.k8s.io/kustomize/api/resmap"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
 // Built is the result of building one directory.
 type Built struct {
 	Dir     string
-	YAML    []byte           // as returned by Build
+	YAML    []byte           // as returned by Build; nil for AllObjects
 	Objects []map[string]any // as returned by Objects; owned by the caller
 	Err     error            // if set, YAML and Objects are nil
 }
@@ -29,18 +30,27 @@ const minTemplateGroupSize = 3
 // Overlays often differ only in a few scalars (see signature.go). Such a group is built once with placeholders, which are then
 // substituted for each directory in parallel. One member is also built normally; if a single byte differs, so is the whole group.
 func All(files map[string][]byte, dirs []string) []Built {
-	w := &batchBuilder{files: files, results: make([]Built, len(dirs))}
+	return (&batchBuilder{files: files}).buildAll(dirs)
+}
+
+// AllObjects is All without the YAML, which makes it several times faster.
+func AllObjects(files map[string][]byte, dirs []string) []Built {
+	return (&batchBuilder{files: files, omitsYAML: true}).buildAll(dirs)
+}
+
+func (w *batchBuilder) buildAll(dirs []string) []Built {
+	w.results = make([]Built, len(dirs))
 	for i, dir := range dirs {
 		w.results[i].Dir = dir
 	}
-	memFS, err := newInMemoryFS(files)
+	memFS, err := newInMemoryFS(w.files)
 	if err != nil {
 		for i := range w.results {
 			w.results[i].Err = fmt.Errorf("cannot build %s: %w", dirs[i], err)
 		}
 		return w.results
 	}
-	w.memFS, w.needsFullSchema = memFS, needsFullSchema(files)
+	w.memFS, w.needsFullSchema = memFS, needsFullSchema(w.files)
 	for _, group := range w.groupBySignature() {
 		w.buildGroup(group)
 	}
@@ -52,6 +62,7 @@ type batchBuilder struct {
 	files           map[string][]byte
 	memFS           filesys.FileSystem
 	needsFullSchema bool
+	omitsYAML       bool
 	results         []Built
 }
 
@@ -65,16 +76,32 @@ func newInMemoryFS(files map[string][]byte) (filesys.FileSystem, error) {
 	return memFS, nil
 }
 
-// buildDir runs kustomize on one directory.
-func (w *batchBuilder) buildDir(dir string) ([]byte, error) {
+// buildDir returns the YAML of one directory.
+func (w *batchBuilder) buildDir(dir string) (out []byte, err error) {
+	err = w.run(dir, newLoadLog(nil), func(built resmap.ResMap) (err error) {
+		out, err = marshalResources(built)
+		return err
+	})
+	return out, err
+}
+
+// buildObjects returns the objects of one directory. Its errors are less precise than those of buildDir and Objects.
+func (w *batchBuilder) buildObjects(dir string, loads *loadLog) (out []map[string]any, err error) {
+	err = w.run(dir, loads, func(built resmap.ResMap) (err error) {
+		out, err = decodeResources(built)
+		return err
+	})
+	return out, err
+}
+
+func (w *batchBuilder) run(dir string, loads *loadLog, read func(resmap.ResMap) error) error {
 	buildMutex.Lock()
 	defer buildMutex.Unlock()
 	defer installSchema(w.needsFullSchema)()
-	out, err := runKustomize(w.memFS, path.Join("/", dir))
-	if err != nil {
-		return nil, fmt.Errorf("cannot build %s: %w", dir, w.redactError(err))
+	if err := runKustomize(w.memFS, path.Join("/", dir), loads, read); err != nil {
+		return fmt.Errorf("cannot build %s: %w", dir, w.redactError(err))
 	}
-	return out, nil
+	return nil
 }
 
 type groupMember struct {
@@ -152,7 +179,9 @@ func (w *batchBuilder) buildGroup(group []groupMember) {
 	}
 	runInParallel(len(group)-1, func(i int) {
 		b := &w.results[group[i].resultIndex]
-		b.YAML, b.Objects = m.instantiate(group[i].signature.values)
+		if b.YAML, b.Objects = m.instantiate(group[i].signature.values); w.omitsYAML {
+			b.YAML = nil
+		}
 	})
 }
 
@@ -163,16 +192,25 @@ func (w *batchBuilder) templateMatchesBuild(built groupMember, m buildTemplate) 
 		return false
 	}
 	text, objects := m.instantiate(built.signature.values)
-	return bytes.Equal(text, b.YAML) && reflect.DeepEqual(objects, b.Objects)
+	return (w.omitsYAML || bytes.Equal(text, b.YAML)) && reflect.DeepEqual(objects, b.Objects)
 }
 
 func (w *batchBuilder) buildEach(members []groupMember) {
 	for _, m := range members {
 		b := &w.results[m.resultIndex]
+		if w.omitsYAML {
+			var isBuilt bool
+			if b.Objects, isBuilt = w.buildWithCopiedAccounts(b.Dir); isBuilt {
+				continue
+			}
+			if b.Objects, b.Err = w.buildObjects(b.Dir, newLoadLog(nil)); b.Err == nil {
+				continue
+			}
+		}
 		if b.YAML, b.Err = w.buildDir(b.Dir); b.Err == nil {
 			b.Objects, b.Err = Objects(b.YAML)
 		}
-		if b.Err != nil {
+		if b.Err != nil || w.omitsYAML {
 			b.YAML = nil
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"quorate.dev/quorate/internal/sampling"
@@ -30,12 +31,15 @@ func overlayDirs(r kustomize.Rendering) []string {
 // assertAllMatchesBuild compares each result of All with an individual build.
 func assertAllMatchesBuild(t rapid.TB, files map[string][]byte, dirs []string) {
 	t.Helper()
-	all := build.All(files, dirs)
+	all, decoded := build.All(files, dirs), build.AllObjects(files, dirs)
 	if len(all) != len(dirs) {
 		t.Fatalf("%d results for %d directories", len(all), len(dirs))
 	}
 	for i, dir := range dirs {
 		got := all[i]
+		if d := decoded[i]; d.YAML != nil || fmt.Sprint(d.Err) != fmt.Sprint(got.Err) || !reflect.DeepEqual(d.Objects, got.Objects) {
+			t.Fatalf("%s: AllObjects differs from All (%v, %v):\n%s", dir, d.Err, got.Err, cmp.Diff(got.Objects, d.Objects))
+		}
 		want, err := build.Build(files, dir)
 		if err != nil || got.Err != nil {
 			if err == nil || got.Err == nil || err.Error() != got.Err.Error() {

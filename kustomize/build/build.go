@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/kustomize/api/konfig"
+	"sigs.k8s.io/kustomize/api/resmap"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
 )
@@ -35,17 +36,17 @@ func Build(files map[string][]byte, dir string) ([]byte, error) {
 }
 
 // runKustomize converts panics to errors, because kustomize panics on an unparsable schema (kyaml/openapi, initSchema).
-func runKustomize(memFS filesys.FileSystem, dir string) (out []byte, err error) {
+func runKustomize(memFS filesys.FileSystem, dir string, loads *loadLog, read func(resmap.ResMap) error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("kustomize stopped with an internal error: %v", p)
 		}
 	}()
-	built, err := buildResMap(memFS, dir)
+	built, err := buildResMap(memFS, dir, loads)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return marshalResources(built)
+	return read(built)
 }
 
 // mayUseCustomSchema reports whether a kustomization may set openapi. kustomize would merge that schema into the global one for all later

@@ -34,3 +34,13 @@ func VerifyTemplatedBuilds(files map[string][]byte, dirs []string) (n int, allMa
 	}
 	return n, true
 }
+
+// CopiesAccounts reports whether AllObjects builds a directory without most of the webhook's accounts.
+func CopiesAccounts(files map[string][]byte, dir string) bool {
+	memFS, err := newInMemoryFS(files)
+	if err != nil {
+		return false
+	}
+	_, isCopied := (&batchBuilder{files: files, memFS: memFS}).buildWithCopiedAccounts(dir)
+	return isCopied
+}

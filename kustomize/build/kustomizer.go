@@ -68,17 +68,17 @@ func checkKustomizeVersion(info *debug.BuildInfo) error {
 }
 
 // buildResMap is the offline equivalent of krusty.Kustomizer.Run.
-func buildResMap(files filesys.FileSystem, dir string) (_ resmap.ResMap, err error) {
+func buildResMap(files filesys.FileSystem, dir string, loads *loadLog) (_ resmap.ResMap, err error) {
 	if info, known := debug.ReadBuildInfo(); known {
 		if err := checkKustomizeVersion(info); err != nil {
 			return nil, err
 		}
 	}
-	loader, err := newOfflineLoader(files, dir)
+	loader, err := newOfflineLoader(files, dir, loads)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = cmp.Or(loader.aliases.err, err) }()
+	defer func() { err = cmp.Or(loads.err, err) }()
 	deps := provider.NewDepProvider()
 	factory := resmap.NewFactory(deps.GetResourceFactory())
 	// Allow only built-in plugins, and no Helm.

@@ -14,17 +14,17 @@ import (
 // offlineLoader serves kustomize only in-memory files. kustomize's own loader is never created, so no field of any file can trigger an
 // HTTP or git fetch. It otherwise enforces the same restrictions (sigs.k8s.io/kustomize/api/internal/loader, FileLoader).
 type offlineLoader struct {
-	files   filesys.FileSystem
-	roots   []filesys.ConfirmedDir // the chain of including directories, outermost first
-	aliases *aliasLimit
+	files filesys.FileSystem
+	roots []filesys.ConfirmedDir // the chain of including directories, outermost first
+	loads *loadLog
 }
 
-func newOfflineLoader(files filesys.FileSystem, dir string) (offlineLoader, error) {
+func newOfflineLoader(files filesys.FileSystem, dir string, loads *loadLog) (offlineLoader, error) {
 	root, err := filesys.ConfirmDir(files, dir)
 	if err != nil {
 		return offlineLoader{}, fmt.Errorf("must build at directory: %w", err)
 	}
-	return offlineLoader{files, []filesys.ConfirmedDir{root}, &aliasLimit{}}, nil
+	return offlineLoader{files, []filesys.ConfirmedDir{root}, loads}, nil
 }
 
 func (l offlineLoader) currentRoot() filesys.ConfirmedDir { return l.roots[len(l.roots)-1] }
@@ -59,7 +59,7 @@ func (l offlineLoader) Load(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return data, l.limitAliases(name, data)
+	return l.loads.add(filepath.ToSlash(l.Root()), name, filepath.ToSlash(dir.Join(base)), data)
 }
 
 // New returns the loader for an included directory.
@@ -84,7 +84,7 @@ func (l offlineLoader) New(name string) (ifc.Loader, error) {
 			return nil, fmt.Errorf("cycle detected: candidate root '%s' contains visited root '%s'", root, ancestor)
 		}
 	}
-	return offlineLoader{l.files, append(slices.Clip(l.roots), root), l.aliases}, nil
+	return offlineLoader{l.files, append(slices.Clip(l.roots), root), l.loads}, nil
 }
 
 func remoteResourceError(name string) error {

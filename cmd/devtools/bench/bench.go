@@ -74,6 +74,7 @@ func (b *benchRun) stopSandbox() error {
 type processResult struct {
 	stdout     string
 	wallTime   time.Duration
+	cpuTime    time.Duration
 	peakMemory int64 // bytes
 	exitCode   int
 }
@@ -104,7 +105,7 @@ func (b *benchRun) runCommandUnchecked(ctx context.Context, program string, args
 		err = nil
 	}
 	if cmd.ProcessState != nil {
-		f.exitCode = cmd.ProcessState.ExitCode()
+		f.exitCode, f.cpuTime = cmd.ProcessState.ExitCode(), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
 		if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
 			const kibibyte = 1024 // Linux reports Maxrss in KiB
 			f.peakMemory = usage.Maxrss * kibibyte

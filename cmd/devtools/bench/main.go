@@ -112,6 +112,7 @@ func allBenchmarks() []benchmark {
 	return []benchmark{
 		{"start-up", "start-up of quorate version", benchmarkStartup},
 		{"build", "render and build of 3, 30 and 200 clusters", benchmarkRenderAndBuild},
+		{"validate", "validate of PostgreSQL with all features in 3 to 200 clusters", benchmarkValidate},
 		{"apply", "no-op apply to 3 clusters", benchmarkNoOpApply},
 		{"plan", "plan for 3, 30 and 100 clusters at 100 ms RTT", benchmarkPlan},
 		{"status", "status with an unreachable cluster or a dead replica", benchmarkStatus},

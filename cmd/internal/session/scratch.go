@@ -53,7 +53,7 @@ func (s *Session) BuildScratchDeployment(parsed TopologyFile, edit func(kustomiz
 	}
 	d.Desired = map[string][]map[string]any{}
 	for _, overlay := range d.Rendering.Overlays {
-		built := build.All(d.Rendering.Files, []string{overlay.Dir})[0]
+		built := build.AllObjects(d.Rendering.Files, []string{overlay.Dir})[0]
 		if d.Desired[overlay.Cluster], err = d.validateOverlay(overlay, built); err != nil {
 			return nil, failure.WithHint(failure.InvalidInput(err), hintFixOverlays)
 		}

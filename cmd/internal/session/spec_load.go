@@ -107,6 +107,29 @@ func (s *Session) LoadDeployment(ctx context.Context) (*Deployment, error) {
 	return s.BuildDeployment(parsed)
 }
 
+// LoadOverlay is LoadDeployment for a command that prints the manifests of one cluster. It may omit the other clusters' objects, and the
+// warnings. An empty or unknown cluster selects all.
+func (s *Session) LoadOverlay(ctx context.Context, cluster string) (*Deployment, error) {
+	parsed, err := s.ReadTopology(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, isKnown := parsed.Topology.ClusterByName(cluster); !isKnown {
+		return s.BuildDeployment(parsed)
+	}
+	d, err := s.renderOverlays(parsed)
+	if err != nil {
+		return nil, err
+	}
+	overlay := d.Rendering.Overlays[slices.IndexFunc(d.Rendering.Overlays, func(o kustomize.Overlay) bool { return o.Cluster == cluster })]
+	objects, err := d.validateOverlay(overlay, build.AllObjects(d.Rendering.Files, []string{overlay.Dir})[0])
+	if err != nil {
+		return d, d.buildOverlays() // which finds the patch that causes it
+	}
+	d.Desired = map[string][]map[string]any{cluster: objects}
+	return d, nil
+}
+
 // BuildDeployment builds every cluster's objects from a valid topology.
 func (s *Session) BuildDeployment(parsed TopologyFile) (*Deployment, error) {
 	d, err := s.renderOverlays(parsed)
@@ -159,7 +182,7 @@ func addIdentity(r kustomize.Rendering, t *regions.Topology, p kustomize.Profile
 		return nil
 	}
 	objects := map[string][]map[string]any{}
-	for i, built := range build.All(r.Files, lists.Map(r.Overlays, func(o kustomize.Overlay) string { return o.Dir })) {
+	for i, built := range build.AllObjects(r.Files, lists.Map(r.Overlays, func(o kustomize.Overlay) string { return o.Dir })) {
 		objects[r.Overlays[i].Cluster] = built.Objects
 	}
 	if err := r.AddIdentity(t, p, objects); err != nil {
@@ -220,7 +243,7 @@ func (d *Deployment) buildOverlays() error {
 	checker := &patchChecker{Deployment: d, faultyPaths: map[string]bool{}}
 	var problems *multierror.Error
 	dirs := lists.Map(d.Rendering.Overlays, func(overlay kustomize.Overlay) string { return overlay.Dir })
-	for i, built := range build.All(d.Rendering.Files, dirs) {
+	for i, built := range build.AllObjects(d.Rendering.Files, dirs) {
 		overlay := d.Rendering.Overlays[i]
 		objects, err := d.validateOverlay(overlay, built)
 		if err != nil {

@@ -1,0 +1,63 @@
+package build
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/konfig"
+	"sigs.k8s.io/kustomize/api/types"
+
+	"quorate.dev/quorate/internal/yamlalias"
+)
+
+// loadLog holds the files that one build loads, whichever field or plugin refers to them, and limits their YAML aliases. All paths are
+// absolute.
+type loadLog struct {
+	substitutes    map[string][]byte // loaded instead of the files' contents
+	files          map[string][]byte
+	kustomizations map[string]*types.Kustomization // by directory
+	budget         yamlalias.Budget
+	err            error // kept, because kustomize nests or discards a loader's errors
+}
+
+func newLoadLog(substitutes map[string][]byte) *loadLog {
+	return &loadLog{substitutes: substitutes, files: map[string][]byte{}, kustomizations: map[string]*types.Kustomization{}}
+}
+
+// add records that the kustomization of dir loads a file, which it calls name, and returns the contents to use.
+func (l *loadLog) add(dir, name, file string, data []byte) ([]byte, error) {
+	if substitute, found := l.substitutes[file]; found {
+		data = substitute
+	}
+	if l.err == nil && !isGeneratorInput(l.kustomizationOf(dir), name) {
+		if err := l.budget.Spend(data); err != nil {
+			l.err = redactedError(fmt.Sprintf("%s: %v", strings.TrimPrefix(file, "/"), err))
+		}
+	}
+	if l.err == nil {
+		l.files[file] = data
+	}
+	return data, l.err
+}
+
+// kustomizationOf returns nil if a directory's kustomization is invalid, or is not loaded yet.
+func (l *loadLog) kustomizationOf(dir string) *types.Kustomization {
+	for _, name := range konfig.RecognizedKustomizationFileNames() {
+		if data, isLoaded := l.files[path.Join(dir, name)]; isLoaded && l.kustomizations[dir] == nil {
+			if k := new(types.Kustomization); k.Unmarshal(data) == nil {
+				l.kustomizations[dir] = k
+			}
+		}
+	}
+	return l.kustomizations[dir]
+}
+
+// isGeneratorInput reports whether a kustomization copies a file into a ConfigMap or Secret, which does not parse it.
+func isGeneratorInput(k *types.Kustomization, name string) bool {
+	isNamed := func(source string) bool { return source == name || strings.HasSuffix(source, "="+name) }
+	return k != nil && !slices.Contains(k.Resources, name) &&
+		(slices.ContainsFunc(k.ConfigMapGenerator, func(g types.ConfigMapArgs) bool { return slices.ContainsFunc(g.FileSources, isNamed) }) ||
+			slices.ContainsFunc(k.SecretGenerator, func(g types.SecretArgs) bool { return slices.ContainsFunc(g.FileSources, isNamed) }))
+}
