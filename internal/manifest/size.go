@@ -64,7 +64,7 @@ func checkSize(object map[string]any) []Finding {
 		return finding("annotations", "its annotations have %d bytes, but the API server accepts at most %d", annotations,
 			MaxAnnotationBytes, "move the large values to a ConfigMap")
 	case data == 0 && applied > maxStoredBytes: // etcd stores the data without JSON's escaping
-		return finding("object", "it has about %d bytes, but etcd stores at most %d by default", applied, maxStoredBytes,
+		return finding("object", "it has about %d bytes, but a cluster stores at most %d by default", applied, maxStoredBytes,
 			"split it into several objects")
 	}
 	return finding("client-side apply", "client-side apply needs %d bytes of annotations, but the API server accepts at most %d, so "+

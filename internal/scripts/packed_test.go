@@ -75,7 +75,8 @@ func TestBuiltinPacksAreCurrent(t *testing.T) {
 		for _, e := range index {
 			source, err := fs.ReadFile(profiles.FS(), path.Join(name, "../../base", e.name))
 			assert.NilError(t, err)
-			assert.Check(t, fmt.Sprintf("%08x", crc32.ChecksumIEEE(source)) == e.sourceChecksum, "%s has changed: run `make generate`", e.name)
+			checksum := fmt.Sprintf("%08x", crc32.ChecksumIEEE(source))
+			assert.Check(t, checksum == e.sourceChecksum, "%s has changed: run `make generate`", e.name)
 			assert.Check(t, strings.Count(code[stub(e.name)], "\n") == strings.Count(string(source), "\n"), e.name)
 		}
 	}

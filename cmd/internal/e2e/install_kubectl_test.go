@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,12 +24,22 @@ import (
 func TestOverlaysApplyClientSide(t *testing.T) {
 	t.Parallel()
 	h := sharedSandbox(t, "gate-on")
-	for _, profile := range profiles.All() {
+	for p, profile := range profiles.All() {
 		t.Run(profile.Name, func(t *testing.T) {
 			h.registerDeploymentName(t, "full-"+profile.Name)
 			dir := t.TempDir()
 			assert.NilError(t, os.CopyFS(dir, os.DirFS("../../../kustomize/testdata/all-features")))
-			cmd := exec.CommandContext(t.Context(), testEnv.quorate, "render", "-f", profile.Name+".yaml", "-o", "out")
+			file := filepath.Join(dir, profile.Name+".yaml")
+			topology, err := os.ReadFile(file)
+			assert.NilError(t, err)
+			for c, cluster := range clusterNames { // each DNS server needs a free address in the cluster's Service CIDR
+				first := h.kubectl(t, "", "--context", cluster, "-n", "default", "get", "service", "kubernetes", "-o",
+					"jsonpath={.spec.clusterIP}")
+				address := fmt.Sprint(first[:strings.LastIndex(first, ".")+1], 230+p)
+				topology = bytes.Replace(topology, fmt.Appendf(nil, "127.%d.0.53", c+1), []byte(address), 1)
+			}
+			assert.NilError(t, os.WriteFile(file, topology, 0o600))
+			cmd := exec.CommandContext(t.Context(), testEnv.quorate, "render", "-f", file, "-o", "out")
 			cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir)
 			output, err := cmd.CombinedOutput()
 			assert.NilError(t, err, "%s", output)

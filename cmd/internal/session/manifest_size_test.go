@@ -78,7 +78,8 @@ func TestTooLargeObjectIsOnlyAWarning(t *testing.T) {
 			}
 			assert.Assert(t, len(warnings) == 1 && warnings[0].Severity == regions.SeverityWarning && warnings[0].Path == "spec.base")
 			findings := manifest.Check(d.Topology, d.Topology.OrderedClusters()[0], d.Desired["one"])
-			assert.Assert(t, slices.ContainsFunc(findings, func(f manifest.Finding) bool { return f.Name == "large" && f.Subject == c.limit }))
+			isExpected := func(f manifest.Finding) bool { return f.Name == "large" && f.Subject == c.limit }
+			assert.Assert(t, slices.ContainsFunc(findings, isExpected))
 			assertRefusals(t, installationPlan(d))
 		})
 	}

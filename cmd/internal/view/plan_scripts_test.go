@@ -40,8 +40,8 @@ func TestBuiltinScriptsAreOneLineOfAPlan(t *testing.T) {
 		"a removed patch":           {nextPack, fields{change("mine.py", "mine", stub("mine.py"), "")}, []string{summary, mine}},
 		"a removed key":             {nextPack, fields{change("mine.py", stub("mine.py"), nil, "")}, []string{summary, mine}},
 		"a patched entry point":     {nextPack, fields{change("admin.py", "old", "mine", "")}, []string{summary, "data['admin.py']"}},
-		"an overwritten edit":       {firstPack(""), fields{change("mine.py", "fix", stub("mine.py"), "set by me")}, []string{summary, mine}},
-		"a label":                   {nextPack, fields{{Path: "metadata.labels.team", After: "a"}}, []string{summary, "metadata.labels.team"}},
+		"an overwritten edit":       {firstPack(""), fields{change("mine.py", "fix", stub("mine.py"), "me")}, []string{summary, mine}},
+		"a label":                   {nextPack, fields{{Path: "metadata.labels", After: "a"}}, []string{summary, "metadata.labels"}},
 		"only a patch is withdrawn": {nil, fields{change("mine.py", "mine", stub("mine.py"), "")}, []string{mine}},
 	} {
 		t.Run(name, func(t *testing.T) {
