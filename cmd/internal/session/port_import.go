@@ -94,6 +94,9 @@ func (i *Importer) execWithSecret(ctx context.Context, argv []string, needsSecre
 	} else if err != nil && needsSecret {
 		return "", err
 	}
+	for key, value := range secret {
+		secret[key] = fromWindowsText(value)
+	}
 	line, _ := json.Marshal(secret) // strings always encode
 	var stdout, stderr strings.Builder
 	code, err := c.Attach(ctx, kube.ExecRequest{Namespace: scope.Namespace, Pod: i.leader.Pod(), Container: scope.Container, Argv: argv},
@@ -104,4 +107,9 @@ func (i *Importer) execWithSecret(ctx context.Context, argv []string, needsSecre
 			"see `quorate status`. After upgrading quorate, run `quorate apply` first")
 	}
 	return stdout.String(), err
+}
+
+// fromWindowsText converts the content of a file to UTF-8 with Unix line endings. JSON could not carry UTF-16.
+func fromWindowsText(value string) string {
+	return strings.ReplaceAll(string(regions.ToUTF8([]byte(value))), "\r\n", "\n")
 }

@@ -41,7 +41,9 @@ IS_DEPLOYMENT = "exists (select from pg_namespace where nspname = 'quorate' and 
 
 def service_of(secret: Mapping[str, str], database: str) -> Service:
     """secret has the keys of the Secret NAME-import."""
-    given = {key: text.removesuffix("\n") for key, text in secret.items()}
+    given = {key: text.removeprefix("\ufeff").replace("\r\n", "\n").rstrip("\r\n") for key, text in secret.items()}
+    if wide := [key for key in given if "\0" in given[key]]:
+        raise Failure(f"the Secret's {min(wide)} seems to be encoded as UTF-16; save its file as UTF-8")
     if unknown := set(given) - {"host", "port", "user", "password", "sslmode", "ca.crt"}:
         raise Failure(f"the Secret has the unknown key {min(unknown)}; the keys are host, port, user, password, sslmode and ca.crt")
     if missing := {"host", "user", "password"} - {key for key in given if given[key]}:

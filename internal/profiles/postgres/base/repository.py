@@ -98,6 +98,22 @@ def parse_history(text: str) -> list[tuple[int, int]]:
     return [(int(timeline), parse_lsn(lsn)) for timeline, lsn in re.findall(r"^(\d+)\t(\S+)", text, re.MULTILINE)]
 
 
+def encoding_of(path: str) -> str:
+    """Windows PowerShell writes UTF-16 with a byte order mark."""
+    with open(path, "rb") as file:
+        return "utf-16" if file.read(2) in (b"\xff\xfe", b"\xfe\xff") else "utf-8"
+
+
+def encoding_advice() -> str:
+    """pgBackRest reads these files itself."""
+    for key in FILE_OPTIONS:
+        if os.path.isfile(f"{SECRET}/{key}"):
+            with open(f"{SECRET}/{key}", "rb") as file:
+                if file.read(3).startswith((b"\xff\xfe", b"\xfe\xff", b"\xef\xbb\xbf")):
+                    return f"; the Secret's {key} has a byte order mark, so save its file as UTF-8 without one"
+    return ""
+
+
 class Repository:
     """One generation, or the directory of all generations."""
 
@@ -134,8 +150,10 @@ class Repository:
                           "such as s3-key, s3-key-secret and cipher-pass")
         options = {FILE_OPTIONS[key]: f"{SECRET}/{key}" for key in keys if key in FILE_OPTIONS}
         for key in set(keys) - set(FILE_OPTIONS):
-            with open(f"{SECRET}/{key}") as file:
+            with open(f"{SECRET}/{key}", encoding=encoding_of(f"{SECRET}/{key}")) as file:
                 options[key] = file.read().strip()
+            if key != "cipher-pass":  # a repository may already be encrypted with the mark
+                options[key] = options[key].removeprefix("\ufeff").strip()
         return options
 
     def run(self, *arguments: str, on_line: Callable[[str], None] | None = None, timeout: float | None = None) -> str:
@@ -156,7 +174,8 @@ class Repository:
             raise Failure(f"pgBackRest has no repository option {unknown[1]}; correct spec.archive.repository or its Secret")
         if process.returncode != 0:
             errors = errors or "".join(re.findall(r"ERROR: .*", output, re.DOTALL))  # it reports an invalid option there
-            raise Failure(f"pgbackrest {arguments[0]} failed: {first_lines(errors) or f'exit code {process.returncode}'}")
+            reason = first_lines(errors) or f"exit code {process.returncode}"
+            raise Failure(f"pgbackrest {arguments[0]} failed: {reason}{encoding_advice()}")
         return output
 
     def list(self, path: str, *options: str, timeout: float | None = None) -> dict[str, File]:

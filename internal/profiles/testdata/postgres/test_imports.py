@@ -55,6 +55,15 @@ class Imports(pod.TestCase):
             with self.subTest(change), self.assert_failure():
                 import_source.service_of({**SECRET, **change}, "shop")
 
+    def test_a_secret_from_windows_files(self):
+        expected = import_source.service_of(SECRET, "shop")
+        for form in "{}\r\n", "\ufeff{}", "\ufeff{}\r\n\r\n", "{}\r":
+            with self.subTest(form):
+                self.assertEqual(import_source.service_of({key: form.format(text) for key, text in SECRET.items()}, "shop"), expected)
+        for password in "a\r\nb", "a\0b\0":
+            with self.subTest(password), self.assert_failure():
+                import_source.service_of({**SECRET, "password": password}, "shop")
+
     def test_a_dump_loses_only_the_column_versions(self):
         prefix = b'ALTER TABLE ONLY "s"."t" ALTER COLUMN "c" '
         for before, after in ((b"SET (pg_attver=1);", b"RESET (pg_attver);"), (b"SET (n_distinct=5);", b"SET (n_distinct=5);"),

@@ -113,6 +113,19 @@ class Options(pod.TestCase):
             pod.write(f"{repository.SECRET}/{key}", "x")
         self.assertEqual(self.options("CIPHER_TYPE", "CIPHER_PASS", "STORAGE_CA_FILE"), ["aes-256-cbc", "x", f"{repository.SECRET}/ca.crt"])
 
+    def test_secret_from_windows_files(self):
+        # The passphrase keeps a UTF-8 mark, with which 1fcec4ee has encrypted the repository.
+        for encoding, passphrase in ("utf-8", "x"), ("utf-8-sig", "\ufeffx"), ("utf-16", "x"):
+            for key in "cipher-pass", "s3-key":
+                pod.write(f"{repository.SECRET}/{key}")
+                with open(f"{repository.SECRET}/{key}", "wb") as file:
+                    file.write("x\r\n".encode(encoding))
+            self.assertEqual(self.options("S3_KEY", "CIPHER_PASS"), ["x", passphrase], encoding)
+        self.assertEqual(repository.encoding_advice(), "")
+        with open(f"{repository.SECRET}/gcs-key", "wb") as file:
+            file.write("{}".encode("utf-16"))
+        self.assertIn("gcs-key", repository.encoding_advice())
+
     def test_misspelt_secret_key(self):
         pod.write(f"{repository.SECRET}/CIPHER_PASS", "x")
         with self.assert_failure():
