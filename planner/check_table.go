@@ -104,7 +104,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{
 			name: checkManifestObjects, effects: effectAppliesTopology, precondition: true,
-			evaluate: ignoringSteps(refuseUnsafeManifests, checkManifests),
+			evaluate: ignoringSteps(refuseUnsafeManifests, checkManifests, refuseLongMemberNames),
 		},
 		{name: "dns", effects: effectAppliesTopology, precondition: true, evaluate: ignoringSteps(refuseUnresolvableNames)},
 		{name: "certificates", effects: effectAppliesTopology, precondition: true, evaluate: whenOnline(refuseUnsafeTLSChanges)},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -159,6 +160,13 @@ func (d *strictDecoder) decodeScalar(n *yaml.Node, into reflect.Value, path stri
 			d.reportWrongType(n, path, "a string")
 			return
 		}
+		if len(n.Value) > minCredentialLength && holdsLocation(path) && redact.IsCredential(n.Value) {
+			d.errorAt(sourcePosition{line: n.Line, column: n.Column}, path, codeWrongType, "put the value into a file or a Secret, and "+
+				"name that instead. If the topology was shared, replace the credential",
+				"%s must be a path or a name, but appears to be a credential or the content of a file (not shown)", path)
+			d.undecodable[path] = true
+			return
+		}
 		into.SetString(n.Value)
 	case reflect.Int:
 		var number int64
@@ -175,11 +183,15 @@ func (d *strictDecoder) decodeScalar(n *yaml.Node, into reflect.Value, path stri
 
 func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 	hint := "use " + want
-	switch {
+	switch values := enumValuesAt(path); {
 	case path == "":
 		hint = notATopologyHint
 	case n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Kind == yaml.MappingNode:
 		hint = "{{ … }} is a template expression" + preprocessHint
+	case len(values) > 0:
+		hint = enumHint(n, values)
+	case len(enumValuesAt(path+"[]")) > 0:
+		hint = "use a list; possible values: " + strings.Join(enumValuesAt(path+"[]"), ", ")
 	case n.Kind != yaml.ScalarNode && strings.HasSuffix(path, ".patch"):
 		hint = "write `patch: |-` and indent the patch below it, because kustomize expects the patch as a string"
 	case holdsDatabaseText(parentPath(path)):
@@ -195,6 +207,42 @@ func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 	d.errorAt(where, path, codeWrongType, hint, "%s must be %s, not %s", describePath(path), want, describeYAMLNode(n))
 	d.undecodable[path] = true
 }
+
+var listIndexPattern = regexp.MustCompile(`\[\d+\]`)
+
+// enumValuesAt returns the values that the schema lists for a path, or nil.
+func enumValuesAt(path string) []string {
+	var s schemaNode
+	if rule := schemaRules()[listIndexPattern.ReplaceAllString(path, "[]")]; rule != nil {
+		rule(&s)
+	}
+	switch {
+	case s.Const != "":
+		return []string{s.Const}
+	case len(s.OneOf) > 0:
+		return s.OneOf[0].Enum
+	}
+	return s.Enum
+}
+
+// enumHint lists the values, after the one that a Boolean stands for.
+func enumHint(n *yaml.Node, values []string) string {
+	hint := "possible values: " + strings.Join(values, ", ")
+	meant := map[string]string{"true": "enabled", "false": "disabled"}[strings.ToLower(n.Value)]
+	if slices.Contains(values, meant) {
+		return "write " + meant + "; " + hint
+	}
+	return hint
+}
+
+// minCredentialLength saves matching most values against the patterns.
+const minCredentialLength = 15
+
+var locationFieldPattern = regexp.MustCompile(`^spec\.(profile|base|archive\.secret)$|\.(components\[\d+\]|patches\[\d+\]\.path|` +
+	`clusters\[\d+\]\.context|rfc2136\.(key|transferKey)(File|Env|Name))$`)
+
+// holdsLocation reports whether a field names a file, a variable, a Secret or a context. Messages quote such a value in full.
+func holdsLocation(path string) bool { return locationFieldPattern.MatchString(path) }
 
 // isDurationField reports whether the path holds a duration. A bare number there needs a unit, not quotes.
 func isDurationField(path string) bool {
@@ -224,9 +272,16 @@ func describeYAMLNode(n *yaml.Node) string {
 	return "a value of type " + n.ShortTag()
 }
 
-// truncateForMessage truncates a value to one short line for messages.
+// truncateForMessage truncates a value to one short line for messages, and hides what may be a credential.
 func truncateForMessage(s string) string {
-	s, _, cut := strings.Cut(redact.URLPasswords(s), "\n")
+	if redact.MayBeCredential(s) {
+		return redact.NotShown
+	}
+	s = redact.URLPasswords(s)
+	if !strings.Contains(s, "://") {
+		s = redact.Hide(s, s)
+	}
+	s, _, cut := strings.Cut(s, "\n")
 	if r := []rune(s); len(r) > 60 {
 		return string(r[:60]) + "…"
 	}

@@ -19,6 +19,14 @@ import (
 // CodeUnsupportedLayout is the code of a topology or a plan whose replicas are not arranged as the profile requires.
 const CodeUnsupportedLayout = "unsupported-layout"
 
+// These are warnings offline. A plan that introduces the fault is refused with the same code.
+const (
+	// CodeMemberNameTooLong is the code of a member whose name exceeds the profile's memberName.maxBytes.
+	CodeMemberNameTooLong = "member-name-too-long"
+	// CodeMountInDataDirectory is the code of a volume that is mounted inside a directory of the database.
+	CodeMountInDataDirectory = "mount-in-data-directory"
+)
+
 const (
 	codeInvalidParameter      = "invalid-parameter"
 	codeDoubtfulValue         = "doubtful-value"
@@ -33,15 +41,18 @@ func databaseCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{CodeUnsupportedLayout, SeverityError, "the profile requires another number of regions, or of replicas in a region"},
 		{codeRegionMove, SeverityWarning, "there is one region more than the profile's layout, which is allowed only during a move"},
+		{CodeMemberNameTooLong, SeverityWarning, "a member's name, which consists of its pod and cluster, is too long for the database"},
+		{CodeMountInDataDirectory, SeverityWarning, "a volume is mounted at or below a directory that the database manages"},
 		{codeInvalidRevision, SeverityError, "the profile has no such revision"},
 		{codeInvalidStandbys, SeverityError, "the profile does not allow so many synchronous standbys"},
 		{codeInvalidParameter, SeverityError, "a database parameter is malformed or too long, or the profile refuses it"},
-		{codeDoubtfulValue, SeverityWarning, "a database parameter, authentication rule or repository is valid, but probably a mistake"},
+		{codeDoubtfulValue, SeverityWarning, "a parameter, authentication rule, repository or image is valid, but probably a mistake"},
 		{codeInvalidAuthentication, SeverityError, "a client authentication rule is malformed, or the profile refuses it"},
 		{codeInvalidArchive, SeverityError, "spec.archive is incomplete, or the profile refuses one of its options"},
 		{codeNoArchive, SeverityWarning, "the profile can archive to a backup repository, but the topology names none"},
 		{codeImageOfOtherDatabase, SeverityWarning, "the image's name is that of another built-in database than the profile's"},
 		{codeUnsupportedVersion, SeverityError, "the profile does not support the image of a sidecar or of the proxies"},
+		{CodeEndpointNotServed, SeverityWarning, "a patch or component keeps the connection string of spec.endpoints from working"},
 		{codeEndpointNamespaces, SeverityError, "spec.endpoints requires the same namespace in all clusters"},
 	}
 }
@@ -55,6 +66,8 @@ type databaseValidator struct{ validator }
 func (c databaseValidator) validate() {
 	c.validateRevision()
 	c.warnImageOfOtherDatabase()
+	c.warnDoubtfulDatabaseImages()
+	c.warnLongMemberNames()
 	c.validateConfiguration()
 	c.validateFailoverTimeout()
 	c.validateSynchronousStandbys()
@@ -213,6 +226,7 @@ func (c databaseValidator) validateSidecar(path string, want hooks.Sidecar) {
 		c.errorf(path+".image", codeUnsupportedVersion, "use "+want.MinVersion+" or newer", "%s %s is not supported", want.Name, version)
 	default:
 		workload.validateImage(path+".image", own.Image)
+		c.warnIfDoubtful(path+".image", want.Images, own.Image)
 	}
 	if own.Storage.Size != "" {
 		workload.validatePositiveQuantity(path+".storage.size", own.Storage.Size)
@@ -256,6 +270,27 @@ func (c databaseValidator) validateRequiredLayout() {
 				SafeLine(want.Reason))
 		}
 	}
+}
+
+// warnLongMemberNames only warns, so that a deployment that has such a member stays operable. No plan adds one.
+func (c databaseValidator) warnLongMemberNames() {
+	rule := c.t.ProfileFacts().MemberName
+	c.forEachCluster(func(cl Cluster, _ Region, path string) {
+		longest, most := "", 0
+		for _, pool := range c.t.memberPools(cl) {
+			if name, excess := rule.Expand(ReplicaID{Pool: pool.Name, Ordinal: pool.Replicas - 1}.Pod(), cl.Name); pool.Replicas > 0 &&
+				excess > most {
+				longest, most = name, excess
+			}
+		}
+		if most > 0 {
+			c.warnf(path+".name", CodeMemberNameTooLong, fmt.Sprintf("shorten metadata.name, or the cluster's name to %d characters; the "+
+				"field \"context\" can keep the long name. An installed member must move to another cluster instead",
+				max(1, len(cl.Name)-most)),
+				"the name of member %s is too long (%d bytes; at most %d): %s", SafeValue(longest), len(longest), rule.MaxBytes,
+				SafeLine(rule.Reason))
+		}
+	})
 }
 
 // maxCommonNameLength is the limit of RFC 5280, which issuers enforce.

@@ -27,3 +27,16 @@ func (c databaseValidator) warnImageOfOtherDatabase() {
 	check("spec.image", c.t.Spec.Image)
 	c.forEachCluster(func(cl Cluster, _ Region, path string) { check(path+".image", cl.Image) })
 }
+
+func (c databaseValidator) warnDoubtfulDatabaseImages() {
+	if !c.t.usesProfileManifests() {
+		return
+	}
+	rules := c.t.ProfileFacts().Images
+	c.warnIfDoubtful("spec.image", rules, c.t.Spec.Image)
+	c.forEachCluster(func(cl Cluster, _ Region, path string) {
+		if c.isSet(path + ".image") {
+			c.warnIfDoubtful(path+".image", rules, cl.Image)
+		}
+	})
+}

@@ -9,6 +9,9 @@ import (
 
 const codeEndpointNamespaces = "endpoint-namespaces"
 
+// CodeEndpointNotServed is the code of the warning that a cluster's built Service does not serve the connection string.
+const CodeEndpointNotServed = "endpoint-not-served"
+
 func (c databaseValidator) validateEndpoints() {
 	const path = "spec.endpoints"
 	own, rules := c.t.Spec.Endpoints, c.t.ProfileFacts().Endpoints
@@ -27,6 +30,7 @@ func (c databaseValidator) validateEndpoints() {
 		c.errorf(path+".image", codeUnsupportedVersion, "use an image such as "+rules.Image, "the image is refused: %s", reason)
 	default:
 		workloadValidator(c).validateImage(path+".image", own.Image)
+		c.warnIfDoubtful(path+".image", rules.Images, own.Image)
 	}
 	for i, rule := range c.t.Spec.ClientAuthentication {
 		reason := hooks.RefusalReason(rules.ClientAuthentication, strings.ReplaceAll(rule, "\t", " "))

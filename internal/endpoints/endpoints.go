@@ -5,8 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"net"
-	"strconv"
 	"strings"
 
 	"quorate.dev/quorate/regions"
@@ -19,16 +17,6 @@ func IsProxyObject(t *regions.Topology, ref regions.ObjectRef) bool {
 	}
 	return ref.Name == regions.ProxyName(t.Metadata.Name) ||
 		ref.IsBuiltinKind("Service") && ref.Name == regions.EndpointServiceName(t.Metadata.Name)
-}
-
-// ConnectionString returns what applications in any cluster connect with, or "" without spec.endpoints.
-func ConnectionString(t *regions.Topology) string {
-	spec, clusters := t.ProfileFacts().Endpoints, t.OrderedClusters()
-	if t.Spec.Endpoints == nil || spec == nil || len(clusters) == 0 {
-		return ""
-	}
-	host := regions.EndpointServiceName(t.Metadata.Name) + "." + clusters[0].Namespace + ".svc"
-	return spec.ConnectionStringFor(net.JoinHostPort(host, strconv.Itoa(spec.Port)))
 }
 
 // DesiredConfiguration returns the Checksum of the configuration among a cluster's objects.

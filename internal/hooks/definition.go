@@ -41,6 +41,10 @@ type Definition[C, T, R any] struct {
 	DataPaths map[string][]string `yaml:"dataPaths"`
 	// Layout restricts the topology's regions and replica counts.
 	Layout Layout `yaml:"layout"`
+	// MemberName limits the names by which the database knows its members.
+	MemberName MemberName `yaml:"memberName"`
+	// Images are rules that warn about a spec.image with which the built-in manifests probably cannot start.
+	Images []ValueRule `yaml:"images"`
 	// Sidecars are the further containers that hold part of the database's state.
 	Sidecars []Sidecar `yaml:"sidecars"`
 	// GeneratedSecrets are environment variables of the database container. Each gets a random value that is the same in all clusters.
@@ -136,6 +140,7 @@ func (d Definition[C, T, R]) Validate() []error {
 		d.Hooks.validateParticipationHooks(d.SeedPort), d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
 	errs = slices.Concat(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort),
 		d.Endpoints.validate("endpoints", d.SeedPort), d.Import.validate("import", d.SeedPort, d.Hooks.Handover))
+	errs = slices.Concat(errs, d.MemberName.validate("memberName"), validateValueRules("images", d.Images))
 	if g := d.Hooks.Gate; g != nil {
 		errs = append(errs, g.validate("hooks.healthCheck", d.SeedPort)...)
 	}

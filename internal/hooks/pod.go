@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"golang.org/x/mod/semver"
 )
@@ -25,6 +26,30 @@ func (l Layout) validate(fieldPath string) []error {
 	return nil
 }
 
+// MemberName describes the name by which a database knows a member. Read replicas are not members.
+type MemberName struct {
+	// Format is the name, with the placeholders {pod} and {cluster}.
+	Format string `yaml:"format"`
+	// MaxBytes is its greatest length.
+	MaxBytes int `yaml:"maxBytes"`
+	// Reason says what happens to a member with a longer name.
+	Reason string `yaml:"reason"`
+}
+
+// Expand returns a member's name, and the number of bytes by which it is too long.
+func (n MemberName) Expand(pod, cluster string) (name string, excess int) {
+	name = strings.NewReplacer("{pod}", pod, "{cluster}", cluster).Replace(n.Format)
+	return name, max(0, len(name)-n.MaxBytes)
+}
+
+func (n MemberName) validate(fieldPath string) []error {
+	rest, _ := n.Expand("", "")
+	if n != (MemberName{}) && (rest == n.Format || strings.Contains(rest, "{") || n.MaxBytes < 1 || n.Reason == "") {
+		return []error{errors.New(fieldPath + `: set "maxBytes", "reason", and a "format" with {pod}, {cluster} or both`)}
+	}
+	return nil
+}
+
 // Sidecar is a further container that holds part of the database's state.
 type Sidecar struct {
 	// Name is the container's name. In built-in manifests it is also the name of its volumeClaimTemplate.
@@ -34,6 +59,8 @@ type Sidecar struct {
 	// UpgradePath lists the versions that an upgrade must not skip. With it, a downgrade to an earlier minor version is refused once no
 	// replica runs that version.
 	UpgradePath *UpgradePath `yaml:"upgradePath"`
+	// Images are rules that warn about an image with which the built-in manifests probably cannot start.
+	Images []ValueRule `yaml:"images" json:"-"`
 	// Image is an example for spec.sidecars. StorageSize, Requests and Limits are its defaults. Only built-in manifests use these.
 	Image       string            `yaml:"image" json:"-"`
 	StorageSize string            `yaml:"storageSize"`
@@ -51,6 +78,7 @@ func validateSidecars(fieldPath string, sidecars []Sidecar) (errs []error) {
 		if s.MinVersion != "" && !semver.IsValid(s.MinVersion) {
 			errs = append(errs, fmt.Errorf("%s.minVersion: %q is not a version such as v3.6", at, s.MinVersion))
 		}
+		errs = append(errs, validateValueRules(at+".images", s.Images)...)
 		if s.UpgradePath != nil {
 			errs = append(errs, s.UpgradePath.validate(at+".upgradePath")...)
 		}

@@ -76,7 +76,7 @@ func (w *Workload) Findings() []Finding {
 	}
 	return slices.Concat(w.CheckDataOnPVC(), w.CheckDestructiveFlags(), w.checkUnsafeFlags(), w.checkConflictingSettings(),
 		w.checkArguments(), w.checkFlagsForVersion(), w.checkScripts(), w.checkForbiddenWithHostNetwork(),
-		w.checkStorageOverrides(), w.checkFractionalSizes(), w.checkPlacement(), w.checkUndefinedVariables())
+		w.checkStorageOverrides(), w.checkFractionalSizes(), w.checkPlacement(), w.checkUndefinedVariables(), w.checkDataMounts())
 }
 
 func (w *Workload) newFinding(code, subject, hint, format string, args ...any) Finding {

@@ -69,6 +69,8 @@ type Facts struct {
 	DataPaths map[string][]string `yaml:"dataPaths" json:"-"`
 	// These are the keys of the same name in profile.yaml.
 	Layout               hooks.Layout         `yaml:"-" json:"-"`
+	MemberName           hooks.MemberName     `yaml:"-" json:"-"`
+	Images               []hooks.ValueRule    `yaml:"-" json:"-"`
 	Sidecars             []hooks.Sidecar      `yaml:"-" json:"-"`
 	GeneratedSecrets     []string             `yaml:"-" json:"-"`
 	Configuration        *hooks.Configuration `yaml:"-" json:"-"`
@@ -313,7 +315,7 @@ func factsOf(d hooks.Definition[Certificates, Topology, CommandLine], hasManifes
 	}
 	f.Identity, f.DataPaths = d.Identity, d.DataPaths
 	f.Layout, f.Sidecars, f.GeneratedSecrets, f.Configuration = d.Layout, d.Sidecars, d.GeneratedSecrets, d.Configuration
-	f.Archive, f.Endpoints = d.Archive, d.Endpoints
+	f.Archive, f.Endpoints, f.MemberName, f.Images = d.Archive, d.Endpoints, d.MemberName, d.Images
 	f.InitialStateVariable = d.Members.InitialStateVariable
 	f.Members.ListedIn, f.StartupState = d.Members.ListedIn, d.Members.StartupState
 	f.VerifiesMembership, f.SwitchoverLimit = d.VerifiesMembership(), d.Hooks.Handover.DescribeLimit()

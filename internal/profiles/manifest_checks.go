@@ -6,6 +6,8 @@ import "strings"
 type Checks struct {
 	// Directories are the directories that must be on a PVC.
 	Directories []Directory `yaml:"directories"`
+	// Unmountable lists, by container name, directories that the database renames or deletes. Nothing may be mounted at or below them.
+	Unmountable map[string][]string `yaml:"unmountable"`
 	// WorkingDir is the working directory of the vendor's image, if known. Relative paths are resolved against it.
 	WorkingDir string `yaml:"workingDir"`
 	// DataVolume is the PVC template that spec.storage configures in the built-in manifests.
@@ -43,6 +45,11 @@ type Directory struct {
 	InMemory string `yaml:"inMemory"`
 	// Contains are subdirectories that must be on a PVC too, since another mount could cover them.
 	Contains []string `yaml:"contains"`
+	// Unmountable are subdirectories, or "." for the directory itself, that the database renames or deletes. Nothing may be mounted at or
+	// below them.
+	Unmountable []string `yaml:"unmountable"`
+	// Mountable are subdirectories that hold no data. Any other mount inside the directory gets a warning.
+	Mountable []string `yaml:"mountable"`
 }
 
 // VariableFor returns the environment variable that is equivalent to a flag, or "" if the database has none.

@@ -1,4 +1,4 @@
-// Package redact removes the passwords of URLs from messages.
+// Package redact recognises credentials, and removes them from messages.
 package redact
 
 import (

@@ -3,8 +3,12 @@ package discover
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"unicode"
+
+	"quorate.dev/quorate/regions"
 )
 
 // maxClusterNameLength keeps replica DNS names readable and within 253 characters.
@@ -13,12 +17,45 @@ const maxClusterNameLength = 40
 // clusterNameFromContext returns an unused RFC 1123 label. It shortens GKE contexts (gke_PROJECT_LOCATION_NAME) and EKS contexts
 // (arn:aws:eks:REGION:ACCOUNT:cluster/NAME) to the name and location.
 func clusterNameFromContext(context string, taken []string) string {
-	name := toDNSLabel(shortenCloudContext(context), "cluster")
-	candidate := name
-	for n := 2; slices.Contains(taken, candidate); n++ {
-		candidate = fmt.Sprintf("%s-%d", name, n)
+	return unusedName(toDNSLabel(shortenCloudContext(context), "cluster"), taken, math.MaxInt)
+}
+
+// unusedName truncates a name to limit characters, including the number that makes it unique.
+func unusedName(name string, taken []string, limit int) string {
+	for n := 1; ; n++ {
+		suffix := ""
+		if n > 1 {
+			suffix = fmt.Sprintf("-%d", n)
+		}
+		candidate := strings.TrimRight(name[:max(1, min(len(name), limit-len(suffix)))], "-") + suffix
+		if !slices.Contains(taken, candidate) {
+			return candidate
+		}
 	}
-	return candidate
+}
+
+// fitClusterName shortens a name to limit characters. It keeps the last words, which usually have the location.
+func fitClusterName(name string, taken []string, limit int) string {
+	for len(name) > limit && strings.Contains(name, "-") {
+		_, rest, _ := strings.Cut(name, "-")
+		if rest = toDNSLabel(rest, name); len(rest) >= len(name) || !unicode.IsLetter(rune(rest[0])) {
+			break
+		}
+		name = rest
+	}
+	return unusedName(name, taken, limit)
+}
+
+// clusterNameLimits returns, by context, the greatest length of the cluster names that make a member's name too long for the profile.
+func clusterNameLimits(t *regions.Topology) map[string]int {
+	limits := map[string]int{}
+	for _, r := range t.MemberReplicas() {
+		if _, excess := t.ProfileFacts().MemberName.Expand(r.ID.Pod(), r.ID.Cluster); excess > 0 {
+			c, _ := t.ClusterByName(r.ID.Cluster)
+			limits[c.Context] = min(cmp.Or(limits[c.Context], len(c.Name)), max(1, len(c.Name)-excess))
+		}
+	}
+	return limits
 }
 
 func shortenCloudContext(context string) string {

@@ -16,7 +16,18 @@ import (
 // Propose generates an initial topology. Of several contexts for one cluster, it keeps the first. The result can be invalid if the
 // clusters lack something; see Proposal.Problems.
 func Propose(c Choices, facts []Facts, unreachable []UnreachableContext) Proposal {
-	b := &proposalBuilder{choices: c}
+	p := propose(c, facts, unreachable, nil)
+	// The pods' names depend on the locality mode, which is chosen after the clusters are named.
+	if t, _ := regions.ParseWithProfile(p.Text, "", c.OpenProfile); t != nil {
+		if limits := clusterNameLimits(t); len(limits) > 0 {
+			return propose(c, facts, unreachable, limits)
+		}
+	}
+	return p
+}
+
+func propose(c Choices, facts []Facts, unreachable []UnreachableContext, nameLimits map[string]int) Proposal {
+	b := &proposalBuilder{choices: c, nameLimits: nameLimits}
 	b.profile, _ = regions.ReadProfileFacts(c.Profile, c.OpenProfile) // Proposal.Problems reports an invalid profile
 	for _, s := range unreachable {
 		b.skipContext(s.Context, s.Reason)
@@ -40,6 +51,7 @@ type proposalBuilder struct {
 	skipped  []SkippedContext
 	// withoutRegion are the skipped clusters that lack only a region.
 	withoutRegion []Facts
+	nameLimits    map[string]int // see clusterNameLimits
 
 	overlaps []podCIDROverlap
 	locality localityChoice
@@ -81,6 +93,9 @@ func (b *proposalBuilder) addClusters(facts []Facts) {
 	taken := lists.Map(b.clusters, func(f ProposedCluster) string { return f.Region })
 	for i := range b.clusters {
 		b.clusters[i].Cluster = clusterNameFromContext(b.clusters[i].Context, taken)
+		if limit, isLimited := b.nameLimits[b.clusters[i].Context]; isLimited {
+			b.clusters[i].Cluster = fitClusterName(b.clusters[i].Cluster, taken, limit)
+		}
 		taken = append(taken, b.clusters[i].Cluster)
 	}
 }

@@ -81,6 +81,10 @@ func resolveTarget(t *regions.Topology, text string) ([]Change, error) {
 	if len(clusters) == 0 {
 		return nil, fmt.Errorf("%s: no region or cluster is named %q (%s)", text, name, regions.SuggestName(name, regionAndClusterNames(t)))
 	}
+	if clusters = withoutReadOnlyClusters(t, clusters, pool); len(clusters) == 0 {
+		return nil, fmt.Errorf("%s: %s has only read replicas. To scale them, use %s/%s=%d. To add a voting member instead, use %s/%s=1",
+			text, name, name, t.ReadPool(), count, name, t.Metadata.Name)
+	}
 	var changes []Change
 	var problems []error
 	for _, c := range clusters {
@@ -92,6 +96,15 @@ func resolveTarget(t *regions.Topology, text string) ([]Change, error) {
 		return nil, fmt.Errorf("%s: %w", text, err)
 	}
 	return distributeReplicas(changes, int(count)), nil
+}
+
+// withoutReadOnlyClusters omits the clusters that would get their first member, unless the target has no others and names the pool.
+func withoutReadOnlyClusters(t *regions.Topology, clusters []regions.Cluster, pool string) []regions.Cluster {
+	others := slices.DeleteFunc(slices.Clone(clusters), regions.Cluster.HasOnlyReadReplicas)
+	if t.ReadPool() == "" || t.IsReadPool(pool) || pool != "" && len(others) == 0 {
+		return clusters
+	}
+	return others
 }
 
 // clustersNamed returns a region's clusters in file order, or the named cluster.

@@ -1,15 +1,18 @@
 package kube
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
+	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/internal/yamlalias"
 )
 
@@ -21,13 +24,38 @@ func loadKubeconfig(path string) (config *clientcmdapi.Config, source string, er
 	rules.WarnIfAllMissing = false
 	files := rules.GetLoadingPrecedence()
 	source = strings.Join(files, ", ")
-	if config, err = loadWithAliasLimit(rules); err != nil {
+	config, err = loadWithAliasLimit(rules)
+	if mayHoldCredential(cmp.Or(path, os.Getenv(clientcmd.RecommendedConfigPathEnvVar)), files) {
+		if source = redact.NotShown; err != nil || len(config.Contexts) == 0 {
+			return nil, source, kubeconfigTextError(path)
+		}
+	}
+	if err != nil {
 		return nil, source, fmt.Errorf("cannot read kubeconfig %s: %w", source, withKubeconfigHint(err, files))
 	}
 	if missing := missingFiles(files); len(config.Contexts) == 0 && len(missing) > 0 {
 		return nil, source, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(missing, ", "))
 	}
 	return config, source, nil
+}
+
+// mayHoldCredential reports whether a value that should name the files may be a kubeconfig's text or another credential instead.
+func mayHoldCredential(value string, files []string) bool {
+	missing := slices.DeleteFunc(slices.Clone(files), func(file string) bool {
+		_, err := os.Stat(file)
+		return err == nil
+	})
+	return len(missing) > 0 && (strings.ContainsAny(strings.TrimSpace(value), "\n{") || redact.MayBeCredential(value) ||
+		redact.PasswordIn(value) != "" && len(missing) == len(files) || slices.ContainsFunc(missing, redact.MayBeCredential))
+}
+
+func kubeconfigTextError(path string) error {
+	what := "the kubeconfig setting"
+	if path == "" {
+		what = clientcmd.RecommendedConfigPathEnvVar
+	}
+	return fmt.Errorf("cannot read kubeconfig: %s must be the path of a file, but appears to be its content or a credential (not "+
+		"shown). Write the kubeconfig to a file, decoded if it is base64, and pass that path", what)
 }
 
 func loadWithAliasLimit(rules *clientcmd.ClientConfigLoadingRules) (*clientcmdapi.Config, error) {

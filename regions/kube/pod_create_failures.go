@@ -60,7 +60,7 @@ func addEvents(state *regions.ClusterState, events []corev1.Event) {
 		var newest time.Time
 		for _, e := range events {
 			if at := eventLastSeen(e); e.InvolvedObject.Kind == "StatefulSet" && e.InvolvedObject.Name == sts.Name && !at.Before(newest) {
-				newest, sts.CreateFailure = at, e.Message+" (last seen at "+at.UTC().Format(time.RFC3339)+")"
+				newest, sts.CreateFailure = at, quoteIfCommand(e.Message)+" (last seen at "+at.UTC().Format(time.RFC3339)+")"
 			}
 		}
 	}

@@ -3,7 +3,9 @@ package kube
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -70,5 +72,15 @@ func latestEvent(events []corev1.Event, matches func(corev1.Event) bool) string 
 		return ""
 	}
 	newest := slices.MaxFunc(events, func(a, b corev1.Event) int { return eventLastSeen(a).Compare(eventLastSeen(b)) })
-	return joinNonEmpty(newest.Reason, strings.TrimSpace(newest.Message))
+	return joinNonEmpty(newest.Reason, quoteIfCommand(strings.TrimSpace(newest.Message)))
+}
+
+var commandPattern = regexp.MustCompile("(`|[:|] )quorate |kubectl (--context|config) ")
+
+// quoteIfCommand quotes the message of an Event if it has a command, which would otherwise be completed like one that quorate suggests.
+func quoteIfCommand(message string) string {
+	if commandPattern.MatchString(message) {
+		return strconv.Quote(message)
+	}
+	return message
 }

@@ -143,7 +143,7 @@ func resizeStatusWithEvents(pvc *corev1.PersistentVolumeClaim, pods []*corev1.Po
 		resize.Stage = stage
 		resize.Since = slices.MaxFunc([]time.Time{from, newest.FirstTimestamp.Time, newest.EventTime.Time}, time.Time.Compare)
 	}
-	resize.Answer = newest.Message
+	resize.Answer = quoteIfCommand(newest.Message)
 	return resize
 }
 

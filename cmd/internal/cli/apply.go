@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -135,15 +136,15 @@ func (a applyCmd) applyOnce(ctx context.Context, approval approvalOptions, skipP
 }
 
 // connectionHints returns the lines that tell how to connect after a plan has installed the database or changed its replicas.
-func connectionHints(t *regions.Topology, profile kustomize.Profile, plan *planner.Plan) string {
+func connectionHints(t *regions.Topology, profile kustomize.Profile, desired map[string][]map[string]any, plan *planner.Plan) string {
 	addsReplica := func(s planner.Step) bool {
 		return s.Traits().Replicas == planner.EffectAdds && !s.Payload.Replaces && !s.Payload.Missing
 	}
 	restoresRegion := plan.HasStep(func(t planner.Traits) bool { return t.BringsBack })
 	changesReplicas := slices.ContainsFunc(plan.Steps, addsReplica) && !restoresRegion || len(plan.RemovedReplicas())+len(plan.Leavers) > 0
 	text := terraform.ConnectionString(t, profile)
-	if single := endpoints.ConnectionString(t); single != "" {
-		return endpointHints(single, text, profile, plan, changesReplicas)
+	if single := endpoints.ConnectionString(t, desired); single != "" {
+		return endpointHints(describeEndpoint(single, endpoints.Warnings(t, desired)), text, profile, plan, changesReplicas)
 	}
 	switch {
 	case profile.Client == nil:
@@ -159,16 +160,29 @@ func connectionHints(t *regions.Topology, profile kustomize.Profile, plan *plann
 	return ""
 }
 
+func describeEndpoint(connectionString string, warnings regions.Problems) string {
+	if len(warnings) == 0 {
+		return "connection string in every cluster: " + connectionString
+	}
+	text := "connection string: " + connectionString
+	for _, w := range warnings {
+		text += "\nwarning: " + w.Message
+	}
+	return text
+}
+
 // endpointHints is connectionHints for a topology with spec.endpoints.
 func endpointHints(single, multiHost string, profile kustomize.Profile, plan *planner.Plan, changesReplicas bool) string {
-	createsService := func(c planner.ObjectChange) bool {
-		return c.Action == planner.ActionCreate && c.Object.Name == regions.EndpointServiceName(plan.Deployment)
+	changesPort := func(f planner.FieldChange) bool { return strings.HasPrefix(f.Path, "spec.ports") }
+	changesService := func(c planner.ObjectChange) bool {
+		return c.Object.Name == regions.EndpointServiceName(plan.Deployment) &&
+			(c.Action == planner.ActionCreate || slices.ContainsFunc(c.Fields, changesPort))
 	}
-	hints := "connection string in every cluster: " + single + "\nfor clients outside the clusters: " + multiHost + "\n"
+	hints := single + "\nfor clients outside the clusters: " + multiHost + "\n"
 	switch {
 	case plan.InstallsDatabase():
 		return "to connect to the database: " + profile.Client.Usage() + "\n" + hints
-	case !plan.Destroys && (changesReplicas || slices.ContainsFunc(plan.Objects, createsService)):
+	case !plan.Destroys && (changesReplicas || slices.ContainsFunc(plan.Objects, changesService)):
 		return hints
 	}
 	return ""

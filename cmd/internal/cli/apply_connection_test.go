@@ -33,7 +33,7 @@ func TestConnectionStringFollowsReplicaChanges(t *testing.T) {
 	} {
 		plan := &planner.Plan{Steps: []planner.Step{c.step}}
 		plan.Promise.InForce = !c.installs
-		text := connectionHints(topology, profile, plan)
+		text := connectionHints(topology, profile, nil, plan)
 		const want = "db://db-0.eu.example.com:7000,db-1.eu.example.com:7000/a"
 		assert.Check(t, strings.Contains(text, want) == c.prints, "%s: %s", name, text)
 		assert.Check(t, strings.Contains(text, "quorate client") == c.installs, "%s: %s", name, text)

@@ -127,7 +127,7 @@ func (a *app) runApprovedPlan(ctx context.Context, c changeRequest, p preparedPl
 	}
 	a.hasChangedClusters = a.hasChangedClusters || !p.plan.Empty()
 	if err = cmp.Or(a.applyOnFailurePolicy(ctx, p.clusters, p.plan, err), session.DeferredStepsError(p.plan)); err == nil {
-		fmt.Fprint(a.err, connectionHints(p.clusters.Topology, p.clusters.Profile, p.plan))
+		fmt.Fprint(a.err, connectionHints(p.clusters.Topology, p.clusters.Profile, p.clusters.Desired, p.plan))
 	}
 	return err
 }

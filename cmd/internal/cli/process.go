@@ -61,6 +61,8 @@ type process struct {
 	// suggestions completes the commands on standard error, and also on standard output if completesOutput is set.
 	suggestions     *suggest.Completer
 	completesOutput bool
+	// hidden are the arguments and settings that errors must not quote.
+	hidden []string
 }
 
 // Main runs the command line of this process and returns its exit code.
@@ -123,7 +125,10 @@ func (p *process) runCommandLine(ctx context.Context, args []string) int {
 	p.out, p.err = suggestingWriter{p.out, p.outputSuggestions}, suggestingWriter{p.err, func() *suggest.Completer { return p.suggestions }}
 	root := newRootCommand(p) //nolint:contextcheck // commands get ctx from ExecuteContext, when they run
 	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
+	err := p.checkArguments(root, args)
+	if err == nil {
+		err = root.ExecuteContext(ctx)
+	}
 	if err != nil && errors.Is(context.Cause(ctx), session.ErrInterrupted) && !errors.Is(err, rollout.ErrStopped) &&
 		!errors.Is(err, session.ErrInterrupted) {
 		err = errors.Join(session.ErrInterrupted, err)
@@ -179,7 +184,7 @@ func formatError(err error) string {
 
 // printError prints err and the suggested next step to standard error.
 func (p *process) printError(err error) {
-	text := formatError(err) + "\nNext: " + nextStepHint(err)
+	text := p.withoutHiddenValues(formatError(err) + "\nNext: " + nextStepHint(err))
 	style := view.Style{Suggestions: p.suggestions}
 	if p.errScreen != nil && p.termWidth != nil {
 		style.Width = p.termWidth()

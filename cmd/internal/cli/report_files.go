@@ -107,7 +107,7 @@ func (p *process) saveFinalReport(err error) error {
 	ending := report.CommandResult{ExitCode: exitCode(err)}
 	var pending changesPendingError
 	if err != nil && !errors.As(err, &pending) {
-		ending.Error, ending.Next = formatError(err), redact.URLPasswords(nextStepHint(err))
+		ending.Error, ending.Next = p.withoutHiddenValues(formatError(err)), p.withoutHiddenValues(redact.URLPasswords(nextStepHint(err)))
 	}
 	p.reports.RecordResult(ending)
 	return p.reports.writeAll()

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -110,7 +111,10 @@ func (a *app) loadSettings(cmd *cobra.Command) error {
 	if err := a.settings.BindPFlags(cmd.Flags()); err != nil {
 		return fmt.Errorf("cannot bind the flags of %s: %w", cmd.Name(), err)
 	}
-	if err := a.readSettingsFile(cmd.Root().PersistentFlags()); err != nil {
+	if err := a.checkSettings(); err != nil {
+		return err
+	}
+	if err := cmp.Or(a.readSettingsFile(cmd.Root().PersistentFlags()), a.checkSettings()); err != nil {
 		return err
 	}
 	if out := a.settings.GetString("output"); out != "text" && out != "json" {

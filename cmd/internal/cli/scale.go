@@ -30,11 +30,14 @@ func scaleCommand(a *app) *cobra.Command {
 			"is not changed. If the run fails, the file keeps the new counts; run `quorate apply` to resume.\n\n" +
 			"For a region with several clusters, N is the total. Replicas are added to the cluster with the fewest and removed from the " +
 			"cluster with the most, so no replica moves between clusters.\n\n" +
+			"Read replicas are the pool NAME-read, where NAME is the deployment. A target without a pool counts only members, and skips " +
+			"clusters that have only read replicas.\n\n" +
 			"When scaling down, the replicas with the highest ordinals are decommissioned before their pods are deleted. Their PVCs are " +
 			"retained; see `quorate volumes`.",
 		Example: "  quorate scale use1=5\n\n  # Show the edit and the plan for two regions, without changing anything\n" +
 			"  quorate scale us-east1=6 europe-west1=6 --plan-only\n\n  # Scale one pool, without a prompt\n" +
-			"  quorate scale use1/broker=9 --auto-approve",
+			"  quorate scale use1/broker=9 --auto-approve\n\n  # Run two read replicas of deployment bank in one cluster\n" +
+			"  quorate scale use1/bank-read=2",
 		Args: validateScaleArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a.session.SkipsRepositoryCheck = skipPreflight
@@ -86,6 +89,7 @@ func (a scaleCmd) scale(ctx context.Context, targets []string, approval approval
 			if e, d, err = a.editReplicaCounts(ctx, targets); err != nil {
 				return p, err
 			}
+			view.WriteProblems(a.err, a.stderrStyle(), d.File, d.Problems.Warnings())
 			for _, named := range e.changes {
 				a.session.PlanOptions.AllowRemoval = append(a.session.PlanOptions.AllowRemoval, named.Cluster)
 			}

@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -172,7 +173,7 @@ func kubectlExecHint(w *session.Clusters, cluster string) string {
 func (a sqlCmd) runWithStdio(ctx context.Context, run func(context.Context, kube.Streams) (int, error)) (int, error) {
 	file, isFile := a.in.(*os.File)
 	if !a.inTerminal || !a.outTerminal || !isFile {
-		streams := kube.Streams{In: a.in, Out: a.dataOut, Err: a.err}
+		streams := kube.Streams{In: a.in, Out: a.dataOut, Err: view.Verbatim(a.err)}
 		if a.inTerminal {
 			streams.In = nil // the user sees no prompt, so do not wait for input
 		}

@@ -27,6 +27,9 @@ func (a *app) completeSuggestions(cmd *cobra.Command) {
 		name := strings.TrimPrefix(names[len(names)-1], "--")
 		value := a.settings.GetString(name)
 		isGiven := cmd.Flags().Changed(name) || a.env("QUORATE_"+strings.ToUpper(name)) != "" || name == "file" && a.hasTopologyArg
+		if isDoubtfulValue(expandHomeDir(value, a.env)) || strings.ContainsAny(value, "\n{") && !fileExists(value) {
+			continue
+		}
 		if isGiven && value != "" && (value != defaultTopologyFile || a.settings.InConfig(name) || a.env("QUORATE_FILE") != "") {
 			quoted := regions.SafeLine(planner.ShellQuote(expandHomeDir(value, a.env)))
 			c.Flags = append(c.Flags, suggest.Flag{Names: names, Value: quoted})
@@ -60,6 +63,9 @@ func (w suggestingWriter) Write(text []byte) (int, error) {
 	}
 	return len(text), nil
 }
+
+// Verbatim is for view.Verbatim.
+func (w suggestingWriter) Verbatim() io.Writer { return w.to }
 
 // outputSuggestions returns nil if standard output is a document.
 func (p *process) outputSuggestions() *suggest.Completer {

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/terraform"
+	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -95,6 +96,10 @@ func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 			"pass a JSON object with string values, such as {\"topology\": \"topology.yaml\"}")
 	}
 	if query["topology"] != "" {
+		a.hideInErrors(argument{value: query["topology"]})
+		if err := refuseCredential("the query's key \"topology\"", query["topology"]); err != nil {
+			return err
+		}
 		a.session.File = expandHomeDir(query["topology"], a.env)
 	}
 	if query["kubeconfig"] != "" {
@@ -135,12 +140,12 @@ func readTerraformQuery(in io.Reader) (map[string]string, error) {
 	known := []string{"allow_missing", "kubeconfig", "offline", "topology"}
 	for _, key := range slices.Sorted(maps.Keys(query)) {
 		if !slices.Contains(known, key) {
-			return nil, fmt.Errorf("unknown key %q: %s", key, regions.SuggestName(key, known))
+			return nil, fmt.Errorf("unknown key %q: %s", redact.Hide(key, key), regions.SuggestName(key, known))
 		}
 	}
 	for _, key := range []string{"allow_missing", "offline"} {
 		if !slices.Contains([]string{"", "true", "false"}, query[key]) {
-			return nil, fmt.Errorf("the key %q must be \"true\" or \"false\", but is %q", key, query[key])
+			return nil, fmt.Errorf("the key %q must be \"true\" or \"false\", but is %q", key, redact.Hide(query[key], query[key]))
 		}
 	}
 	return query, nil

@@ -1,6 +1,7 @@
 package dnsservers
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/rfc2136"
 	"quorate.dev/quorate/dns/sync"
+	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/regions"
 )
 
@@ -118,6 +120,9 @@ func (z DeploymentDNS) loadTSIGKey(env func(string) string, s tsigKeySource) (rf
 	if err == nil && s.algorithm != "" && key.Algorithm != s.algorithm {
 		err = fmt.Errorf("the TSIG key uses algorithm %s, but the topology specifies %s. Use the same algorithm in both", key.Algorithm,
 			s.algorithm)
+	}
+	if err != nil && redact.MayBeCredential(s.file+s.env) {
+		err = errors.New(redact.Hide(err.Error(), s.file+s.env))
 	}
 	if err != nil {
 		return rfc2136.Key{}, nil, fmt.Errorf("%s: %w", fieldPath, err)

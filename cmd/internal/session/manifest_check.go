@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -21,7 +22,7 @@ type findingWithSource struct {
 
 // checkManifests checks the built objects of every cluster. A fault that one entry causes in several clusters is reported once.
 func (d *Deployment) checkManifests() {
-	d.findings, d.findingSources = nil, map[string]string{}
+	d.findings, d.findingSources = d.topologyFile.withLineNumbers(endpoints.Warnings(d.Topology, d.Desired)), map[string]string{}
 	var reported []findingWithSource
 	lines := map[string]int{}
 	for _, overlay := range d.Rendering.Overlays {

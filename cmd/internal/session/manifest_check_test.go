@@ -120,7 +120,7 @@ func dataVolumeCases() []manifestCase {
 		{"store in memory", crdb, one(addArgPatch("--store=type=mem,size=1GiB")), code, false},
 		{"WAL failover", crdb, one(mountEmptyDirPatch("/wal") + addArgPatch("--wal-failover=path=/wal")), code, false},
 		{"WAL failover by variable", crdb, one(addEnvPatch("COCKROACH_WAL_FAILOVER", "path=/wal")), code, false},
-		{"WAL on an emptyDir", "etcd", one(mountEmptyDirPatch("/wal") + addArgPatch("--wal-dir=/wal")), code, false},
+		{"WAL on an emptyDir", "etcd", one(mountEmptyDirPatch("/wal") + addArgPatch("--wal-dir=/wal/files")), code, false},
 		{"WAL by variable", "etcd", one(addEnvPatch("ETCD_WAL_DIR", "/wal")), code, false},
 		{"emptyDir over the data", "etcd", one(mountEmptyDirPatch("/var/lib/etcd/data")), code, false},
 		{"emptyDir over a part of the data", "etcd", one(mountEmptyDirPatch("/var/lib/etcd/data/member")), code, false},

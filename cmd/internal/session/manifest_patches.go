@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -103,14 +104,38 @@ func (a *patchChecker) findFaultyPatches(cluster string) bool {
 		return false
 	}
 	var good []regions.Customization
+	patched := before
 	for _, addition := range all {
-		if _, err := a.buildAndValidate(cluster, append(slices.Clip(good), addition), before); err != nil {
-			a.recordProblem(addition, err)
+		objects, err := a.buildAndValidate(cluster, append(slices.Clip(good), addition), before)
+		if err != nil {
+			a.recordProblem(addition, a.explainFailure(cluster, addition, patched, err))
 			continue
 		}
-		good = append(good, addition)
+		good, patched = append(good, addition), objects
 	}
 	return len(good) < len(all)
+}
+
+// jsonPatchErrorPattern matches the errors of gopkg.in/evanphx/json-patch.v4, and what remains of them after redaction.
+var jsonPatchErrorPattern = regexp.MustCompile(`operation does not apply|testing value|error in \w+ for|Unexpected kind|` +
+	`kustomize reported an error`)
+
+// patchOperationError is a JSON patch that does not fit an object.
+type patchOperationError struct{ message, hint string }
+
+func (e patchOperationError) Error() string { return e.message }
+
+// explainFailure replaces kustomize's error about a JSON patch. objects are the cluster's, without the addition.
+func (a *patchChecker) explainFailure(cluster string, addition regions.Customization, objects []map[string]any, err error) error {
+	for _, o := range a.Rendering.Overlays {
+		if o.Cluster != cluster || !jsonPatchErrorPattern.MatchString(err.Error()) {
+			continue
+		}
+		if message, hint := a.Rendering.ExplainPatchFailure(o, addition, objects); message != "" {
+			return patchOperationError{"cluster " + cluster + ": " + message, hint}
+		}
+	}
+	return err
 }
 
 func (a *patchChecker) recordProblem(addition regions.Customization, err error) {
@@ -120,6 +145,9 @@ func (a *patchChecker) recordProblem(addition regions.Customization, err error) 
 	}
 	if addition.Component != "" {
 		p.Code = regions.CodeInvalidComponent
+	}
+	if explained, ok := errors.AsType[patchOperationError](err); ok {
+		p.Hint = explained.hint
 	}
 	for _, message := range FlattenErrorMessages(err) {
 		p.Message = strings.ReplaceAll(message, "spec.base", addition.Path)

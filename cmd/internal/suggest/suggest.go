@@ -38,7 +38,7 @@ var (
 	words     = regexp.MustCompile(word + "+")
 )
 
-// Complete adds the flags that each command lacks. A second call changes nothing.
+// Complete adds the flags that each command lacks, except in a value in double quotes. A second call changes nothing.
 func (c *Completer) Complete(text string) string {
 	var out strings.Builder
 	for _, part := range c.split(text) {
@@ -69,10 +69,26 @@ type part struct {
 // kubectlPattern matches a kubectl command that depends on the kubeconfig's contexts.
 var kubectlPattern = regexp.MustCompile(`\bkubectl (--context |config get-contexts)`)
 
+// quotedPattern matches text in double quotes, with the equals sign of a log's key=value.
+var quotedPattern = regexp.MustCompile(`=?"(?:\\.|[^"\\\n])*"`)
+
+// isQuotedValue reports whether a position is inside a value that a message quotes.
+func isQuotedValue(text string, at int) bool {
+	lineStart := strings.LastIndexByte(text[:at], '\n') + 1
+	line, _, _ := strings.Cut(text[lineStart:], "\n")
+	return slices.ContainsFunc(quotedPattern.FindAllStringIndex(line, -1), func(span []int) bool {
+		return line[span[0]] == '"' && span[0] < at-lineStart && at-lineStart < span[1]
+	})
+}
+
 func (c *Completer) completeKubectl(text string) string {
-	for _, flag := range c.Flags {
-		if flag.Names[0] == "--kubeconfig" {
-			return kubectlPattern.ReplaceAllString(text, "kubectl --kubeconfig "+strings.ReplaceAll(flag.Value, "$", "$$")+" $1")
+	flag := slices.IndexFunc(c.Flags, func(f Flag) bool { return f.Names[0] == "--kubeconfig" })
+	if flag < 0 {
+		return text
+	}
+	for _, m := range slices.Backward(kubectlPattern.FindAllStringSubmatchIndex(text, -1)) {
+		if !isQuotedValue(text, m[0]) {
+			text = text[:m[2]] + "--kubeconfig " + c.Flags[flag].Value + " " + text[m[2]:]
 		}
 	}
 	return text
@@ -82,6 +98,7 @@ func (c *Completer) split(text string) (parts []part) {
 	if c != nil {
 		text = c.completeKubectl(text)
 	}
+	whole := text
 	for c != nil && len(c.Flags) > 0 {
 		m := commandPattern.FindStringSubmatchIndex(text)
 		if m == nil {
@@ -92,6 +109,9 @@ func (c *Completer) split(text string) (parts []part) {
 			end = start + clauseLength(text[start:end])
 		}
 		completed, isCommand := c.addFlags(text[start:end])
+		if isQuotedValue(whole, len(whole)-len(text)+start) {
+			completed, isCommand = text[start:end], false
+		}
 		if m[2] >= 0 { // the closing backtick must not open another command
 			completed, end = completed+"`", end+1
 		}

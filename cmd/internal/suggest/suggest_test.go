@@ -24,6 +24,8 @@ func TestComplete(t *testing.T) {
 		"run quorate apply is prose", "quorate apply  done", "error: quorate cannot restore it", "`quorate explain x`",
 		"`quorate recover --lost`", "`quorate recover --lost=a§`",
 		"kubectl¶ --context a get pv && kubectl¶ --context a delete pvc", "`kubectl¶ config get-contexts`", "as in kubectl exec",
+		"\"see `quorate status`\" is no name; run `quorate apply§`", `event "use: quorate apply; kubectl --context a" occurred`,
+		"type \"a\", run `quorate apply§`, and type \"b\"", "level=WARN msg=\"run `quorate apply§`\"",
 		"`quorate apply --help`", "`quorate`", "`a` quorate status `b`", "the pod's log: quorate status§, or the node's",
 	} {
 		text := strings.NewReplacer("§", "", "¶", "").Replace(marked)

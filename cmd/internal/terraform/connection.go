@@ -16,7 +16,7 @@ import (
 
 // connectionDetails returns the result keys with which clients connect. Without a DNS zone there are no endpoints, and without a port in
 // the profile the endpoints are only host names.
-func connectionDetails(t *regions.Topology, profile kustomize.Profile) map[string]string {
+func connectionDetails(t *regions.Topology, profile kustomize.Profile, desired map[string][]map[string]any) map[string]string {
 	port := ""
 	if number := cmp.Or(profile.Ports["client"], profile.SeedPort); number != 0 {
 		port = strconv.Itoa(number)
@@ -35,13 +35,13 @@ func connectionDetails(t *regions.Topology, profile kustomize.Profile) map[strin
 		"endpoints": joinEndpoints(replicaNames), "region_endpoints": joinEndpoints(regionNames),
 		"port": port, "tls": strconv.FormatBool(t.Secure()),
 		"connection_string":         profile.Client.ConnectionStringFor(joinEndpoints(replicaNames)),
-		"service_connection_string": endpoints.ConnectionString(t),
+		"service_connection_string": endpoints.ConnectionString(t, desired),
 	}
 }
 
 // ConnectionString returns the profile's client.connectionString for the topology's replicas, or "" without a template or a DNS zone.
 func ConnectionString(t *regions.Topology, profile kustomize.Profile) string {
-	return connectionDetails(t, profile)["connection_string"]
+	return connectionDetails(t, profile, nil)["connection_string"]
 }
 
 // clientDNSNames returns the DNS names of the replicas, and of the regions that have replicas. The replicas alternate between regions, so

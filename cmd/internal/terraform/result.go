@@ -27,7 +27,7 @@ func DesiredState(in planner.Input) map[string]string {
 	clusters, _ := json.Marshal(Locations(in.Topology)) // strings can always be encoded
 	result["namespace"], result["clusters"] = in.Topology.Spec.Namespace, string(clusters)
 	result["statefulsets"] = strings.Join(in.Topology.PoolNames(), ",")
-	maps.Copy(result, connectionDetails(in.Topology, in.Profile))
+	maps.Copy(result, connectionDetails(in.Topology, in.Profile, in.Desired))
 	return result
 }
 

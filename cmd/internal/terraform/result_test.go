@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/terraform"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -196,7 +197,7 @@ func TestConnectionDetails(t *testing.T) {
 	t.Parallel()
 	const twoRegions = "    - {name: west, clusters: [{name: w1, replicas: 1}, {name: w2, replicas: 1}]}\n    - name: east"
 	in := loadEditedInput(t, "topology.yaml", "    - name: east", twoRegions)
-	assert.DeepEqual(t, terraform.ConnectionDetails(in.Topology, in.Profile), map[string]string{
+	assert.DeepEqual(t, terraform.ConnectionDetails(in.Topology, in.Profile, in.Desired), map[string]string{
 		"endpoints": "db-0.w1.db.example.com:7000,db-0.e1.db.example.com:7000,db-0.w2.db.example.com:7000," +
 			"db-1.e1.db.example.com:7000,db-2.e1.db.example.com:7000",
 		"region_endpoints": "west.db.example.com:7000,east.db.example.com:7000", "port": "7000", "tls": "false", "connection_string": "",
@@ -204,21 +205,29 @@ func TestConnectionDetails(t *testing.T) {
 	})
 
 	in.Profile.Client = &hooks.Client{ConnectionString: "db://{endpoints}/a?b=c"}
-	details := terraform.ConnectionDetails(in.Topology, in.Profile)
+	details := terraform.ConnectionDetails(in.Topology, in.Profile, in.Desired)
 	assert.Equal(t, details["connection_string"], "db://"+details["endpoints"]+"/a?b=c")
 
 	in.Profile.SeedPort = 7001
-	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["port"], "7000")
+	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile, in.Desired)["port"], "7000")
 	in.Profile.Ports = nil
-	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["port"], "7001")
+	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile, in.Desired)["port"], "7001")
 	in.Profile.SeedPort = 0
-	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["region_endpoints"], "west.db.example.com,east.db.example.com")
+	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile, in.Desired)["region_endpoints"],
+		"west.db.example.com,east.db.example.com")
 	in.Topology.Spec.DNS.Zone = ""
-	assert.DeepEqual(t, terraform.ConnectionDetails(in.Topology, in.Profile), map[string]string{
+	assert.DeepEqual(t, terraform.ConnectionDetails(in.Topology, in.Profile, in.Desired), map[string]string{
 		"endpoints": "", "region_endpoints": "", "port": "", "tls": "false", "connection_string": "", "service_connection_string": "",
 	})
 
 	in.Topology.Spec.Profile, in.Topology.Spec.Endpoints, in.Topology.ProfileSource = "postgres", &regions.Endpoints{}, nil
-	assert.Equal(t, terraform.ConnectionDetails(in.Topology, in.Profile)["service_connection_string"], "postgresql://db-public."+
+	objects, err := build.Objects([]byte(`{apiVersion: v1, kind: Service, metadata: {name: db-public},
+  spec: {selector: {a: b}, ports: [{port: 5432}]}}
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: db-proxy}, spec: {template: {metadata: {labels: {a: b}}}}}
+`))
+	assert.NilError(t, err)
+	details = terraform.ConnectionDetails(in.Topology, in.Profile, map[string][]map[string]any{"e1": objects})
+	assert.Equal(t, details["service_connection_string"], "postgresql://db-public."+
 		in.Topology.Spec.Namespace+".svc:5432/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5")
 }

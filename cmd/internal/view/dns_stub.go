@@ -89,6 +89,7 @@ const diffContextLines = 2
 
 // writeDiff supports only texts that differ in one contiguous block.
 func (s Style) writeDiff(w io.Writer, before, after string) {
+	s, w = s.verbatim(w)
 	old, edited := splitLines(before), splitLines(after)
 	head := 0
 	for head < min(len(old), len(edited)) && old[head] == edited[head] {

@@ -127,6 +127,7 @@ func (h History) WriteText(w io.Writer, style Style) {
 			r.describeChangesAndUser(),
 		})
 	}
+	style, w = style.verbatim(w)
 	style.writeTableWithHeader(w, "  ", rows)
 }
 
@@ -146,6 +147,7 @@ func (r RecordedRun) describeChangesAndUser() string {
 
 // WriteDetails prints everything that is known about one run.
 func (r RecordedRun) WriteDetails(w io.Writer, style Style) {
+	style, w = style.verbatim(w)
 	fmt.Fprintf(w, "%s  %s\n", style.colourise(ansiBold, sanitizeValue(r.ID)), r.describeState(style, "(%d of %d steps)"))
 	started := fmt.Sprintf("%s by %s", r.Started.Format(time.DateTime+" UTC"), sanitizeValue(r.Who))
 	steps := fmt.Sprintf("%d of %d done", r.Done, r.Steps)

@@ -58,6 +58,7 @@ func importFigures(i dbimport.Import) (out []string) {
 }
 
 func writeSourceStatements(w io.Writer, s Style, p *planner.Plan) {
+	s, w = s.verbatim(w)
 	for _, step := range p.Steps {
 		if job := step.Payload.Import; job != nil && len(job.Statements) > 0 {
 			fmt.Fprintln(w, "\nBesides reading it, the import runs only these statements in the source:")

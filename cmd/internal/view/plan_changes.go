@@ -36,13 +36,15 @@ func writePlanChanges(w io.Writer, s Style, p *planner.Plan) {
 		s.writeChangeGroup(w, g, s.colourise(ansiYellow, "-/+ recreate"))
 	}
 	writePlanDNSConfig(w, s, dnsConfig)
+	s, w = s.verbatim(w)
 	writePlanSettings(w, s, p.Settings)
 }
 
 func (s Style) writeChangeGroup(w io.Writer, g ChangeGroup, action string) {
 	s.writeChangeLine(w, action, g.Change.Object.Kind+"/"+g.Change.Object.Name+deletedNamespaceSuffix(g.Change), g.Clusters)
+	dataStyle, dataOut := s.verbatim(w)
 	for _, f := range g.Change.Fields {
-		s.writeWrapped(w, "      "+f.String(), 8)
+		dataStyle.writeWrapped(dataOut, "      "+f.String(), 8)
 	}
 	if g.Change.Note != "" && g.Change.Action != planner.ActionCreate {
 		s.writeWrapped(w, "      "+s.colourise(ansiFaint, g.Change.Note), 6)

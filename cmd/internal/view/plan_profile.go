@@ -19,7 +19,7 @@ func writePlanProfile(w io.Writer, s Style, p *planner.ProfileView) {
 		s.writeWrapped(w, "  "+s.colourise(ansiYellow, DescribeProfileApproval(p)), 2)
 	}
 	for _, c := range p.Changes {
-		fmt.Fprintln(w, "    "+FormatProfileChange(c)) // not wrapped, because that would truncate it and alter its spaces
+		fmt.Fprintln(Verbatim(w), "    "+FormatProfileChange(c)) // not wrapped, because that would truncate it and alter its spaces
 	}
 	for _, c := range p.Missing {
 		s.writeWrapped(w, "  "+s.colourise(ansiFaint, DescribeMissingCapability(c)), 4)

@@ -24,7 +24,7 @@ func WriteProfileTestPreview(w io.Writer, style Style, r profiletest.Report, com
 		style.writeHeading(w, "Commands that may run in the scratch pods")
 	}
 	for _, command := range commands {
-		fmt.Fprintf(w, "  %s:\n    %s\n", command.Path, indentUntrusted(hooks.DescribeCommand(quoteArguments(command.Argv))))
+		fmt.Fprintf(Verbatim(w), "  %s:\n    %s\n", command.Path, indentUntrusted(hooks.DescribeCommand(quoteArguments(command.Argv))))
 	}
 }
 
@@ -93,6 +93,7 @@ func (s Style) writeFailedCheck(w io.Writer, c profiletest.Result) {
 	for line := range strings.Lines(c.Message) {
 		s.writeWrapped(w, "  "+strings.TrimRight(line, "\n"), 4)
 	}
+	s, w = s.verbatim(w)
 	for _, pod := range c.Pods {
 		WriteWrappedLines(w, s, strings.Join(pod.Lines(), "\n"))
 	}

@@ -18,6 +18,7 @@ type TopologyEdit struct {
 
 // WriteEditText prints the replica counts, followed by the diff of the file.
 func WriteEditText(w io.Writer, s Style, e TopologyEdit) {
+	w = Verbatim(w)
 	fmt.Fprintln(w, s.colourise(ansiBold, "Changes to "+e.File))
 	rows := make([][]string, 0, len(e.Replicas))
 	for _, c := range e.Replicas {

@@ -123,6 +123,9 @@ func (s Style) writeNote(w io.Writer, text string) {
 // writeWrapped sanitizes a line and wraps it between words, with a hanging indent.
 func (s Style) writeWrapped(w io.Writer, line string, hangingIndent int) {
 	line = s.Suggestions.Complete(sanitizeLine(line))
+	if s.Suggestions != nil {
+		w = Verbatim(w) // a part of the line no longer shows which text is quoted
+	}
 	if s.Width == 0 || s.Width-hangingIndent < minWrapWidth || displayWidth(line) <= s.Width {
 		fmt.Fprintln(w, line)
 		return

@@ -72,6 +72,7 @@ commandLine:
         additive: true
         path: '(?:^|,)path=([^,]+)|^([^,=]+)(?:,|$)'
         inMemory: '(^|,)type=mem(,|$)'
+        mountable: [logs, extern]
       - {name: WAL failover directory, flags: [--wal-failover], variable: COCKROACH_WAL_FAILOVER, additive: true, path: '(?:^|,)(?:prev_)?path=([^,]+)'}
   expansion:
     removeFlags: [--advertise-host, --advertise-addr, --advertise-sql-addr, --locality-advertise-addr, --join, --locality, --locality-file]

@@ -148,6 +148,10 @@ upgrade:
   minorUpgradeAdvice: take a snapshot first with `quorate backup create FILE`. The upgrade can be rolled back while at least one member still runs the previous version; after that, the previous version refuses to start unless you run `etcdctl downgrade enable`
 
 # Describes the command line in user-supplied manifests.
+images:
+  - warn: (^|/)bitnami\w*/etcd([:@]|$)
+    reason: the pods run /usr/local/bin/etcd, but Bitnami installs it in /opt/bitnami. Use the etcd project's image, or set spec.base
+
 commandLine:
   title: etcd
   start: '(^|exec |/)etcd( -|$)'
@@ -163,8 +167,10 @@ commandLine:
   checks:
     dataVolume: datadir
     directories:
-      - {name: data directory, flags: [--data-dir], required: true, default: "{--name=default}.etcd", contains: [member/snap, member/wal]}
-      - {name: WAL directory, flags: [--wal-dir]}
+      - {name: data directory, flags: [--data-dir], required: true, default: "{--name=default}.etcd", contains: [member/snap, member/wal],
+         unmountable: [member/wal]}
+      # etcd prepares a new WAL directory beside the final one, and renames it.
+      - {name: WAL directory, flags: [--wal-dir], unmountable: [.]}
     # Tested with v3.7.3: restarting one of three members with this flag shut down the other two.
     destructiveFlags:
       --force-new-cluster: makes the first member that restarts remove all other members, which then shut down

@@ -28,6 +28,17 @@ layout:
   replicasPerRegion: 1
   reason: Patroni keeps one synchronous standby, which must be in another region than the primary and must survive with a majority of etcd
 
+memberName:
+  format: "{pod}.{cluster}"
+  maxBytes: 63
+  reason: PostgreSQL truncates application_name, so the member never becomes a synchronous standby, and commits can wait indefinitely
+
+images:
+  - warn: (?i)(^|[/:_-])(alpine|busybox|distroless|wolfi)[^/]*$|^(cgr\.dev|dhi\.io)/|(^|/)chainguard/
+    reason: the pods need bash and Debian's layout, /usr/lib/postgresql. Build the image from docs/examples/postgres/Dockerfile
+  - warn: ^((index\.)?docker\.io/)?postgres([:@]|$)|(^|/)(library/postgres|bitnami\w*/postgresql[\w-]*|cloudnative-pg/post\w+|postgis/postgis|pgvector/pgvector)([:@]|$)
+    reason: it has no Patroni. Build the image from docs/examples/postgres/Dockerfile
+
 dataPaths:
   postgres: [/data]
   etcd: [/etcd]
@@ -35,6 +46,9 @@ dataPaths:
 sidecars:
   - name: etcd
     image: registry.example.com/etcd:v3.6.16
+    images:
+      - warn: (^|/)bitnami\w*/etcd([:@]|$)
+        reason: the pods run /usr/local/bin/etcd, but Bitnami installs it in /opt/bitnami. Use the etcd project's image
     storageSize: 1Gi
     # A starved etcd makes the primary demote itself.
     requests: {cpu: 100m, memory: 128Mi}
@@ -66,6 +80,10 @@ commandLine:
   title: PostgreSQL
   checks:
     dataVolume: datadir
+    # A new database is prepared in pgdata.new, and renamed. etcd does the same with its WAL.
+    unmountable:
+      postgres: [/data/pgdata, /data/pgdata.new, /data/recovered, /data/rewind-wal]
+      etcd: [/etcd/data/member/wal]
 
 connections:
   secure:
@@ -90,6 +108,13 @@ endpoints:
       reason: the proxies need HAProxy 3.1 or newer
     - refuse: :[^/]*alpine[^/]*$
       reason: the proxies need bash. Use the variant that is based on Debian
+    # Names outside the official repository are only evidence, so these rules warn.
+    - warn: (?i)(^|[/:_-])(alpine|busybox|distroless|wolfi|scratch|musl)([^/]*$|/)|^(cgr\.dev|dhi\.io)/|(^|/)chainguard/
+      reason: the proxies need bash, which such images usually lack. Use a variant that is based on Debian
+    - warn: (?i)(:([a-z][a-z0-9]*-)*v?|haproxy-?)([12]\.\d+|3\.0)([.:@_-][^/]*)?$
+      reason: the proxies need HAProxy 3.1 or newer
+    - warn: (?i)(^|/)(pgbouncer|pgpool|pgcat|nginx|envoy|kubernetes-ingress|haproxy-ingress)([:@]|$)
+      reason: the proxies need a plain image of HAProxy, with bash
   port: 5432
   configuration: haproxy.cfg
   status:
