@@ -63,7 +63,8 @@ func TestImagesThatProbablyCannotStartGetAWarning(t *testing.T) {
 		},
 		database: {
 			true: {
-				"postgres:17.6", "docker.io/library/postgres:17", "example.com/patroni:17-alpine3.22", "ghcr.io/cloudnative-pg/postgresql:17",
+				"postgres:17.6", "docker.io/library/postgres:17", "example.com/patroni:17-alpine3.22",
+				"ghcr.io/cloudnative-pg/postgresql:17",
 			},
 			false: {"example.com/postgres-patroni:17.6", "example.com/postgres:17.6"},
 		},
