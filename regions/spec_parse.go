@@ -36,7 +36,7 @@ func decodeAndValidate(data []byte, file string, open ProfileOpener) (*Topology,
 	}
 	validator{problemCollector: f, t: t}.readProfileDirectory(file, open)
 	t.applyDefaults(f.isSet)
-	fillContainerNameInHints(f, t)
+	addPatchHints(f, t)
 	validator{problemCollector: f, t: t}.validateAll()
 	return t, f.sortedProblems()
 }

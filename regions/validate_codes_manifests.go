@@ -21,6 +21,7 @@ const (
 	CodePatchTargetsSidecar = "patch-targets-sidecar"
 	CodeUndefinedVariable   = "undefined-variable"
 	CodeUnknownFlag         = "unknown-flag"
+	CodePullSecretMissing   = "pull-secret-missing"
 )
 
 // The codes of warnings about your own manifests that work in one cluster, but not in several. They are heuristics, so no plan is refused.
@@ -66,6 +67,8 @@ func manifestCodeDocs() []CodeDoc {
 			"database exit at startup"},
 		{CodeInvalidArgument, SeverityWarning, "the image's version of the database rejects a flag, a value or a combination of flags"},
 		{CodeUnknownFlag, SeverityWarning, "the profile does not know a flag, or the image's version ignores a setting"},
+		{CodePullSecretMissing, SeverityWarning, "some pods have no imagePullSecrets, although others in their cluster pull from the " +
+			"same registry with a Secret; see [pull images](../guides/customizing.md#place-pods-and-pull-images)"},
 		{CodeScriptEncoding, SeverityWarning, "a script has Windows line endings or a byte order mark, or is encoded as UTF-16"},
 		{CodeHostNetworkForbidden, SeverityWarning, "a pod in the host network has a setting that Kubernetes rejects there"},
 		{CodeStorageOverridden, SeverityWarning, "a patch or component overrides storage.size or storage.className"},

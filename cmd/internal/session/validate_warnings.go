@@ -12,14 +12,14 @@ import (
 )
 
 // inputWarnings checks the certificates in tls.alsoTrust against the session's clock, if it has one, the encoding of components and
-// patches, and the load balancers' annotations.
+// patches, the load balancers' annotations and the pods' pull Secrets.
 func (s *Session) inputWarnings(d *Deployment) regions.Problems {
 	var now time.Time
 	if s.Now != nil {
 		now = s.Now()
 	}
 	return d.topologyFile.withLineNumbers(slices.Concat(regions.CheckAlsoTrust(d.Topology, now), d.Rendering.CheckEncodings(),
-		loadbalancer.Warnings(d.Topology)))
+		loadbalancer.Warnings(d.Topology), manifest.CheckPullSecrets(d.Topology, d.Desired)))
 }
 
 // EvictionNotes returns a note if node drains can lose the quorum despite the PodDisruptionBudgets.
