@@ -150,6 +150,15 @@ func TestHostNetworkProbesAvoidThePortsOfReplicas(t *testing.T) {
 	assert.Assert(t, sites[1].Probe.Paths[0].Verified && sites[1].Probe.APIServers[0].Verified)
 }
 
+func TestProbesInAFlatNetworkRunOnTheReplicasNodes(t *testing.T) {
+	t.Parallel()
+	n := newFakeNetwork(t, inClusterDNS)
+	n.runPreflight(t)
+	for _, c := range n.clusters {
+		assert.DeepEqual(t, c.createdJobs[0].Spec.Template.Spec.NodeSelector, map[string]string{"pool": "db"})
+	}
+}
+
 func TestAPIServerAddressAndCertificate(t *testing.T) {
 	t.Parallel()
 	n := newFakeNetwork(t, inClusterDNS)

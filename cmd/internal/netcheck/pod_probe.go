@@ -52,13 +52,12 @@ func (p *networkProber) newProbeJob(cluster, namespace string, ports []int) kube
 	if p.Topology.UsesLoadBalancers() {
 		job.Lasts += 2 * p.options.LoadBalancerTimeout
 	}
-	if p.Topology.UsesLoadBalancers() || p.Topology.UsesHostNetwork() { // the result depends on the nodes' subnets and firewall rules
-		c, _ := p.Topology.ClusterByName(cluster)
-		for _, pool := range p.Topology.Pools(c) {
-			if needs, err := preflight.PoolRequirements(p.Desired[cluster], pool.Name, 0); err == nil && pool.Replicas > 0 {
-				job.Replica = &needs.Pod
-				break
-			}
+	// The result depends on the subnets and firewall rules of the replicas' nodes, which may also be the only ones.
+	c, _ := p.Topology.ClusterByName(cluster)
+	for _, pool := range p.Topology.Pools(c) {
+		if needs, err := preflight.PoolRequirements(p.Desired[cluster], pool.Name, 0); err == nil && pool.Replicas > 0 {
+			job.Replica = &needs.Pod
+			break
 		}
 	}
 	return job
@@ -79,6 +78,9 @@ func (p *networkProber) startProbePod(ctx context.Context, cluster string, job k
 		needs := ""
 		if job.HostNetwork {
 			needs = fmt.Sprintf(", in the host network (Pod Security level privileged) of a node on which ports %v are free", job.Ports)
+		}
+		if job.Replica != nil && len(job.Replica.ImagePullSecrets) > 0 {
+			needs += ", which needs the replicas' image pull Secrets"
 		}
 		return &preflight.ProbeReport{
 			Problem: fmt.Sprintf(format, args...),
