@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
@@ -127,6 +128,10 @@ func (o rbacOptions) parseSubjects() ([]access.Subject, error) {
 		namespace, name, _ := strings.Cut(account, ":")
 		if namespace == "" || name == "" {
 			return nil, fmt.Errorf("--service-account %q is invalid: expected namespace:name", account)
+		}
+		if len(validation.IsDNS1123Label(namespace))+len(validation.IsDNS1123Subdomain(name)) > 0 {
+			return nil, fmt.Errorf("--service-account %q is invalid: expected namespace:name, in lower-case letters, digits and hyphens, "+
+				"without the prefix \"system:serviceaccount:\"", account)
 		}
 		out = append(out, access.Subject{Kind: "ServiceAccount", Name: name, Namespace: namespace})
 	}
