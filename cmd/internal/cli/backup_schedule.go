@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-multierror"
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/jobfiles"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/uploader"
 	"quorate.dev/quorate/internal/lists"
@@ -26,9 +26,8 @@ const backupClusterLabel = "quorate.dev/backup-cluster"
 type backupScheduleCmd struct {
 	*app
 	cronJobOptions
-	uploaderFile, imageTopology string
-	clusters                    []string
-	deadline                    time.Duration
+	uploaderFile string
+	deadline     time.Duration
 }
 
 func backupScheduleCommand(a *app) *cobra.Command {
@@ -42,7 +41,8 @@ func backupScheduleCommand(a *app) *cobra.Command {
 			"The uploader gets the snapshot's path in QUORATE_BACKUP_FILE and a unique object name in QUORATE_BACKUP_NAME, but no " +
 			"cluster credentials. docs/guides/backups.md has an example for rclone.\n\n" +
 			"With spec.archive, there is no uploader: each Job runs `quorate backup create`, and concurrent Jobs share one backup.\n\n" +
-			"quorate's containers use a kubeconfig from a Secret. Its users need the permissions printed by `quorate rbac --mode backup`.",
+			"quorate's containers use a kubeconfig from a Secret. Its users need the permissions printed by `quorate rbac --mode backup`." +
+			cronJobPlacementHelp,
 		Example: "  quorate backup schedule --cron @hourly --uploader rclone.yaml > backup.yaml",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.printSchedule(cmd.Context()) },
@@ -55,13 +55,15 @@ func backupScheduleCommand(a *app) *cobra.Command {
 	flags.StringArrayVar(&c.clusters, "cluster", nil, "print a CronJob for this `cluster` (repeatable; default: one in each of the "+
 		"first two regions)")
 	flags.DurationVar(&c.deadline, "deadline", time.Hour, "`duration` after which an unfinished Job fails")
-	flags.StringVar(&c.imageTopology, "topology-in-image", "",
-		"absolute `path` of the topology file inside --image; required with spec.base")
 	return cmd
 }
 
 func (c *backupScheduleCmd) printSchedule(ctx context.Context) error {
-	d, err := c.session.LoadDeployment(ctx)
+	declared, err := c.session.ReadTopology(ctx)
+	if err != nil {
+		return err
+	}
+	d, err := c.session.BuildDeployment(declared)
 	if err != nil {
 		return err
 	}
@@ -80,22 +82,45 @@ func (c *backupScheduleCmd) printSchedule(ctx context.Context) error {
 			return err
 		}
 	}
-	// A backup derives its helper pod from a running replica, so it needs no patches, which may contain Secrets or name local files.
-	topology, err := regions.CanonicalYAML(t.WithCustomizations("", nil))
-	if err != nil {
+	run := scheduledCommand{name: "topology"}
+	needed, built := c.withoutPatches(declared, d)
+	if err := cmp.Or(c.checkNameIsFree(d), run.addTopology(needed, built, c.cronJobOptions)); err != nil {
 		return err
 	}
-	run := scheduledCommand{name: "topology", files: map[string]any{"topology.yaml": string(topology)}, topologyPath: c.imageTopology}
 	var objects []map[string]any
+	header := "# Save this output as backup.yaml, and run the commands below. KUBECONFIG is a file that can reach every cluster.\n" +
+		"# Also create any uploader's Secrets in that namespace. Regenerate and re-apply the output when the topology changes.\n"
 	for _, cluster := range c.clusters {
+		c.placeScheduledPod(&run, d, []string{cluster}, c.anyNode)
 		pod, err := c.buildPod(t, spec, run, cluster)
 		if err != nil {
 			return err
 		}
 		run.deadline, run.labels = c.deadline, map[string]any{backupClusterLabel: cluster}
 		objects = append(objects, cronJobObjects(run, c.cronJobOptions, pod)...)
+		header += c.applyCommands(t, cluster) + describePullSecrets(run, c.namespace)
 	}
-	return c.printManifests(c.header(t), objects)
+	return c.printManifests(header, objects)
+}
+
+// withoutPatches drops the patches and components, which may contain Secrets, unless the topology is invalid without them. A backup
+// derives its helper pod from a running replica.
+func (c *backupScheduleCmd) withoutPatches(declared session.TopologyFile, d *session.Deployment) (session.TopologyFile,
+	*session.Deployment,
+) {
+	text, err := regions.CanonicalYAML(d.Topology.WithCustomizations("", nil))
+	if err != nil {
+		return declared, d
+	}
+	plain, err := session.ParseTopology(text, declared.File, c.session.AlsoRead...)
+	if err != nil {
+		return declared, d
+	}
+	built, err := c.session.BuildDeployment(plain)
+	if err != nil {
+		return declared, d
+	}
+	return plain, built
 }
 
 func (c *backupScheduleCmd) buildPod(t *regions.Topology, spec uploader.Spec, run scheduledCommand, cluster string) (
@@ -103,21 +128,24 @@ func (c *backupScheduleCmd) buildPod(t *regions.Topology, spec uploader.Spec, ru
 ) {
 	if t.Spec.Archive != nil {
 		run.args = []any{"backup", "create"}
-		return cronJobPod(run, c.cronJobOptions), nil
+		return cronJobPod(run, c.cronJobOptions)
+	}
+	pod, err := cronJobPod(run, c.cronJobOptions)
+	if err != nil {
+		return nil, err
 	}
 	const receipt = "/state/receipt.json"
-	return spec.BuildPod(cronJobPod(run, c.cronJobOptions), cluster,
+	return spec.BuildPod(pod, cluster,
 		[]string{"backup", "create", uploader.SnapshotPath, "--receipt", receipt, "--prefer-cluster", cluster},
 		[]string{"backup", "record", receipt})
 }
 
 // completeOptions sets the defaults that depend on the topology, and validates the flags.
 func (c *backupScheduleCmd) completeOptions(t *regions.Topology) error {
-	if t.Spec.Base != "" && (c.imageTopology == "" || c.image == "") {
-		return failure.WithHint(failure.InvalidInput(errors.New("a ConfigMap cannot store the directory in spec.base")),
-			"build an image from quorate's that contains the topology file and its directories, and pass --image and --topology-in-image")
+	if t.Spec.Base != "" && c.imageTopology != "" && c.image == "" {
+		return failure.WithHint(failure.InvalidInput(errors.New("--topology-in-image requires --image")), jobfiles.HintUseImage)
 	}
-	c.name, c.image = cmp.Or(c.name, "quorate-backup-"+t.Metadata.Name), cmp.Or(c.image, t.HelperImage())
+	c.name, c.image = cmp.Or(c.name, defaultCronJobName("quorate-backup-"+t.Metadata.Name)), cmp.Or(c.image, t.HelperImage())
 	problems := multierror.Append(nil, c.validate())
 	if t.Spec.Archive != nil && c.uploaderFile != "" {
 		problems = multierror.Append(problems, errors.New("--uploader does not apply, because the primary writes to the repository"))
@@ -159,15 +187,10 @@ func (c *backupScheduleCmd) readUploader(ctx context.Context) (spec uploader.Spe
 		"correct the file; see docs/guides/backups.md#schedule-backups")
 }
 
-func (c *backupScheduleCmd) header(t *regions.Topology) string {
-	var out strings.Builder
-	out.WriteString("# Save this output as backup.yaml, and run the commands below. KUBECONFIG is a file that can reach every cluster.\n" +
-		"# Also create any uploader's Secrets in that namespace. Regenerate and re-apply the output when the topology changes.\n")
-	for _, name := range c.clusters {
-		cluster, _ := t.ClusterByName(name)
-		kubectl := "#   kubectl --context " + regions.SafeLine(planner.ShellQuote(cluster.Context))
-		fmt.Fprintf(&out, "%s apply -f backup.yaml -l %s=%s\n", kubectl, backupClusterLabel, name)
-		fmt.Fprintf(&out, "%s -n %s create secret generic %s --from-file=config=KUBECONFIG\n", kubectl, c.namespace, c.name)
-	}
-	return out.String()
+// applyCommands returns the comment lines that install one cluster's schedule.
+func (c *backupScheduleCmd) applyCommands(t *regions.Topology, name string) string {
+	cluster, _ := t.ClusterByName(name)
+	kubectl := "#   kubectl --context " + regions.SafeLine(planner.ShellQuote(cluster.Context))
+	return fmt.Sprintf("%s apply -f backup.yaml -l %s=%s\n", kubectl, backupClusterLabel, name) +
+		fmt.Sprintf("%s -n %s create secret generic %s --from-file=config=KUBECONFIG\n", kubectl, c.namespace, c.name)
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -9,7 +10,6 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 func certsRenewCommand(a *app) *cobra.Command {
@@ -53,11 +53,12 @@ func certsScheduleCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "schedule",
 		Short: "Print a CronJob that renews certificates on a schedule",
-		Long: "Print a CronJob that runs `quorate certs renew`, and a ConfigMap with the topology. No cluster is contacted.\n\n" +
+		Long: "Print a CronJob that runs `quorate certs renew`, and a ConfigMap with the topology and the files that it " +
+			"references. No cluster is contacted.\n\n" +
 			"Apply the output in one cluster, and re-apply it whenever the topology changes. The pod has no ServiceAccount token and " +
 			"uses a kubeconfig from a Secret; the output shows how to create that Secret. The kubeconfig's users need the permissions " +
 			"printed by `quorate rbac --mode apply`.\n\nA refused or failed renewal leaves a failed Job. `quorate certs check` starts " +
-			"to fail 30 days before a certificate expires.",
+			"to fail 30 days before a certificate expires." + cronJobPlacementHelp,
 		Example: "  quorate certs schedule --cron @weekly \\\n    --image registry.example.com/quorate:1 | kubectl --context use1 apply " +
 			"-f -",
 		Args: noArguments,
@@ -69,6 +70,7 @@ func certsScheduleCommand(a *app) *cobra.Command {
 		},
 	}
 	s.addFlags(cmd, "quorate-certs-DEPLOYMENT", "quorate-certs")
+	s.addClusterFlag(cmd)
 	return cmd
 }
 
@@ -77,26 +79,18 @@ func (a certsCmd) printRenewalCronJob(ctx context.Context, s cronJobOptions) err
 	if err != nil {
 		return err
 	}
-	switch {
-	case !declared.Topology.MountsCertificates():
+	t := declared.Topology
+	if !t.MountsCertificates() {
 		return failure.InvalidInput(fmt.Errorf("quorate does not manage the replica certificates of deployment %s (spec.tls.mode is "+
-			"\"%s\")",
-			declared.Topology.Metadata.Name, declared.Topology.Spec.TLS.Mode))
-	case declared.Topology.Spec.Base != "":
-		return cronJobBaseDirError(declared.Topology, "quorate certs renew")
-	case s.name == "":
-		s.name = "quorate-certs-" + declared.Topology.Metadata.Name
+			"\"%s\")", t.Metadata.Name, t.Spec.TLS.Mode))
 	}
-	run := scheduledCommand{
-		name: "certs", args: []any{"certs", "renew", "--auto-approve"},
-		files: map[string]any{"topology.yaml": string(regions.ToUTF8(declared.Data))},
+	s.name = cmp.Or(s.name, defaultCronJobName("quorate-certs-"+t.Metadata.Name))
+	run := scheduledCommand{name: "certs", args: []any{"certs", "renew", "--auto-approve"}}
+	if err := a.prepareScheduledRun(&run, declared, s); err != nil {
+		return err
+	}
+	if command := t.Spec.Rollout.BackupCommand; len(command) > 0 && t.Spec.Rollout.MaxBackupAge() > 0 {
+		a.noteProgramInImage("a renewal that restarts replicas runs rollout.backupCommand", command[0])
 	}
 	return a.printCronJobManifests(run, s, "Apply these manifests in one cluster, and re-apply them whenever the topology changes.")
-}
-
-// cronJobBaseDirError returns the error for a topology with spec.base, because a ConfigMap cannot contain a directory.
-func cronJobBaseDirError(t *regions.Topology, command string) error {
-	return failure.InvalidInput(fmt.Errorf("cannot generate a CronJob, because the directory \"%s\" (spec.base) cannot be stored in a "+
-		"ConfigMap. Build your own image that contains the topology file and \"%s\", and run `%s` in that image", t.Spec.Base,
-		t.Spec.Base, command))
 }

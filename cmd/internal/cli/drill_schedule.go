@@ -1,8 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"net/url"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-multierror"
 	"github.com/spf13/cobra"
@@ -10,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,11 +26,13 @@ func drillScheduleCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "schedule TYPE|FILE",
 		Short: "Print a CronJob that runs a drill on a schedule",
-		Long: "Print a CronJob that runs a drill, and a ConfigMap with the topology and the drill. No cluster is contacted. For TYPE " +
-			"and FILE, see `quorate drill run --help`.\n\nApply the output in a cluster that the drill does not affect. The pod has no " +
+		Long: "Print a CronJob that runs a drill, and a ConfigMap with the drill, the topology and the files that it references. No " +
+			"cluster is contacted. For TYPE and FILE, see `quorate drill run --help`.\n\n" +
+			"Apply the output in a cluster that the drill does not affect. The pod has no " +
 			"ServiceAccount token and uses a kubeconfig from a Secret; the output shows how to create that Secret. The kubeconfig's " +
 			"users need the permissions printed by `quorate rbac --mode drill`, or by --mode apply for failover-failback.\n\n" +
-			"A drill that does not pass leaves a failed Job. `quorate drill list` shows the results of all drills.",
+			"A drill that does not pass leaves a failed Job. `quorate drill list` shows the results of all drills." +
+			cronJobPlacementHelp,
 		Example: "  quorate drill schedule region-loss --lose eu --cron @weekly \\\n    --image registry.example.com/quorate:1 | " +
 			"kubectl --context use1 apply -f -\n  quorate drill schedule eu.drill.yaml --cron @weekly \\\n    --image " +
 			"registry.example.com/quorate:1",
@@ -44,6 +52,7 @@ func drillScheduleCommand(a *app) *cobra.Command {
 	o.addFlags(cmd)
 	addExpectNodesFlag(cmd, a) // passed on to the scheduled runs
 	s.addFlags(cmd, "quorate-drill-DEPLOYMENT", "quorate-drills")
+	s.addClusterFlag(cmd)
 	for _, name := range []string{"auto-approve", "dry-run"} {
 		cmd.Flags().Bool(name, false, "ignored: scheduled drills never prompt")
 		_ = cmd.Flags().MarkHidden(name)
@@ -55,7 +64,7 @@ func drillScheduleCommand(a *app) *cobra.Command {
 func drillFileFromFlags(flags *pflag.FlagSet, name string) map[string]any {
 	out := map[string]any{"drill": name}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if !f.Changed || slices.Contains(append(flagsNotInDrillFile(), "cron", "time-zone", "name", "image", "namespace"), f.Name) {
+		if !f.Changed || slices.Contains(append(flagsNotInDrillFile(), cronJobFlagNames()...), f.Name) {
 			return
 		}
 		out[drillFieldForFlag(f.Name)] = f.Value.String()
@@ -75,20 +84,19 @@ func (a drillCmd) printDrillCronJob(ctx context.Context, name string, o drillOpt
 	if err != nil {
 		return failure.InvalidInput(err)
 	}
-	if declared.Topology.Spec.Base != "" {
-		return cronJobBaseDirError(declared.Topology, "quorate drill run")
-	}
 	drillText, err := yaml.Marshal(drill)
 	if err != nil {
 		return err
 	}
-	if s.name == "" {
-		s.name = regions.DrillObjectName(declared.Topology.Metadata.Name)
+	s.name = cmp.Or(s.name, defaultCronJobName(regions.DrillObjectName(declared.Topology.Metadata.Name)))
+	run := scheduledCommand{name: "drill", args: []any{"drill", "run", "/drill/drill.yaml", "--auto-approve"}}
+	if err := a.prepareScheduledRun(&run, declared, s); err != nil {
+		return err
 	}
-	run := scheduledCommand{
-		name: "drill", args: []any{"drill", "run", "/drill/drill.yaml", "--auto-approve"},
-		files: map[string]any{"topology.yaml": string(regions.ToUTF8(declared.Data)), "drill.yaml": string(drillText)},
+	if err := a.checkScheduledDrill(declared, o, s); err != nil {
+		return err
 	}
+	run.files["drill.yaml"] = drillText
 	if o.skipBackupCheck {
 		run.args = append(run.args, "--"+flagSkipBackupCheck)
 	}
@@ -96,4 +104,23 @@ func (a drillCmd) printDrillCronJob(ctx context.Context, name string, o drillOpt
 		return a.printCronJobManifests(run, s, "Every run of this CronJob takes "+loss.Title()+" down until its replicas have restarted.")
 	}
 	return a.printCronJobManifests(run, s, "Apply these manifests in a cluster that is not affected by the loss of "+loss.Title()+".")
+}
+
+// checkScheduledDrill refuses probes with passwords, and programs that exist only on this machine.
+func (a drillCmd) checkScheduledDrill(declared session.TopologyFile, o drillOptions, s cronJobOptions) error {
+	for _, probe := range o.probes {
+		if command, isProgram := strings.CutPrefix(probe, "exec:"); isProgram {
+			if err := a.checkProgramInImage("an exec: probe", strings.Fields(command), ".", s); err != nil {
+				return err
+			}
+		} else if address, err := url.Parse(probe); err == nil && address.User != nil {
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("cannot store the probe of %s in the Job's ConfigMap, because its URL "+
+				"contains credentials", regions.SafeValue(address.Host))), "probe an address that needs no credentials")
+		}
+	}
+	rollout := declared.Topology.Spec.Rollout
+	if rollout.MaxBackupAge() > 0 || o.fullRestart && !o.skipBackupCheck {
+		return a.checkProgramInImage("rollout.backupCommand", rollout.BackupCommand, filepath.Dir(declared.File), s)
+	}
+	return nil
 }

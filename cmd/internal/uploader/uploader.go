@@ -108,6 +108,7 @@ func (s Spec) BuildPod(pod map[string]any, cluster string, createArgs, recordArg
 	out := s.DeepCopy()
 	out.RestartPolicy, out.AutomountServiceAccountToken, out.SecurityContext = base.RestartPolicy, new(false), base.SecurityContext
 	out.Volumes = append(base.Volumes, out.Volumes...)
+	inheritPlacement(out, base)
 	mount := func(c *corev1.Container, name string, readOnly bool) {
 		if !slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return path.Clean(m.MountPath) == "/"+name }) {
 			c.VolumeMounts = append(slices.Clone(c.VolumeMounts), corev1.VolumeMount{Name: name, MountPath: "/" + name, ReadOnly: readOnly})
@@ -134,4 +135,14 @@ func (s Spec) BuildPod(pod map[string]any, cluster string, createArgs, recordArg
 	mount(&upload, "tmp", false)
 	out.InitContainers, out.Containers = []corev1.Container{create, upload}, []corev1.Container{record}
 	return runtime.DefaultUnstructuredConverter.ToUnstructured(out)
+}
+
+// inheritPlacement adds the pull Secrets and tolerations of quorate's pod. The uploader's choice of nodes replaces that pod's, because no
+// node may satisfy both.
+func inheritPlacement(out *corev1.PodSpec, base corev1.PodSpec) {
+	out.ImagePullSecrets = append(out.ImagePullSecrets, lists.Difference(base.ImagePullSecrets, out.ImagePullSecrets)...)
+	out.Tolerations = append(out.Tolerations, lists.Difference(base.Tolerations, out.Tolerations)...)
+	if len(out.NodeSelector) == 0 && out.Affinity == nil {
+		out.NodeSelector, out.Affinity = base.NodeSelector, base.Affinity
+	}
 }

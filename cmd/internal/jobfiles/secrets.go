@@ -1,0 +1,60 @@
+package jobfiles
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// privateKeyPattern matches a PEM private key, but not a script that merely mentions its header.
+var privateKeyPattern = regexp.MustCompile(`PRIVATE KEY-----(\s|\\[nr]|[\w-]+: \S+)+[A-Za-z0-9+/]{40}`)
+
+// rejectSecrets checks the files, because a Secret can be deleted before it reaches an overlay, and the built objects, because a patch or
+// a replacement can fill one from any file.
+func rejectSecrets(files map[string][]byte, d *session.Deployment) error {
+	refuse := func(cause string) error {
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("cannot store the files of %s in the Job's ConfigMap: %s", d.File, cause)),
+			"manage secrets outside the topology, for example with `kubectl create secret` or an ExternalSecret. Or "+HintUseImage+
+				"; that image then contains the secret")
+	}
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if secret := describeSecret(files[name]); secret != "" {
+			return refuse(regions.SafeValue(name) + " contains " + secret)
+		}
+	}
+	for _, cluster := range d.ClusterNames() {
+		for _, object := range d.Desired[cluster] {
+			data, _ := object["data"].(map[string]any)
+			text, _ := object["stringData"].(map[string]any)
+			if regions.IsKind(object, "Secret") && len(data)+len(text) > 0 {
+				return refuse("they contain the data of Secret " + regions.SafeValue(planner.RefOf(object).Name))
+			}
+		}
+	}
+	return nil
+}
+
+// describeSecret names the kind of secret in a file, or returns "".
+func describeSecret(data []byte) (secret string) {
+	if privateKeyPattern.Match(regions.ToUTF8(data)) {
+		return "a private key"
+	}
+	walkYAML(data, func(n *yaml.Node) {
+		has := func(key string) bool { return len(valueOf(n, key).Content) > 0 }
+		switch kind := valueOf(n, "kind").Value; {
+		case kind == "Secret" && (has("data") || has("stringData")):
+			secret = "the data of a Secret"
+		case kind == "SecretGenerator" || has("secretGenerator"):
+			secret = "a secretGenerator"
+		}
+	})
+	return secret
+}
