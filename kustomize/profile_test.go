@@ -151,8 +151,8 @@ func TestProfileHasEveryDecodedField(t *testing.T) {
 		profile, err := readProfile(dir, name, hooks.ConnectionOptions{})
 		assert.NilError(t, err)
 		for field, want := range reflect.ValueOf(definition).Fields() {
-			// The last three are only in profiles.Facts.
-			if !slices.Contains([]string{"APIVersion", "Kind", "Identity", "DataPaths", "Layout"}, field.Name) {
+			// The last five are only in profiles.Facts.
+			if !slices.Contains([]string{"APIVersion", "Kind", "Identity", "DataPaths", "Layout", "MemberName", "Images"}, field.Name) {
 				assert.DeepEqual(t, reflect.ValueOf(profile).FieldByName(field.Name).Interface(), want.Interface())
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 
@@ -210,10 +211,12 @@ func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 
 var listIndexPattern = regexp.MustCompile(`\[\d+\]`)
 
+var cachedSchemaRules = sync.OnceValue(schemaRules) //nolint:gochecknoglobals // a file can have thousands of wrong types
+
 // enumValuesAt returns the values that the schema lists for a path, or nil.
 func enumValuesAt(path string) []string {
 	var s schemaNode
-	if rule := schemaRules()[listIndexPattern.ReplaceAllString(path, "[]")]; rule != nil {
+	if rule := cachedSchemaRules()[listIndexPattern.ReplaceAllString(path, "[]")]; rule != nil {
 		rule(&s)
 	}
 	switch {
@@ -274,11 +277,11 @@ func describeYAMLNode(n *yaml.Node) string {
 
 // truncateForMessage truncates a value to one short line for messages, and hides what may be a credential.
 func truncateForMessage(s string) string {
-	if redact.MayBeCredential(s) {
+	if len(s) > minCredentialLength && redact.MayBeCredential(s) {
 		return redact.NotShown
 	}
 	s = redact.URLPasswords(s)
-	if !strings.Contains(s, "://") {
+	if strings.Contains(s, "@") && !strings.Contains(s, "://") {
 		s = redact.Hide(s, s)
 	}
 	s, _, cut := strings.Cut(s, "\n")

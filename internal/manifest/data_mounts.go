@@ -61,9 +61,9 @@ func (w *Workload) checkUnmountable(owner corev1.Container, dir string) (out []F
 					m.MountPath, dir))
 			case isOnVolume && (m.Name == volume && isWithinDirectory(subPath, inVolume) ||
 				parent == volume && isWithinDirectory(mountPoint, inVolume)):
-				f := w.newFinding(regions.CodeMountInDataDirectory, subject, "mount the whole volume, without a subPath or a further mount "+
-					"inside it", "the mount %s of container %s creates %s before the database does, so a replica with an empty volume may "+
-					"fail to initialise", m.MountPath, c.Name, dir)
+				f := w.newFinding(regions.CodeMountInDataDirectory, subject, "mount the whole volume, without a subPath or a mount "+
+					"inside it", "the mount %s of container %s creates %s before the database does, so a replica with an empty volume "+
+					"may fail to initialise", m.MountPath, c.Name, dir)
 				f.Advisory = true
 				out = append(out, f)
 			}

@@ -57,6 +57,8 @@ func TestFactsMatchProfileYAML(t *testing.T) {
 		want.SwitchoverLimit = got.SwitchoverLimit
 		want.DNSZoneOptional, want.VerifiesMembership = got.Name == Generic, got.Name != Generic
 		want.SystemVoters = map[string]int{"cockroachdb": 5}[got.Name]
+		assert.Equal(t, len(got.Images) > 0, got.Name == "etcd" || got.Name == "postgres")
+		want.Images = got.Images
 		if got.Name == "postgres" { // these have no YAML key in Facts
 			assert.Assert(t, got.Layout.Regions == 3 && got.Configuration != nil && len(got.Sidecars)+len(got.GeneratedSecrets) == 2)
 			assert.Assert(t, got.StartupState && got.InitialStateVariable)
@@ -64,7 +66,8 @@ func TestFactsMatchProfileYAML(t *testing.T) {
 			assert.Assert(t, got.Archive != nil && got.Endpoints != nil)
 			want.Archive, want.Endpoints = got.Archive, got.Endpoints
 			want.Configuration, want.StartupState, want.InitialStateVariable = got.Configuration, true, true
-			want.ReadReplicas = true
+			assert.Equal(t, got.MemberName.MaxBytes, 63)
+			want.ReadReplicas, want.MemberName = true, got.MemberName
 		}
 		assert.NilError(t, yaml.Unmarshal(bytes.ReplaceAll(data, []byte("initialListFlag:"), []byte("listedIn:")), &want))
 		assert.DeepEqual(t, got, want)

@@ -90,7 +90,7 @@ func TestConnectionStringFollowsTheBuiltService(t *testing.T) {
 		warnings                  int
 	}{
 		{"", "", "5432", 0},
-		{replace("/spec/ports", "[{name: ro, port: 5432, targetPort: read-only}, {name: rw, port: 7000, targetPort: 5432}]"), "", "7000", 0},
+		{replace("/spec/ports", "[{name: r, port: 5432, targetPort: read-only}, {name: w, port: 7000, targetPort: 5432}]"), "", "7000", 0},
 		{"", replace("/spec/ports/0/port", "7000"), "5432", 1},
 		{replace("/spec/ports/0/targetPort", "read-only"), "", "", 1},
 		{replace("/spec/selector", "{app: other}"), "", "", 1},
