@@ -51,7 +51,7 @@ func classifyFinding(ps *planState, b *planBuilder, deployed deployedFindings, s
 	switch f.Code {
 	case regions.CodeFractionalSize:
 		return findingIgnored // see refuseFractionalSizes, which also knows the sizes of the PVCs
-	case manifest.CodeObjectTooLarge:
+	case regions.CodeObjectTooLarge:
 		return findingIgnored // quorate uses server-side apply, whose dry run checks the other limits
 	case regions.CodeStorageOverridden:
 		if s.keepsVolumes {

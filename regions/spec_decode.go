@@ -88,7 +88,7 @@ func (d *strictDecoder) decodeStruct(n *yaml.Node, into reflect.Value, path stri
 	d.forEachKey(n, path, "a mapping of fields", func(key string, value *yaml.Node, at string, where sourcePosition) {
 		i := slices.Index(fields, key)
 		if i < 0 {
-			d.errorAt(where, at, codeUnknownField, unknownFieldHint(key, fields), "%s has no field %q", describePath(path),
+			d.errorAt(where, at, codeUnknownField, didYouMeanHint(key, fields), "%s has no field %q", describePath(path),
 				truncateForMessage(key))
 			return
 		}

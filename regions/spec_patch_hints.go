@@ -60,9 +60,6 @@ func podTemplatePatches() map[string]string {
 	return out
 }
 
-// unknownFieldHint suggests the most similar field. addPatchHints replaces it for a field of a manifest, once the topology is decoded.
-func unknownFieldHint(key string, fields []string) string { return didYouMeanHint(key, fields) }
-
 // addPatchHints gives every misplaced field of a manifest the patch that sets it.
 func addPatchHints(f *problemCollector, t *Topology) {
 	for i, p := range f.items {

@@ -21,6 +21,7 @@ const (
 	CodePatchTargetsSidecar = "patch-targets-sidecar"
 	CodeUndefinedVariable   = "undefined-variable"
 	CodeUnknownFlag         = "unknown-flag"
+	CodeObjectTooLarge      = "object-too-large"
 	CodePullSecretMissing   = "pull-secret-missing"
 )
 
@@ -75,6 +76,7 @@ func manifestCodeDocs() []CodeDoc {
 		{CodePlacementWeakened, SeverityWarning, "a patch or component removes pod anti-affinity or zone spread, or excludes a zone"},
 		{CodeUnknownManifestField, SeverityWarning, "a manifest has an unknown or misplaced field"},
 		{CodeDuplicateEntry, SeverityWarning, "a manifest lists an environment variable, volume, mount or port twice"},
+		{CodeObjectTooLarge, SeverityWarning, "an object is too large for client-side `kubectl apply`, or for the API server"},
 		{CodeInvalidEnum, SeverityWarning, "a field of a manifest has a value that Kubernetes does not define"},
 		{CodePatchTargetsSidecar, SeverityWarning, "a JSON patch selects a container by index, and that index is a sidecar instead of " +
 			"the database container"},

@@ -6,10 +6,9 @@ import (
 	"maps"
 
 	corev1 "k8s.io/api/core/v1"
-)
 
-// CodeObjectTooLarge is the code of an object that client-side apply, or any write, cannot store.
-const CodeObjectTooLarge = "object-too-large"
+	"quorate.dev/quorate/regions"
+)
 
 const (
 	// MaxAnnotationBytes limits the keys and values of an object's annotations (TotalAnnotationSizeLimitB in k8s.io/apimachinery).
@@ -52,7 +51,7 @@ func checkSize(object map[string]any) []Finding {
 	kind, _ := object["kind"].(string)
 	finding := func(subject, format string, size, limit int, hint string) []Finding {
 		return []Finding{{
-			Code: CodeObjectTooLarge, Kind: kind, Name: objectName(object), Subject: subject, Advisory: true, Hint: hint,
+			Code: regions.CodeObjectTooLarge, Kind: kind, Name: objectName(object), Subject: subject, Advisory: true, Hint: hint,
 			Message: fmt.Sprintf(format, size, limit),
 		}}
 	}

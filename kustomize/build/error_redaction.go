@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/kustomize/api/resmap"
 )
 
@@ -79,7 +78,7 @@ func (w *batchBuilder) redactError(err error) error {
 func findSecretSuspects(files map[string][]byte) []string {
 	configMapFiles := map[string]bool{}
 	for name, data := range files {
-		if isKustomization(name) {
+		if isKustomizationFile(name) {
 			for _, file := range listConfigMapFiles(data) {
 				configMapFiles[path.Join(path.Dir(name), file)] = true
 			}
@@ -90,7 +89,7 @@ func findSecretSuspects(files map[string][]byte) []string {
 		switch isRendered := bytes.HasPrefix(data, []byte(renderedFilePrefix)); {
 		case (configMapFiles[name] || isScript(name)) && !secretManifestPattern.Match(data):
 			return true
-		case isRendered && isKustomization(name): // it has the topology's inline patches
+		case isRendered && isKustomizationFile(name): // it has the topology's inline patches
 			return !secretIndicatorPattern.Match(unindentedCommentPattern.ReplaceAll(data, nil))
 		case isRendered:
 			return !secretManifestPattern.Match(data)
@@ -107,10 +106,6 @@ var (
 )
 
 func isScript(name string) bool { return path.Ext(name) == ".py" || path.Ext(name) == ".sh" }
-
-func isKustomization(name string) bool {
-	return slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name))
-}
 
 func listConfigMapFiles(kustomization []byte) (files []string) {
 	var k struct {
@@ -141,7 +136,7 @@ func extractSafeErrorText(message string) string {
 // locateQuotedInput returns the file and line of the patch or literal that a message quotes, or "".
 func (w *batchBuilder) locateQuotedInput(message string) string {
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
-		if !isKustomization(name) {
+		if !isKustomizationFile(name) {
 			continue
 		}
 		docs, err := parseYAMLDocuments(w.files[name])

@@ -22,7 +22,7 @@ func (a dnsServeCmd) printServerManifests(ctx context.Context, cluster string) e
 	if a.wantsJSON() {
 		return failure.WithHint(failure.InvalidInput(errors.New("--manifests prints YAML, not JSON")), "remove --output json")
 	}
-	d, err := a.session.LoadDeployment(ctx)
+	d, err := a.session.LoadOverlay(ctx, cluster)
 	if err != nil {
 		return err
 	}

@@ -92,7 +92,7 @@ func (a rbacCmd) printRBACManifests(ctx context.Context, o rbacOptions) error {
 		_, err := fmt.Fprint(a.dataOut, render(access.TargetCluster{}))
 		return err
 	}
-	d, err := a.session.LoadDeployment(ctx)
+	d, err := a.session.LoadOverlay(ctx, o.cluster)
 	if err != nil {
 		return err
 	}

@@ -76,7 +76,7 @@ func (a *patchChecker) checkPatchedOverlays() error {
 	if err != nil {
 		return err
 	}
-	for _, before := range build.All(plain.Files, dirs) {
+	for _, before := range build.AllObjects(plain.Files, dirs) {
 		i := slices.IndexFunc(a.Rendering.Overlays, func(o kustomize.Overlay) bool { return o.Dir == before.Dir })
 		cluster, _ := a.Topology.ClusterByName(a.Rendering.Overlays[i].Cluster)
 		if kustomize.CheckProtectedFields(a.Topology, a.Profile, cluster, before.Objects, a.Desired[cluster.Name]) != nil {
@@ -177,7 +177,7 @@ func (d *Deployment) buildOverlayWith(cluster string, subset []regions.Customiza
 		return kustomize.Overlay{}, build.Built{}, err
 	}
 	overlay := rendering.Overlays[slices.IndexFunc(rendering.Overlays, func(o kustomize.Overlay) bool { return o.Cluster == cluster })]
-	return overlay, build.All(rendering.Files, []string{overlay.Dir})[0], nil
+	return overlay, build.AllObjects(rendering.Files, []string{overlay.Dir})[0], nil
 }
 
 // FlattenErrorMessages returns one message for each error in a multierror, including nested ones.
