@@ -56,8 +56,15 @@ func (l *loadLog) kustomizationOf(dir string) *types.Kustomization {
 
 // isGeneratorInput reports whether a kustomization copies a file into a ConfigMap or Secret, which does not parse it.
 func isGeneratorInput(k *types.Kustomization, name string) bool {
-	isNamed := func(source string) bool { return source == name || strings.HasSuffix(source, "="+name) }
-	return k != nil && !slices.Contains(k.Resources, name) &&
-		(slices.ContainsFunc(k.ConfigMapGenerator, func(g types.ConfigMapArgs) bool { return slices.ContainsFunc(g.FileSources, isNamed) }) ||
-			slices.ContainsFunc(k.SecretGenerator, func(g types.SecretArgs) bool { return slices.ContainsFunc(g.FileSources, isNamed) }))
+	if k == nil || slices.Contains(k.Resources, name) {
+		return false
+	}
+	var sources []string
+	for _, g := range k.ConfigMapGenerator {
+		sources = append(sources, g.FileSources...)
+	}
+	for _, g := range k.SecretGenerator {
+		sources = append(sources, g.FileSources...)
+	}
+	return slices.ContainsFunc(sources, func(source string) bool { return source == name || strings.HasSuffix(source, "="+name) })
 }

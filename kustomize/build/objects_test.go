@@ -85,8 +85,8 @@ func TestDirectDecodingEqualsKustomizeOutput(t *testing.T) {
 		}
 		dirs := []string{"generated"}
 		for i, field := range []string{
-			"k: " + text, "k: " + strconv.Quote(text), "k: '" + text + "'", "k: [" + text + "]", "k: |" + block, "k: |+" + block, "k: |2-" + block,
-			"k: >" + block, text + ": v", strconv.Quote(text) + ": v", "l: 1\n  l: " + text,
+			"k: " + text, "k: " + strconv.Quote(text), "k: '" + text + "'", "k: [" + text + "]", "k: |" + block, "k: |+" + block,
+			"k: |2-" + block, "k: >" + block, text + ": v", strconv.Quote(text) + ": v", "l: 1\n  l: " + text,
 		} {
 			dir := fmt.Sprintf("%d/style", i) // not siblings, which would share a template
 			files[dir+"/kustomization.yaml"] = []byte("resources: [o.yaml]")

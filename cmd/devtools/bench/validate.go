@@ -73,8 +73,8 @@ spec:
 		if i < 3 {
 			members = "replicas: 1, "
 		}
-		fmt.Fprintf(&b, "    - {name: r%d, clusters: [{name: c%d, %sreadReplicas: 1, dnsServers: [10.250.0.53], podCIDRs: [10.%d.0.0/16]}]}\n",
-			i, i, members, i)
+		fmt.Fprintf(&b, "    - {name: r%d, clusters: [{name: c%d, %sreadReplicas: 1, dnsServers: [10.250.0.53], "+
+			"podCIDRs: [10.%d.0.0/16]}]}\n", i, i, members, i)
 	}
 	return b.String()
 }
