@@ -124,12 +124,12 @@ func patchHint(t *Topology, parent, key string) string {
 	}
 	// Single quotes, so that the value may contain double quotes.
 	if patch != "" {
-		patch = "'{kind: " + w.kind + ", metadata: {name: any}, spec: {template: {" + patch + "}}}'"
+		patch = "'{kind: " + w.kind + ", metadata: {name: ignored}, spec: {template: {" + patch + "}}}'"
 	} else if target, patch = jsonPatchFor(w, key); patch == "" {
 		return ""
 	}
 	return fmt.Sprintf("this field belongs to a Kubernetes manifest, not to the topology (see docs/guides/customizing.md#%s). To set it, "+
-		"add to the patches of %s: patches: [{target: {%s}, patch: %s}]", guide, patchOwner(parent), target,
+		"add under %s: patches: [{target: {%s}, patch: %s}]", guide, patchOwner(parent), target,
 		strings.ReplaceAll(patch, containerPlaceholder, w.container))
 }
 

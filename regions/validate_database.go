@@ -185,7 +185,7 @@ func (c databaseValidator) validateValues(rules *hooks.Configuration) {
 
 func (c databaseValidator) warnIfDoubtful(path string, rules []hooks.ValueRule, value string) {
 	if reason := hooks.WarningReason(rules, value); reason != "" && !c.isUndecodable(path) && refusalReason(rules, value) == "" {
-		c.warnf(path, codeDoubtfulValue, SafeLine(reason), "check the value of %s", truncateForMessage(path))
+		c.warnf(path, codeDoubtfulValue, SafeLine(reason), "the value of %s may not work", truncateForMessage(path))
 	}
 }
 
@@ -284,8 +284,8 @@ func (c databaseValidator) warnLongMemberNames() {
 			}
 		}
 		if most > 0 {
-			c.warnf(path+".name", CodeMemberNameTooLong, fmt.Sprintf("shorten metadata.name, or the cluster's name to %d characters; the "+
-				"field \"context\" can keep the long name. An installed member must move to another cluster instead",
+			c.warnf(path+".name", CodeMemberNameTooLong, fmt.Sprintf("no plan installs this member: shorten the cluster's name to %d "+
+				"characters, and keep the long one in \"context\". If it is already installed, do not rename it; move it to a new cluster",
 				max(1, len(cl.Name)-most)),
 				"the name of member %s is too long (%d bytes; at most %d): %s", SafeValue(longest), len(longest), rule.MaxBytes,
 				SafeLine(rule.Reason))

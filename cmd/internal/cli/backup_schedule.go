@@ -88,7 +88,7 @@ func (c *backupScheduleCmd) printSchedule(ctx context.Context) error {
 		return err
 	}
 	var objects []map[string]any
-	header := "# Save this output as backup.yaml, and run the commands below. KUBECONFIG is a file that can reach every cluster.\n" +
+	header := "# Save this output as backup.yaml, and run the commands below. The kubeconfig must reach every cluster.\n" +
 		"# Also create any uploader's Secrets in that namespace. Regenerate and re-apply the output when the topology changes.\n"
 	for _, cluster := range c.clusters {
 		c.placeScheduledPod(&run, d, []string{cluster}, c.anyNode)
@@ -192,5 +192,5 @@ func (c *backupScheduleCmd) applyCommands(t *regions.Topology, name string) stri
 	cluster, _ := t.ClusterByName(name)
 	kubectl := "#   kubectl --context " + regions.SafeLine(planner.ShellQuote(cluster.Context))
 	return fmt.Sprintf("%s apply -f backup.yaml -l %s=%s\n", kubectl, backupClusterLabel, name) +
-		fmt.Sprintf("%s -n %s create secret generic %s --from-file=config=KUBECONFIG\n", kubectl, c.namespace, c.name)
+		fmt.Sprintf("%s -n %s create secret generic %s --from-file=config=PATH_TO_KUBECONFIG\n", kubectl, c.namespace, c.name)
 }

@@ -55,7 +55,7 @@ func certsScheduleCommand(a *app) *cobra.Command {
 		Short: "Print a CronJob that renews certificates on a schedule",
 		Long: "Print a CronJob that runs `quorate certs renew`, and a ConfigMap with the topology and the files that it " +
 			"references. No cluster is contacted.\n\n" +
-			"Apply the output in one cluster, and re-apply it whenever the topology changes. The pod has no ServiceAccount token and " +
+			"Apply the output in one cluster, and regenerate it whenever those files change. The pod has no ServiceAccount token and " +
 			"uses a kubeconfig from a Secret; the output shows how to create that Secret. The kubeconfig's users need the permissions " +
 			"printed by `quorate rbac --mode apply`.\n\nA refused or failed renewal leaves a failed Job. `quorate certs check` starts " +
 			"to fail 30 days before a certificate expires." + cronJobPlacementHelp,
@@ -92,5 +92,5 @@ func (a certsCmd) printRenewalCronJob(ctx context.Context, s cronJobOptions) err
 	if command := t.Spec.Rollout.BackupCommand; len(command) > 0 && t.Spec.Rollout.MaxBackupAge() > 0 {
 		a.noteProgramInImage("a renewal that restarts replicas runs rollout.backupCommand", command[0])
 	}
-	return a.printCronJobManifests(run, s, "Apply these manifests in one cluster, and re-apply them whenever the topology changes.")
+	return a.printCronJobManifests(run, s, "Apply this in one cluster. Regenerate it whenever the topology or its files change.")
 }

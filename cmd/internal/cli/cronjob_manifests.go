@@ -60,14 +60,14 @@ func (s *cronJobOptions) addFlags(cmd *cobra.Command, name, namespace string) {
 	cmd.Flags().StringVar(&s.namespace, "namespace", namespace, "`namespace` of the CronJob")
 	cmd.Flags().StringVar(&s.imageTopology, "topology-in-image", "", "absolute `path` of the topology file inside --image, for a topology "+
 		"whose files are too large for a ConfigMap or contain secrets")
-	cmd.Flags().BoolVar(&s.anyNode, "any-node", false, "omit the members' tolerations, node selector and node affinity, for a cluster "+
-		"that has other nodes")
+	cmd.Flags().BoolVar(&s.anyNode, "any-node", false, "omit the members' tolerations, node selector and node affinity, if the "+
+		"CronJob's cluster has no matching nodes")
 }
 
 // addClusterFlag is for the commands that print one CronJob.
 func (s *cronJobOptions) addClusterFlag(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&s.clusters, "cluster", nil, "use only the pull Secrets and placement of this `cluster` (default: those "+
-		"that suit every cluster)")
+	cmd.Flags().StringArrayVar(&s.clusters, "cluster", nil, "copy the pull Secrets and placement from this `cluster` (default: combine "+
+		"those of all clusters)")
 }
 
 // cronJobFlagNames lists the flags of cronJobOptions.
@@ -127,7 +127,7 @@ func validateTimeZone(zone string) error {
 func (a *app) printCronJobManifests(run scheduledCommand, s cronJobOptions, header string) error {
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "# %s\n# The CronJob needs a Secret with a kubeconfig that can reach every cluster:\n", header)
-	fmt.Fprintf(&out, "#   kubectl -n %s create secret generic %s --from-file=config=KUBECONFIG", s.namespace, s.name)
+	fmt.Fprintf(&out, "#   kubectl -n %s create secret generic %s --from-file=config=PATH_TO_KUBECONFIG", s.namespace, s.name)
 	for _, variable := range run.secretVariables {
 		fmt.Fprintf(&out, " --from-file=%s=TSIG_SECRET_FILE", variable)
 	}

@@ -110,7 +110,7 @@ endpoints:
       reason: the proxies need bash. Use the variant that is based on Debian
     # Names outside the official repository are only evidence, so these rules warn.
     - warn: (?i)(^|[/:_-])(alpine|busybox|distroless|wolfi|scratch|musl)([^/]*$|/)|^(cgr\.dev|dhi\.io)/|(^|/)chainguard/
-      reason: the proxies need bash, which such images usually lack. Use a variant that is based on Debian
+      reason: the proxies need bash, but the name suggests a minimal image, such as Alpine. Use a variant that is based on Debian
     - warn: (?i)(:([a-z][a-z0-9]*-)*v?|haproxy-?)([12]\.\d+|3\.0)([.:@_-][^/]*)?$
       reason: the proxies need HAProxy 3.1 or newer
     - warn: (?i)(^|/)(pgbouncer|pgpool|pgcat|nginx|envoy|kubernetes-ingress|haproxy-ingress)([:@]|$)
