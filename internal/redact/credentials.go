@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode"
 )
@@ -50,7 +51,25 @@ func MayBeCredential(value string) bool {
 	if opaquePattern.MatchString(value) {
 		return strings.ContainsAny(value, "0123456789") && strings.ContainsFunc(value, unicode.IsLetter)
 	}
-	return IsCredential(value) || base64Pattern.MatchString(value) && looksRandom(value)
+	return IsCredential(value) || base64Pattern.MatchString(value) && looksRandom(value) || isAccessKey(value)
+}
+
+// isAccessKey matches the 40 characters of an AWS secret access key. A relative path of that length rarely has so many capitals.
+func isAccessKey(value string) bool {
+	const length, minCapitals = 40, 8
+	capitals := len(value) - len(strings.Join(strings.FieldsFunc(value, unicode.IsUpper), ""))
+	return len(value) == length && capitals >= minCapitals && hasMixedCase(value) && base64Pattern.MatchString(value)
+}
+
+// TokenInURL returns the first part of a URL's path or query that may be a credential, as in the URL of a chat webhook, or "".
+func TokenInURL(value string) string {
+	_, rest, _ := strings.Cut(value, "://")
+	for part := range strings.FieldsFuncSeq(rest, func(r rune) bool { return strings.ContainsRune("/?&=# ", r) }) {
+		if MayBeCredential(part) {
+			return part
+		}
+	}
+	return ""
 }
 
 // PasswordIn returns the password of a value of the form [scheme://]user:password@host, or "".
@@ -64,7 +83,12 @@ func PasswordIn(value string) string {
 // Hide removes a value that may be a credential, or else its password, from a message.
 func Hide(message, value string) string {
 	if MayBeCredential(value) {
-		return strings.ReplaceAll(message, strings.Trim(value, "/ \r\n"), NotShown)
+		value = strings.Trim(value, "/ \r\n")
+		quoted := strconv.Quote(value)
+		return strings.NewReplacer(quoted[1:len(quoted)-1], NotShown, value, NotShown).Replace(message)
+	}
+	if token := TokenInURL(value); token != "" {
+		message = strings.ReplaceAll(message, token, Mask)
 	}
 	if password := PasswordIn(value); password != "" {
 		return strings.ReplaceAll(message, ":"+password+"@", ":"+Mask+"@")

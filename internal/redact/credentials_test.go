@@ -62,5 +62,9 @@ func TestHideRandomValuesAndPasswords(t *testing.T) {
 		}
 	}
 	assert.Equal(t, Hide("open /a/https:/ana:p@ss@host/b", "https://ana:p@ss@host/b"), "open /a/https:/ana:"+Mask+"@host/b")
+	const accessKey = "wJalrXUtnFEMI/KMDENG/bPxRfiCYINVENTEDKEY"
+	assert.Equal(t, Hide("open "+accessKey, accessKey), "open "+NotShown)
+	assert.Equal(t, Hide(`parse "token: a\nb"`, "token: a\nb"), `parse "`+NotShown+`"`)
+	assert.Equal(t, Hide("open https:/a/Zq8xW2mK7vB4nT9cL5rY3hD6", "https://a/Zq8xW2mK7vB4nT9cL5rY3hD6"), "open https:/a/"+Mask)
 	assert.Equal(t, Hide("ana:pass@host", "ana:pass@host"), "ana:"+Mask+"@host")
 }

@@ -82,8 +82,7 @@ func resolveTarget(t *regions.Topology, text string) ([]Change, error) {
 		return nil, fmt.Errorf("%s: no region or cluster is named %q (%s)", text, name, regions.SuggestName(name, regionAndClusterNames(t)))
 	}
 	if clusters = withoutReadOnlyClusters(t, clusters, pool); len(clusters) == 0 {
-		return nil, fmt.Errorf("%s: %s has only read replicas. To scale them, use %s/%s=%d. To add a voting member instead, use %s/%s=1",
-			text, name, name, t.ReadPool(), count, name, t.Metadata.Name)
+		return nil, fmt.Errorf("%s: %s has only read replicas. %s", text, name, readOnlyScaleHint(t, name, count))
 	}
 	var changes []Change
 	var problems []error
@@ -96,6 +95,14 @@ func resolveTarget(t *regions.Topology, text string) ([]Change, error) {
 		return nil, fmt.Errorf("%s: %w", text, err)
 	}
 	return distributeReplicas(changes, int(count)), nil
+}
+
+func readOnlyScaleHint(t *regions.Topology, name string, count uint64) string {
+	if count == 0 { // a cluster without any replica is invalid
+		return "To remove all of them, remove " + name + " from the topology file, and run `quorate plan`"
+	}
+	return fmt.Sprintf("To scale them, use %s/%s=%d. To add a voting member instead, use %s/%s=1",
+		name, t.ReadPool(), count, name, t.Metadata.Name)
 }
 
 // withoutReadOnlyClusters omits the clusters that would get their first member, unless the target has no others and names the pool.

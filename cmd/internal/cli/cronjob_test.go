@@ -110,11 +110,15 @@ func TestScheduleRefusesWhatItsJobCannotHave(t *testing.T) {
 			kustomization, generate("tls.key"), "part/tls.key", "-----BEGIN EC PRIVATE KEY-----\n" + secret + "\n",
 		}},
 		"too large for client-side apply": {scheduleCerts, withPart, "--topology-in-image", []string{
-			kustomization, generate("a") + "\n#" + strings.Repeat("<", 50_000), "part/a", "a", // < takes six bytes in JSON
+			kustomization, generate("a"), "part/a", strings.Repeat("<", 50_000), // < takes six bytes in JSON
 		}},
+		"literal password": {scheduleCerts, scheduledTopology + "  patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n", "PGPASSWORD",
+			[]string{"p.yaml", "- {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: PGPASSWORD, value: " + secret + "}}"},
+		},
 		"missing file":  {scheduleCerts, scheduledTopology + "  patches: [{path: gone.yaml}]\n", "gone.yaml", nil},
 		"TSIG key file": {scheduleDrill, withRFC2136("keyFile: tsig.key"), "keyEnv", []string{"tsig.key", secret}},
 		"probe":         {scheduleDrill + " --probe https://me:" + secret + "@127.0.0.1/", scheduledTopology, "127.0.0.1", nil},
+		"probe program": {scheduleDrill + " --probe exec:/bin/check?password=" + secret, scheduledTopology, "probe", nil},
 		"backup script": {
 			scheduleDrill, scheduledTopology + "  rollout: {requireBackup: 24h, backupCommand: [sh, last.sh]}\n", "last.sh",
 			[]string{"last.sh", "date"},
@@ -141,14 +145,15 @@ func TestScheduleCarriesOnlyReferencedFiles(t *testing.T) {
 	const label = "- {op: add, path: /metadata/labels/team, value: shop}"
 	got := printSchedule(t, scheduleDrill, scheduledTopology+"  # password: hunter2\n  components: [part]\n"+
 		"  patches: [{path: topology.yaml, target: {kind: Service}}, {path: drill.yaml, target: {kind: StatefulSet}}]\n",
-		"topology.yaml", label, "drill.yaml", label,
-		"part/kustomization.yaml", scheduledComponent+"transformers: [config.yaml]\n# secretGenerator: [{name: s, envs: [.env]}]\n",
+		"topology.yaml", label, "drill.yaml", label+" # hunter2",
+		"part/kustomization.yaml", scheduledComponent+"transformers: [config.yaml]\n# secretGenerator: [{name: hunter2, envs: [.env]}]\n"+
+			"configMapGenerator: [{name: c, files: [kept.yaml]}]", "part/kept.yaml", "a:   1 # part of the ConfigMap\n",
 		"part/config.yaml", "{apiVersion: builtin, kind: PatchTransformer, metadata: {name: p}, path: p.yaml, target: {kind: Service}}",
 		"part/p.yaml", label, "part/.env", "PASSWORD=hunter2")
 	assert.Equal(t, got.code, ExitOK, got.stderr)
 	assert.DeepEqual(t, lists.Map(got.pod(0).Volumes[0].ConfigMap.Items, func(item corev1.KeyToPath) string { return item.Path }), []string{
-		"drill.yaml", "files/_topology.yaml", "files/drill.yaml", "files/part/config.yaml", "files/part/kustomization.yaml",
-		"files/part/p.yaml", "files/topology.yaml",
+		"drill.yaml", "files/_topology.yaml", "files/drill.yaml", "files/part/config.yaml", "files/part/kept.yaml",
+		"files/part/kustomization.yaml", "files/part/p.yaml", "files/topology.yaml",
 	})
 	assert.Assert(t, !strings.Contains(got.stdout, "hunter2"))
 }

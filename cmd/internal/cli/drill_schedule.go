@@ -3,9 +3,11 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +18,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/regions"
 )
 
@@ -106,9 +109,16 @@ func (a drillCmd) printDrillCronJob(ctx context.Context, name string, o drillOpt
 	return a.printCronJobManifests(run, s, "Apply these manifests in a cluster that is not affected by the loss of "+loss.Title()+".")
 }
 
+// literalPasswordPattern matches password=VALUE and a bearer token, unless the value is a variable.
+var literalPasswordPattern = regexp.MustCompile(`(?i)(password=|bearer )["']?[^$"'\s]`)
+
 // checkScheduledDrill refuses probes with passwords, and programs that exist only on this machine.
 func (a drillCmd) checkScheduledDrill(declared session.TopologyFile, o drillOptions, s cronJobOptions) error {
 	for _, probe := range o.probes {
+		if literalPasswordPattern.MatchString(probe) || redact.IsCredential(redact.TokenInURL(probe)) {
+			return failure.WithHint(failure.InvalidInput(errors.New("cannot store a probe in the Job's ConfigMap, because it contains a "+
+				"password or token")), "read it from an environment variable or a file in the Job's image")
+		}
 		if command, isProgram := strings.CutPrefix(probe, "exec:"); isProgram {
 			if err := a.checkProgramInImage("an exec: probe", strings.Fields(command), ".", s); err != nil {
 				return err

@@ -68,13 +68,18 @@ func isFlagName(text string) bool {
 	return name != "" && name[0] != '-' && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
 }
 
+// isFreeTextFlag reports whether a flag takes JSON or a command line, in which a word such as "token:" is valid.
+func isFreeTextFlag(flag string) bool {
+	return flag == "--clusters" || flag == "--probe" || flag == "--notify-command"
+}
+
 // checkArguments runs before the flags are parsed, because the parser's errors quote them.
 func (p *process) checkArguments(root *cobra.Command, args []string) error {
 	cmd, _, _ := root.Find(args) // an unknown command is reported later
 	var words []string
 	for _, arg := range splitArguments(cmd, args) {
 		p.hideInErrors(arg)
-		if arg.flag == "--kubeconfig" {
+		if arg.flag == "--kubeconfig" || isFreeTextFlag(arg.flag) {
 			continue
 		}
 		what := "an argument"
@@ -97,6 +102,9 @@ func (a *app) checkSettings() error {
 	for _, name := range []string{"config", "file", "state-dir", "output", "log-level", "notify-command"} {
 		value := a.settings.GetString(name)
 		a.hideInErrors(argument{value: value})
+		if isFreeTextFlag("--" + name) {
+			continue
+		}
 		if err := refuseCredential("--"+name+" or QUORATE_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_")), value); err != nil {
 			return err
 		}
@@ -114,7 +122,7 @@ func (p *process) hideInErrors(arg argument) {
 
 // isDoubtfulValue reports whether a value may be or contain a credential, and is not a file.
 func isDoubtfulValue(value string) bool {
-	return (redact.MayBeCredential(value) || redact.PasswordIn(value) != "") && !fileExists(value)
+	return (redact.MayBeCredential(value) || redact.PasswordIn(value) != "" || redact.TokenInURL(value) != "") && !fileExists(value)
 }
 
 func (p *process) withoutHiddenValues(text string) string {

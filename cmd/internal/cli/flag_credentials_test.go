@@ -46,6 +46,7 @@ func TestCredentialsInPlaceOfPathsAreNotPrinted(t *testing.T) {
 	encoded := base64.StdEncoding.EncodeToString([]byte(kubeconfig))
 	for _, value := range []string{
 		kubeconfig, `{"users":[{"user":{"token":"` + secret + `"}}]}`, encoded, secret, "https://ci:" + secret + "@example.invalid/a",
+		"https://hooks.example.invalid/services/T01/B02/" + secret,
 		"-----BEGIN PRIVATE KEY-----\n" + secret + "\n-----END PRIVATE KEY-----\n",
 	} {
 		check := func(stdin string, args ...string) {
@@ -89,6 +90,17 @@ func TestStatementsAreNotTakenForCredentials(t *testing.T) {
 	p := &process{out: io.Discard, err: io.Discard}
 	for _, args := range [][]string{{"-e", statement}, {"--execute=" + statement}, {"-e" + statement}, {"--", "-c", statement}} {
 		assert.NilError(t, p.checkArguments(newRootCommand(p), append([]string{"sql"}, args...)))
+	}
+}
+
+func TestJSONAndCommandsAreNotTakenForCredentials(t *testing.T) {
+	t.Parallel()
+	p := &process{out: io.Discard, err: io.Discard}
+	for _, args := range [][]string{
+		{"terraform", "destroy", "--clusters", `{"token-use1":{"context":"a","namespace":"b"}}`},
+		{"drill", "run", "region-loss", "--probe", `exec:psql "host=db password=$X"`, `--probe=exec:curl -d '{"users":1}' -H "Token: $T"`},
+	} {
+		assert.NilError(t, p.checkArguments(newRootCommand(p), args))
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/regions"
 )
 
 // HintUseImage is the next step for a topology that a ConfigMap cannot carry.
@@ -42,6 +41,7 @@ func Pack(parsed session.TopologyFile, d *session.Deployment) (Bundle, error) {
 	for hasPath(files, name) {
 		name = "_" + name
 	}
+	stripComments(files, d)
 	files[name] = withoutComments(parsed)
 	if err := rejectSecrets(files, d); err != nil {
 		return Bundle{}, err
@@ -73,24 +73,6 @@ func hasPath(files map[string][]byte, name string) bool {
 		}
 	}
 	return false
-}
-
-// withoutComments returns the topology as a run records it, because comments may contain former secrets. It keeps them if re-encoding
-// would change a value, or the ID under which the Job records the topology.
-func withoutComments(parsed session.TopologyFile) []byte {
-	text, err := regions.StripComments(parsed.Data)
-	if again, _ := regions.StripComments([]byte(text)); err == nil && again == text {
-		if t, _ := regions.Parse([]byte(text), parsed.File); t != nil && isSameSpec(t, parsed) {
-			return []byte(text)
-		}
-	}
-	return regions.ToUTF8(parsed.Data)
-}
-
-// isSameSpec compares without reading a profile directory.
-func isSameSpec(t *regions.Topology, parsed session.TopologyFile) bool {
-	original, _ := regions.Parse(parsed.Data, parsed.File)
-	return reflect.DeepEqual(t, original)
 }
 
 // topologyDirFor returns the topology's directory in the volume. It repeats as many of its real parents as paths such as ../../base need.

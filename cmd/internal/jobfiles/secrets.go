@@ -17,6 +17,12 @@ import (
 // privateKeyPattern matches a PEM private key, but not a script that merely mentions its header.
 var privateKeyPattern = regexp.MustCompile(`PRIVATE KEY-----(\s|\\[nr]|[\w-]+: \S+)+[A-Za-z0-9+/]{40}`)
 
+// secretVariablePattern matches the name of an environment variable that holds a secret, rather than its path or its Secret's name.
+var secretVariablePattern = regexp.MustCompile(`^\w*(PASSWORD|PASSWD|_PASS|_TOKEN|(SECRET|ACCESS|API|ACCOUNT)_KEY|(KEY|CLIENT)_SECRET)$`)
+
+// notSecretPattern matches a switch, a path and a reference to another variable.
+var notSecretPattern = regexp.MustCompile(`^(?i:|0|1|yes|no|true|false|on|off|/.*|\$\(\w+\))$`)
+
 // rejectSecrets checks the files, because a Secret can be deleted before it reaches an overlay, and the built objects, because a patch or
 // a replacement can fill one from any file.
 func rejectSecrets(files map[string][]byte, d *session.Deployment) error {
@@ -49,7 +55,9 @@ func describeSecret(data []byte) (secret string) {
 	}
 	walkYAML(data, func(n *yaml.Node) {
 		has := func(key string) bool { return len(valueOf(n, key).Content) > 0 }
-		switch kind := valueOf(n, "kind").Value; {
+		switch kind, name := valueOf(n, "kind").Value, valueOf(n, "name").Value; {
+		case secretVariablePattern.MatchString(name) && !notSecretPattern.MatchString(valueOf(n, "value").Value):
+			secret = "a literal value for the environment variable " + regions.SafeValue(name) + ", instead of a secretKeyRef"
 		case kind == "Secret" && (has("data") || has("stringData")):
 			secret = "the data of a Secret"
 		case kind == "SecretGenerator" || has("secretGenerator"):
