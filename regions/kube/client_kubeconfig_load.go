@@ -46,7 +46,8 @@ func mayHoldCredential(value string, files []string) bool {
 		return err == nil
 	})
 	return len(missing) > 0 && (strings.ContainsAny(strings.TrimSpace(value), "\n{") || redact.MayBeCredential(value) ||
-		redact.PasswordIn(value) != "" && len(missing) == len(files) || slices.ContainsFunc(missing, redact.MayBeCredential))
+		redact.PasswordIn(value)+redact.TokenInURL(value) != "" && len(missing) == len(files) ||
+		slices.ContainsFunc(missing, redact.MayBeCredential))
 }
 
 func kubeconfigTextError(path string) error {

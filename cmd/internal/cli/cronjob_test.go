@@ -113,7 +113,8 @@ func TestScheduleRefusesWhatItsJobCannotHave(t *testing.T) {
 			kustomization, generate("a"), "part/a", strings.Repeat("<", 50_000), // < takes six bytes in JSON
 		}},
 		"literal password": {scheduleCerts, scheduledTopology + "  patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n", "PGPASSWORD",
-			[]string{"p.yaml", "- {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: PGPASSWORD, value: " + secret + "}}"},
+			[]string{"p.yaml", "- op: add\n  path: /spec/template/spec/containers/0/env/-\n" +
+				"  value: {name: PGPASSWORD, value: " + secret + "}"},
 		},
 		"missing file":  {scheduleCerts, scheduledTopology + "  patches: [{path: gone.yaml}]\n", "gone.yaml", nil},
 		"TSIG key file": {scheduleDrill, withRFC2136("keyFile: tsig.key"), "keyEnv", []string{"tsig.key", secret}},

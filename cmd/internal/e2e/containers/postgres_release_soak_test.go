@@ -129,14 +129,8 @@ func TestPostgresPackedScripts(t *testing.T) {
 	d.expectSetting("work_mem", "6MB")
 	assert.DeepEqual(t, d.processes(), before)
 
-	c.beginPhase("the release diagnoses, and checks an image")
-	released.waitForDiagnosis("the packed diagnosis reports the previous Patroni", isRestartPending)
-	d.writeTopology(func(s *topologySettings) { s.Tag = "17.98" })
-	assert.Assert(t, cmp.Contains(released.expectExit(1, "apply", "--auto-approve").Stderr, "[unsupported-image]"))
-	d.writeTopology(func(s *topologySettings) { s.Tag, s.Parameters = "17", "work_mem: 5MB" })
-	d.expectPackedScripts(true)
-
 	c.beginPhase("the release rolls back")
+	d.writeTopology(func(s *topologySettings) { s.Parameters = "work_mem: 5MB" })
 	released.mustRunAndLog("rollback", "--auto-approve")
 	released.expectEmptyPlan()
 	d.expectPackedScripts(false)
@@ -147,6 +141,13 @@ func TestPostgresPackedScripts(t *testing.T) {
 	d.mustRunAndLog("apply", "--auto-approve")
 	d.expectPackedScripts(true)
 	assert.DeepEqual(t, d.processes(), before)
+
+	c.beginPhase("the release diagnoses, and checks an image")
+	released.waitForDiagnosis("the packed diagnosis reports the previous Patroni", isRestartPending)
+	d.writeTopology(func(s *topologySettings) { s.Tag = "17.98" })
+	assert.Assert(t, cmp.Contains(released.expectExit(1, "apply", "--auto-approve").Stderr, "[unsupported-image]"))
+	d.writeTopology(func(s *topologySettings) { s.Tag = "17" })
+	d.expectPackedScripts(true)
 
 	c.beginPhase("the primary's region is killed")
 	assert.Equal(t, d.primaryCluster(), "eu1")
