@@ -172,7 +172,7 @@ func TestPostgresPackedScripts(t *testing.T) {
 // expectPackedScripts checks that no pod has a mixture of both forms.
 func (d *postgresDeployment) expectPackedScripts(isPacked bool) {
 	d.t.Helper()
-	check := "! grep -l _packed * && test ! -e _packed.txt"
+	check := "! grep -l _packed *.py && test ! -e _packed.txt"
 	if isPacked {
 		check = `test "$(grep -L _packed *.py | xargs)" = "admin.py run_patroni.py"`
 	}
