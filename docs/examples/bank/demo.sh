@@ -113,7 +113,7 @@ while read -r version binaries <"$selection" && ! start_clusters --binaries "$bi
   select_binaries || : >"$selection"
 done
 case $version in
-  '') start_clusters --light ;;
+  '') start_clusters --kubernetes newest ;;
   v1.29.* | v1.3[0-4].*)
     echo 'Before Kubernetes 1.35, quorate needs one StatefulSet per availability zone. Adding to topology.yaml:'
     echo '  locality: {zone: statefulSetPerZone}' | tee -a topology.yaml

@@ -26,7 +26,7 @@ resource "terraform_data" "clusters" {
   provisioner "local-exec" {
     command     = <<-EOT
       set -e
-      sandbox up --name "$NAME" --light --cluster usw1=us-west1 --cluster use1=us-east1 --cluster euw1=europe-west1
+      sandbox up --name "$NAME" --cluster usw1=us-west1 --cluster use1=us-east1 --cluster euw1=europe-west1
       cp "$(sandbox kubeconfig --name "$NAME")" "$FILE"
     EOT
     environment = { NAME = self.input.name, FILE = self.input.kubeconfig }

@@ -39,7 +39,7 @@ func multiCallComponentNames() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}
 }
 
-func lightComponentNames() []string { return multiCallComponentNames()[:4] }
+func coreComponentNames() []string { return multiCallComponentNames()[:4] }
 
 // Set is a directory of built binaries.
 type Set struct{ Dir string }

@@ -19,11 +19,7 @@ func testSources() fstest.MapFS {
 	for _, name := range (ContainersRuntime{}).recipe().sources {
 		sources[name] = &fstest.MapFile{Data: []byte("module x\n")}
 	}
-	for _, name := range []string{
-		"main.go", "light/main.go", "light/controllers.go", "light/jobs.go", "light/scheduler.go", "placement/placement.go",
-	} {
-		sources["controlplane/"+name] = &fstest.MapFile{Data: []byte("package main\n")}
-	}
+	sources["controlplane/main.go"] = &fstest.MapFile{Data: []byte("package main\n")}
 	return sources
 }
 
@@ -129,28 +125,6 @@ func TestFailedBuildReportsOutputAndCleansUp(t *testing.T) {
 	entries, err := os.ReadDir(filepath.Dir(set.Dir))
 	if err != nil || len(entries) != 0 {
 		t.Errorf("left in the cache: %v, %v", entries, err)
-	}
-}
-
-func TestEnsureLightReusesFullControlPlane(t *testing.T) {
-	calls, cache := installFakeGoCommand(t, false), t.TempDir()
-	light, err := EnsureLightControlPlane(t.Context(), cache, testSources(), io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range lightComponentNames() {
-		if _, err := os.Stat(light.Path(name)); err != nil {
-			t.Errorf("%s was not built: %v", name, err)
-		}
-	}
-	full, err := Ensure(t.Context(), cache, testSources(), io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	buildCalls := readBuildCalls(t, calls)
-	again, err := EnsureLightControlPlane(t.Context(), cache, testSources(), io.Discard)
-	if err != nil || again != full || again == light || len(readBuildCalls(t, calls)) != len(buildCalls) {
-		t.Errorf("with the full control plane at %s, the demo would run %s, %v", full.Dir, again.Dir, err)
 	}
 }
 

@@ -31,16 +31,6 @@ func Ensure(ctx context.Context, cache string, sources fs.FS, progressOut io.Wri
 	return controlPlaneRecipe().ensureBuilt(ctx, cache, sources, progressOut)
 }
 
-// EnsureLightControlPlane returns the light control plane, which has fewer controllers and builds faster. If the full control plane is
-// already cached, it returns that instead.
-func EnsureLightControlPlane(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
-	full, err := controlPlaneRecipe().locateInCache(cache, sources)
-	if err != nil || full.isBuilt() {
-		return full, err
-	}
-	return lightControlPlaneRecipe().ensureBuilt(ctx, cache, sources, progressOut)
-}
-
 // EnsureStorageEtcd returns the binaries of base, a result of [Selector.SelectWithNodes], with a compiled etcd. conda-forge's etcd 3.4.16
 // sends no progress notifications, so the API server cannot start a watch at the most recent revision while other resources change.
 func EnsureStorageEtcd(ctx context.Context, base Set, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {

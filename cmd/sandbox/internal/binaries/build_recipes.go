@@ -34,23 +34,6 @@ func controlPlaneRecipe() buildRecipe {
 	}
 }
 
-// lightControlPlaneRecipe builds the subset of the control plane that the demo needs.
-func lightControlPlaneRecipe() buildRecipe {
-	return buildRecipe{
-		name: "light-" + KubernetesVersion, description: "the control plane for the demo", typicalDuration: "about 9 minutes",
-		sources: []string{
-			"go.mod", "go.sum", "controlplane/light/main.go", "controlplane/light/controllers.go", "controlplane/light/jobs.go",
-			"controlplane/light/scheduler.go", "controlplane/placement/placement.go",
-		},
-		versions: []string{KubernetesVersion},
-		steps: func(out string) []buildStep {
-			return []buildStep{kubernetesBuildStep(out, "light", "./controlplane/light",
-				"etcd, kube-apiserver, a few controllers and a small scheduler")}
-		},
-		postBuild: func(out string) error { return symlinkComponents(out, "light", lightComponentNames()) },
-	}
-}
-
 // symlinkComponents links each component name to the multi-call binary.
 func symlinkComponents(out, binary string, names []string) error {
 	for _, name := range names {

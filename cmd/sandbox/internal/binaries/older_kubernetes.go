@@ -52,7 +52,7 @@ func olderControlPlaneRecipe(version string) buildRecipe {
 		sources: moduleFiles(module), versions: []string{version},
 		steps: func(out string) []buildStep {
 			steps := []buildStep{olderComponentBuildStep(out, module, version, "etcd", "go.etcd.io/etcd/server/v3")}
-			for _, name := range lightComponentNames()[1:] {
+			for _, name := range coreComponentNames()[1:] {
 				steps = append(steps, olderComponentBuildStep(out, module, version, name, "k8s.io/kubernetes/cmd/"+name))
 			}
 			return steps

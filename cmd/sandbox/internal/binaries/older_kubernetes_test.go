@@ -17,7 +17,7 @@ func TestOlderControlPlaneIsBuiltFromPinnedModule(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range lightComponentNames() {
+		for _, name := range coreComponentNames() {
 			if _, err := os.Stat(set.Path(name)); err != nil {
 				t.Errorf("%s of %s was not built: %v", name, version, err)
 			}

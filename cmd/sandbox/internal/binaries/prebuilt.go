@@ -42,7 +42,7 @@ type Selector struct {
 const DefaultDownloadTimeout = 5 * time.Minute
 
 // Select tries Dir, a cached source build and conda-forge, in that order, and reports its choice and each rejection to Progress. A zero
-// result selects [EnsureLightControlPlane]. It fails only if ctx is done.
+// result selects [Ensure]. It fails only if ctx is done.
 func (s Selector) Select(ctx context.Context) (Prebuilt, error) {
 	if s.Dir != "" && len(s.Failed) == 0 { // after any failure, Dir has already been tried
 		found, err := InspectPrebuilt(ctx, s.Dir)
@@ -89,7 +89,7 @@ const oldestEtcdVersion = "3.4.16"
 // InspectPrebuilt checks that dir has all control plane components, that they run on this machine, and that their versions are supported.
 // The result has the absolute path of dir.
 func InspectPrebuilt(ctx context.Context, dir string) (Prebuilt, error) {
-	return inspectComponents(ctx, dir, lightComponentNames())
+	return inspectComponents(ctx, dir, coreComponentNames())
 }
 
 // inspectComponents is like InspectPrebuilt for the given components, of which the first is etcd.

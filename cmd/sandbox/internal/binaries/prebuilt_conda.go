@@ -45,7 +45,7 @@ func (s Selector) bundle() condaBundle {
 	if s.withNodes {
 		return condaBundle{"-nodes", []string{"kubernetes-server", "kubernetes-node", "kubernetes-client"}, multiCallComponentNames(), 160}
 	}
-	return condaBundle{"", []string{"kubernetes-server"}, lightComponentNames(), 90}
+	return condaBundle{"", []string{"kubernetes-server"}, coreComponentNames(), 90}
 }
 
 func (s Selector) downloadDir() string {

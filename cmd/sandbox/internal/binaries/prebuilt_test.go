@@ -162,10 +162,9 @@ func TestTestsGetPinnedVersionDespitePrebuiltBinaries(t *testing.T) {
 	t.Setenv("CONTROL_PLANE_DIR", s.downloadDir())
 	t.Setenv("CONDA_EXE", s.Installers[0])
 	installFakeGoCommand(t, false)
-	light, lightErr := EnsureLightControlPlane(t.Context(), s.Cache, s.Sources, t.Output())
 	full, err := EnsureKubernetesVersion(t.Context(), s.Cache, s.Sources, "", t.Output())
-	assert.NilError(t, errors.Join(lightErr, err))
-	assert.Check(t, strings.Contains(light.Dir, KubernetesVersion) && strings.Contains(full.Dir, KubernetesVersion), "%v, %v", light, full)
+	assert.NilError(t, err)
+	assert.Check(t, strings.Contains(full.Dir, KubernetesVersion), full)
 }
 
 func TestContainersRuntimeUsesDownloadedKubernetes(t *testing.T) {

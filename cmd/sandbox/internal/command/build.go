@@ -90,8 +90,6 @@ func validateBuildOptions(wanted *state.Spec) error {
 	case hasContainers && wanted.Kubernetes != "" && wanted.Kubernetes != binaries.PrebuiltKubernetes:
 		return fmt.Errorf("version %s of Kubernetes is not available with --runtime %s. Use --kubernetes %s or %s", wanted.Kubernetes,
 			state.RuntimeContainers, binaries.PrebuiltKubernetes, binaries.NewestKubernetes)
-	case !hasContainers && wanted.Kubernetes != "" && wanted.LightControlPlane:
-		return fmt.Errorf("--light supports only Kubernetes %s: omit --light to use %s", binaries.KubernetesVersion, wanted.Kubernetes)
 	}
 	return nil
 }
@@ -146,16 +144,12 @@ func (a *app) buildBinaries(ctx context.Context, wanted *state.Spec) (set binari
 		}
 		set, wanted.Kubernetes, wanted.PrebuiltVersion = downloaded.Set, "", downloaded.Version
 	}
-	hasContainers := wanted.Runtime == state.RuntimeContainers
-	switch {
-	case wanted.PrebuiltVersion != "":
+	if wanted.PrebuiltVersion != "" {
 		set, err = binaries.EnsureStorageEtcd(ctx, set, a.paths.Cache, a.sources, a.stderr)
-	case wanted.LightControlPlane && !hasContainers:
-		set, err = binaries.EnsureLightControlPlane(ctx, a.paths.Cache, a.sources, a.stderr)
-	default:
+	} else {
 		set, err = binaries.EnsureKubernetesVersion(ctx, a.paths.Cache, a.sources, wanted.Kubernetes, a.stderr)
 	}
-	if err != nil || !hasContainers {
+	if err != nil || wanted.Runtime != state.RuntimeContainers {
 		return set, err
 	}
 	return binaries.ContainersRuntime{Kubernetes: set, Light: wanted.LightControlPlane}.Ensure(ctx, a.paths.Cache, a.sources, a.stderr)

@@ -65,7 +65,6 @@ func TestErrorMessagesAreActionable(t *testing.T) {
 		{"up", "--config", "x", "--regions", "r"},
 		{"up", "--config", "/does/not/exist"},
 		{"up", "--kubernetes", "v1.2"},
-		{"up", "--kubernetes", "v1.35", "--light"},
 		{"up", "--kubernetes", "v1.35", "--runtime", "containers"},
 		{"up", "--runtime", "containers", "--light", "--network-policies"},
 		{"build", "--containers", "--kubernetes", "v1.35"},

@@ -69,8 +69,7 @@ func (a *app) newUpCommand() *cobra.Command {
 		"clusters' pods; isolated: no traffic between clusters' nodes either (with --runtime containers)")
 	cmd.Flags().StringVar(&flags.loadBalancer, "load-balancer", "", "implementation of Services of type LoadBalancer: simulated or "+
 		"metallb (with --runtime containers)")
-	cmd.Flags().BoolVar(&flags.light, "light", false, "build less, for demos: no DaemonSets or autoscaling with simulated nodes; no "+
-		"NetworkPolicies and one etcd image with containers")
+	cmd.Flags().BoolVar(&flags.light, "light", false, "with containers, build less: no NetworkPolicies, and one etcd image")
 	cmd.Flags().StringVar(&flags.binariesDir, "binaries", "", "directory with etcd, kube-apiserver, kube-controller-manager and "+
 		"kube-scheduler to run instead of compiling them")
 	cmd.Flags().StringVar(&flags.quorateBinary, "quorate", "", "quorate binary to run as the in-cluster DNS server (default: quorate in "+

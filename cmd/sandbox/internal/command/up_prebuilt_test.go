@@ -47,12 +47,12 @@ func TestUpWithPrebuiltBinaries(t *testing.T) {
 func TestDemoFallsBackWhenControlPlaneDoesNotStart(t *testing.T) {
 	const script = "../../../../docs/examples/bank/demo.sh"
 	for starts, want := range map[string]string{
-		"/my dir": "/my dir\n", "/conda": "/my dir\n/conda\n", "--light": "/my dir\n/conda\n--light\n",
+		"/my dir": "/my dir\n", "/conda": "/my dir\n/conda\n", "newest": "/my dir\n/conda\nnewest\n",
 	} {
 		bin := writeScripts(t, map[string]string{
 			"go": "", "make": "", "sleep": "", "quorate": "echo 'usw1 IN  A'",
 			"prebuilt": `case "$*" in *"-failed $4 -failed /conda") ;; *"-failed $4") echo v1.34.3 /conda ;; *) echo "v1.35.0 $4" ;; esac`,
-			"sandbox":  `[ "$1" = up ] || exit 0; [ "$4" = --light ] || shift; echo "$4" >> "$BIN/attempts"; [ "$4" = "$STARTS" ]`,
+			"sandbox":  `[ "$1" = up ] || exit 0; shift; echo "$4" >> "$BIN/attempts"; [ "$4" = "$STARTS" ]`,
 		})
 		demo := exec.CommandContext(t.Context(), "bash", script, "up")
 		demo.Env = append(os.Environ(), "BIN="+bin, "CONTROL_PLANE_DIR=/my dir", "STARTS="+starts)
