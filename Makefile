@@ -146,9 +146,18 @@ dist-check: ## verify that the release build is reproducible, using two clones: 
 
 .PHONY: test test-unit test-python
 test: export OPTIONAL = --optional
-test: ## run the tests that need only Go, including full rollouts in the simulator; with Python, also those of the PostgreSQL scripts
+# Only the command line selects tests, so that a variable in the environment cannot shorten a run.
+PKG :=
+RUN :=
+test: export TEST_PKG := $(value PKG)
+test: export TEST_RUN := $(value RUN)
+test: ## run the tests that need only Go, including full rollouts in the simulator; with Python, also those of the PostgreSQL scripts. PKG=./planner/fleet and RUN=Drain select Go tests
+ifeq ($(value PKG)$(value RUN),)
 	@echo 'Skipping tests that need clusters, containers or DNS servers; `make test-all` includes them.'
 	@.ci/stages test-python test-unit
+else
+	@.ci/test-selected
+endif
 
 # Most tests have small heaps, so a higher GOGC saves a tenth of their CPU time. GOMEMLIMIT applies to each process.
 test-unit test-wide test-safety: export GOGC := 1600
