@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,17 +21,17 @@ func (ps *planState) archives() bool {
 }
 
 func (ps *planState) archiveEvidence() []evidence.Kind {
-	return onlyIf(ps.archives() && ps.initialised && !ps.Offline, evidence.Archive)
+	return onlyIf(ps.archives() && ps.stage.IsInstalled() && !ps.Offline, evidence.Archive)
 }
 
 // takeFirstBackup comes last, because the replicas may first need a restart to mount the repository's Secret. A failed query counts as a
 // missing backup.
 func takeFirstBackup(ps *planState, b *planBuilder) {
-	if !ps.archives() || !ps.appliesDatabaseSettings || ps.GoesBack || ps.hasUnavailableCluster() && !ps.initialised ||
+	if !ps.archives() || !ps.appliesDatabaseSettings || ps.GoesBack || ps.stage == lifecycle.Unknown ||
 		len(b.plan.Held) > 0 {
 		return
 	}
-	if !ps.initialised || ps.Archive.NeedBackup() || ps.Evidence[evidence.Archive].Status == evidence.Failed {
+	if !ps.stage.IsInstalled() || ps.Archive.NeedBackup() || ps.Evidence[evidence.Archive].Status == evidence.Failed {
 		addFirstBackupStep(b)
 	} else if ps.Evidence[evidence.Archive].Status == evidence.Forbidden {
 		b.addNote("not checked whether the repository has a usable backup, because the replicas may not be queried. If it has none, " +
@@ -106,7 +107,7 @@ func refuseRestoreOverData(ps *planState, b *planBuilder) {
 	source, origin := ps.restoreSource, ps.Archive.Origin()
 	switch {
 	case source == nil:
-	case !ps.initialised && ps.mayBootstrap():
+	case !ps.stage.IsInstalled() && ps.mayBootstrap():
 		b.addNote("the database is initialised with " + source.String() + " from the repository. It archives to a new generation, and " +
 			"its subscriptions and scheduled jobs are disabled")
 	case ps.hasUnavailableCluster():

@@ -60,7 +60,7 @@ func (ps *planState) neededRepositoryCheck(b *planBuilder) *repositoryCheck {
 	repairs := !isRestore && (len(DownReplicas(ps.clusterStates)) > 0 ||
 		slices.ContainsFunc(pools, func(p *pool) bool { return p.cluster.pvcTemplatesDifferFor(p.name) }))
 	switch ready := lists.Filter(updated, ps.isReady); {
-	case !ps.initialised, slices.ContainsFunc(ps.Configuration.Changes(), dbconfig.Change.ChangesRepository):
+	case !ps.stage.IsInstalled(), slices.ContainsFunc(ps.Configuration.Changes(), dbconfig.Change.ChangesRepository):
 		return &repositoryCheck{onlyWarns: isRestore}
 	case slices.ContainsFunc(pools, changesObjects):
 		return &repositoryCheck{onlyWarns: isRestore, followsRepairPhase: repairs}

@@ -77,7 +77,7 @@ func (in Input) clustersWithCertificates() []string {
 
 // RunsWithCertificates reports whether any replica in the cluster runs with certificates.
 func RunsWithCertificates(t *regions.Topology, state regions.ClusterState) bool {
-	return slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return pod.Running() && !RunsWithoutTLS(t, state, pod) })
+	return slices.ContainsFunc(state.AllPods(), func(pod regions.PodState) bool { return pod.Running() && !RunsWithoutTLS(t, state, pod) })
 }
 
 // hadTLSClients reports whether a stopped database probably had clients with certificates: its state ConfigMap shows that it has data, or
@@ -85,7 +85,7 @@ func RunsWithCertificates(t *regions.Topology, state regions.ClusterState) bool 
 func (in Input) hadTLSClients() bool {
 	recorded, pvcs, data := false, false, false
 	for _, s := range in.availableStates() {
-		if slices.ContainsFunc(s.Pods, regions.PodState.Running) || lastRanWithoutTLS(in.Topology, s) {
+		if slices.ContainsFunc(s.AllPods(), regions.PodState.Running) || lastRanWithoutTLS(in.Topology, s) {
 			return false // callers have ruled out running replicas with certificates
 		}
 		database := s.Record.Database

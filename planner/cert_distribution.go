@@ -174,7 +174,7 @@ func replicasWithStaleTrust(t *regions.Topology, state regions.ClusterState) []r
 		return nil
 	}
 	var out []regions.ReplicaID
-	for _, pod := range state.Pods {
+	for _, pod := range state.AllPods() {
 		template := templateOfPod(state, pod)
 		if template == nil || tlsLevelOf(t, template) == tlsDisabled {
 			continue

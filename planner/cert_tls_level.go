@@ -61,7 +61,7 @@ func certificateSecretMounts(t *regions.Topology, template map[string]any) (dire
 // EffectiveProfile returns the profile with commands that every replica can run: without TLS while any replica lacks certificates.
 func (in Input) EffectiveProfile() kustomize.Profile {
 	for _, state := range in.availableStates() {
-		for _, pod := range state.Pods {
+		for _, pod := range state.AllPods() {
 			if RunsWithoutTLS(in.Topology, state, pod) {
 				return in.Profile.WithoutTLS()
 			}
@@ -79,7 +79,7 @@ func RunsWithoutTLS(t *regions.Topology, state regions.ClusterState, pod regions
 // NoReplicaUsesTLS reports whether no replica in any cluster has certificates, so that previously trusted CAs do not matter.
 func NoReplicaUsesTLS(t *regions.Topology, states []regions.ClusterState) bool {
 	return !slices.ContainsFunc(states, func(state regions.ClusterState) bool {
-		return slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return !RunsWithoutTLS(t, state, pod) })
+		return slices.ContainsFunc(state.AllPods(), func(pod regions.PodState) bool { return !RunsWithoutTLS(t, state, pod) })
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 // update. Switching to a user-provided Secret is allowed: the user puts both CAs into it, and that is validated.
 func refuseTLSModeChange(ps *planState, b *planBuilder, s *targetCluster) {
 	wanted := ps.Topology.Spec.TLS.Mode
-	if !ps.initialised || !ps.Topology.IssuesCertificates() && !ps.Topology.UsesCertManager() {
+	if !ps.stage.IsInstalled() || !ps.Topology.IssuesCertificates() && !ps.Topology.UsesCertManager() {
 		return
 	}
 	for _, p := range s.pools {

@@ -10,7 +10,7 @@ import (
 // refuseTLSToggle refuses to enable or disable TLS in one run: replicas that require certificates cannot communicate with replicas
 // that have none. If the database supports it, the migration goes through optional certificates.
 func refuseTLSToggle(ps *planState, b *planBuilder, s *targetCluster) {
-	if !ps.initialised {
+	if !ps.stage.IsInstalled() {
 		return
 	}
 	for _, p := range s.pools {
@@ -51,7 +51,7 @@ func (ps *planState) tlsToggleRefusal(deployment, cluster string) Refusal {
 
 func (p *pool) anyPodRunsTemplate(matches func(template map[string]any) bool) bool {
 	return slices.ContainsFunc(p.live.Revisions, func(r regions.Revision) bool {
-		return matches(r.Template) && slices.ContainsFunc(p.cluster.state.Pods, func(pod regions.PodState) bool {
+		return matches(r.Template) && slices.ContainsFunc(p.cluster.state.AllPods(), func(pod regions.PodState) bool {
 			return pod.ID.Pool == p.name && pod.Revision == r.Name
 		})
 	})

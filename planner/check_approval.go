@@ -34,7 +34,7 @@ func (p *Plan) overwriteDrift(fresh *Plan) (out []Drift) {
 // savedSettingDrift is settingDrift for a saved plan, whose run also has the steps that were not saved. The first releases saved no
 // settings, but had no configuration step either. An unfinished installation has no configuration to overwrite.
 func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
-	if !s.Promise.InForce && ps.isInstallationUnfinished() {
+	if s.Lifecycle().IsNew() && ps.isInstallationUnfinished() {
 		return nil
 	}
 	// Without the live values, the user has approved the topology. That covers them unless another topology was applied since.
@@ -95,7 +95,7 @@ func (p *Plan) UnapprovedConfiguration(changes []dbconfig.Change) string {
 		all = p.withoutNewDefaults(all)
 	}
 	drift := p.settingDrift(all)
-	if len(drift) == 0 || !p.Promise.InForce {
+	if len(drift) == 0 || p.Lifecycle().IsNew() {
 		return ""
 	}
 	return drift[0].String()

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/regions"
 )
 
@@ -80,7 +81,7 @@ func (p *Plan) IsCheckedAgainByReplanning(s Step) bool {
 // pod endangers no data, and its steps stop if the database was initialised meanwhile.
 func (p *Plan) IsRecheckedUnderLock() bool {
 	return p.Request != nil &&
-		(p.Promise.InForce || p.Destroys || p.Discards || p.Recovery != nil || slices.ContainsFunc(p.Steps, Step.Disruptive))
+		(!p.Lifecycle().IsNew() || p.Destroys || p.Discards || p.Recovery != nil || slices.ContainsFunc(p.Steps, Step.Disruptive))
 }
 
 // stepToCheck returns the step that s commits the run to. Once a region is marked as evacuated, no plan restarts its replicas, so the
@@ -100,9 +101,11 @@ func (p *Plan) stepToCheck(s Step) Step {
 func (ps *planState) restoresService(s Step) bool {
 	t := s.Traits()
 	startsMissing := t.BringsBack || s.Payload.Missing || s.Payload.Together && t.Replicas == EffectAdds
-	repairs := s.Payload.Repairs && ps.running == nil || ps.repairsDownReplicas(s) ||
-		t.News == regions.ChangeCertificates && ps.hasExpiredCertificates()
-	return ps.restoring || startsMissing || len(s.Payload.Leavers) > 0 || ps.finishesMembershipChange(s) || repairs
+	return disruption.Facts{
+		Sick: s.Payload.Repairs && ps.running == nil, Down: ps.repairsDownReplicas(s),
+		Recovers: ps.restoring || startsMissing || len(s.Payload.Leavers) > 0 || ps.finishesMembershipChange(s) ||
+			t.News == regions.ChangeCertificates && ps.hasExpiredCertificates(),
+	}.Class().IsRepair()
 }
 
 func (ps *planState) finishesMembershipChange(s Step) bool {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 )
@@ -14,7 +15,8 @@ func findCheck(name string) safetyCheck {
 }
 
 func (c safetyCheck) isExempt(p *Plan, s Step) bool {
-	return slices.ContainsFunc(c.exemptions, func(e exemption) bool { return e.applies(p, s) })
+	return slices.ContainsFunc(c.exemptions, func(e exemption) bool { return e.applies(p, s) }) ||
+		p.DisruptionOf(s).Class().Skips(disruption.Check(c.name))
 }
 
 func (c safetyCheck) appliesTo(p *Plan, s Step, e effects) bool {
@@ -167,7 +169,9 @@ func (c safetyCheck) evidenceFor(ps *planState, p *Plan, s Step) []evidence.Kind
 	if c.evidence == nil || ps.Offline {
 		return nil
 	}
-	return lists.Filter(c.evidence(ps, p, s), func(k evidence.Kind) bool { return ps.initialised || ps.restoring || !k.IsFromDatabase() })
+	return lists.Filter(c.evidence(ps, p, s), func(k evidence.Kind) bool {
+		return ps.stage.IsInstalled() || ps.restoring || !k.IsFromDatabase()
+	})
 }
 
 // MissingEvidence returns what has to be queried before the plan is complete: what its request is planned from, and what the checks of

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/participation"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -78,11 +77,6 @@ func isDeclaredLost(p *Plan, s Step) bool {
 	})
 }
 
-// isRepair reports whether the step only restarts replicas that were sick when the plan was built.
-func isRepair(p *Plan, s Step) bool {
-	return s.Payload.Repairs || s.Disruptive() && len(lists.Difference(s.Disrupts, p.Down)) == 0
-}
-
 // isCoveredByHealthCheck reports whether the health check and `quorum` show that the other replicas are healthy and sufficient. A plan
 // assumes that for a healthy target, because its run waits for both.
 func (ps *planState) isCoveredByHealthCheck(s Step) bool {
@@ -107,7 +101,7 @@ func (ps *planState) mayStopServingReplica(s Step) bool {
 
 func (ps *planState) mayGiveUpLastCopy(s Step) bool {
 	if len(s.Payload.Discards) > 0 {
-		return ps.initialised
+		return ps.stage.IsInstalled()
 	}
 	id := s.Payload.Targets[0]
 	state := findClusterState(ps.clusterStates, id.Cluster)
@@ -164,7 +158,7 @@ func (ps *planState) canQueryParticipation() bool {
 
 // refuseNeededReplicas keeps a step from breaking a quorum that works now, unless the other replicas have passed the health check.
 func refuseNeededReplicas(ps *planState, b *planBuilder, steps []Step) {
-	if !b.plan.Promise.InForce || ps.isLeftToEngine() || len(b.plan.Refusals) > 0 {
+	if b.plan.Lifecycle().IsNew() || ps.isLeftToEngine() || len(b.plan.Refusals) > 0 {
 		return
 	}
 	for _, s := range lists.Filter(steps, ps.mayStopServingReplica) {
@@ -179,18 +173,11 @@ func refuseNeededReplicas(ps *planState, b *planBuilder, steps []Step) {
 			return // the later steps depend on it
 		}
 		// The run can wait until the kubelet reports that a crashing container has stopped again.
-		crashes := b.running == nil && replicas.IsCrashing(ps.findPod(targets[0]), ps.Now)
+		crashes := b.running == nil && ps.observe(targets[0]).CannotRun(ps.Now)
 		if verdict.Needed == participation.Unknown && ps.canQueryParticipation() && !crashes {
 			b.holdBackUndecided(s, checkNeededReplica, "stopping "+joinIDs(targets)+" may cause an outage: "+verdict.Reason)
 		}
 	}
-}
-
-func (ps *planState) findPod(id regions.ReplicaID) *regions.PodState {
-	if state := findClusterState(ps.clusterStates, id.Cluster); state != nil {
-		return FindPod(*state, id)
-	}
-	return nil
 }
 
 // holdBackNeededReplica defers the step of an apply, whose other steps may be repairs too, and any step during an outage.
@@ -212,7 +199,7 @@ func (b *planBuilder) holdBackNeededReplica(s Step, targets []regions.ReplicaID,
 
 // refuseLastCopies keeps a step from giving up a volume until another replica is known to have every acknowledged write.
 func refuseLastCopies(ps *planState, b *planBuilder, steps []Step) {
-	if !b.plan.Promise.InForce || len(b.plan.Refusals) > 0 {
+	if b.plan.Lifecycle().IsNew() || len(b.plan.Refusals) > 0 {
 		return
 	}
 	for _, s := range lists.Filter(steps, ps.mayGiveUpLastCopy) {

@@ -28,7 +28,7 @@ func (b *planBuilder) membersAt(s Step) regions.Membership {
 
 // toleranceEvidence returns the queries on which a plan's fault tolerance depends.
 func (ps *planState) toleranceEvidence() []evidence.Kind {
-	return slices.Concat(onlyIf(ps.initialised && answers.VoterCountHook(ps.Profile.Hooks) != nil, evidence.Replication),
+	return slices.Concat(onlyIf(ps.stage.IsInstalled() && answers.VoterCountHook(ps.Profile.Hooks) != nil, evidence.Replication),
 		onlyIf(PlacementQuery(ps.Input) != nil, evidence.Placement))
 }
 
@@ -54,7 +54,7 @@ func quorumEvidence(ps *planState, p *Plan, s Step) []evidence.Kind {
 func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 	// If the membership change is refused, the goal would be evaluated for replicas that will never exist.
 	moot := slices.ContainsFunc(b.plan.Refusals, func(r Refusal) bool { return r.Code == codeMembersChanged })
-	if moot || !b.plan.Promise.InForce || b.running != nil && b.running.RestoresService {
+	if moot || b.plan.Lifecycle().IsNew() || b.running != nil && b.running.RestoresService {
 		return
 	}
 	for _, s := range steps {
@@ -64,7 +64,7 @@ func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 			continue
 		}
 		// The engine has its own test for a replica that is down: one that is only starting may be serving by the time it is deleted.
-		repairs := (s.Payload.Repairs || areAllDown(at.members, s.Disrupts)) && (b.running == nil || len(b.running.TakesDown) == 0)
+		repairs := b.plan.classAt(s, at.members).IsRepair() && (b.running == nil || len(b.running.TakesDown) == 0)
 		if repairs || at.members.Layout.Model == regions.ModelNone {
 			continue
 		}
@@ -76,10 +76,6 @@ func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 			})
 		}
 	}
-}
-
-func areAllDown(members regions.Membership, ids []regions.ReplicaID) bool {
-	return !slices.ContainsFunc(ids, func(id regions.ReplicaID) bool { return !members.Down[id] })
 }
 
 // refuseUnacceptedOutage refuses to stop replicas that the quorum needs. In a run, --expect-unavailable covers only an outage that the

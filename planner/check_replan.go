@@ -43,7 +43,7 @@ func CompareWithApproved(approved, fresh *Plan, beforeFirstStep bool) CheckResul
 		return result
 	}
 	changes := approved.describeDeferrals(fresh)
-	if isRequest[applyRequest](approved) && !approved.Promise.InForce && fresh.Promise.InForce && beforeFirstStep {
+	if isRequest[applyRequest](approved) && approved.Lifecycle().IsNew() && !fresh.Lifecycle().IsNew() && beforeFirstStep {
 		changes = append(changes, "the database now exists, so its replicas must not restart at once")
 	}
 	if beforeFirstStep {
@@ -124,7 +124,7 @@ func (p *Plan) defers(s Step) bool {
 // does a new repair, because the guard waits for the replicas that are down.
 func (p *Plan) cannotRunWithout(s Step, fresh *Plan) bool {
 	changesMembers := func(s Step) bool { return s.Traits().Replicas == EffectAdds && !s.Payload.Missing || removesMember(s) }
-	isRepair := s.Traits().Final == "" && s.Disruptive() && len(lists.Difference(s.Disrupts, fresh.Down)) == 0
+	isRepair := s.Traits().Final == "" && fresh.DisruptionOf(s).Down
 	return !p.defers(s) && !isRepair &&
 		(s.needsApproval() || s.Traits().Replicas == EffectAdds && slices.ContainsFunc(p.Steps, changesMembers))
 }

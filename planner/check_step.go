@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
@@ -49,7 +50,7 @@ func (r CheckResult) MayPass() bool {
 
 // NeedsGuard reports whether the step may only write once the other replicas and the database are healthy.
 func (p *Plan) NeedsGuard(s Step) bool {
-	return p.Promise.InForce && s.Disruptive() && !findCheck(checkHealth).isExempt(p, s)
+	return s.Disruptive() && p.DisruptionOf(s).Class() != disruption.Installation && !findCheck(checkHealth).isExempt(p, s)
 }
 
 func (c StepCheck) checks() []checkedSteps {
@@ -67,7 +68,7 @@ func (c StepCheck) checks() []checkedSteps {
 
 // HasChecks reports whether any check applies to the step.
 func (c StepCheck) HasChecks() bool {
-	return (c.Plan.Promise.InForce || c.Plan.Destroys || c.Plan.Recovery != nil) && len(c.checks()) > 0
+	return (!c.Plan.Lifecycle().IsNew() || c.Plan.Destroys || c.Plan.Recovery != nil) && len(c.checks()) > 0
 }
 
 // Evidence returns what has to be queried for the step. in has the topology, the profile, the overlays and the observations.

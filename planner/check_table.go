@@ -1,6 +1,9 @@
 package planner
 
-import "quorate.dev/quorate/internal/evidence"
+import (
+	"quorate.dev/quorate/internal/disruption"
+	"quorate.dev/quorate/internal/evidence"
+)
 
 // safetyCheck is one row of the table of safety checks. The planner evaluates it for every step that has one of the effects, unless an
 // exemption applies. The engine repeats it under the lock and after every wait, by building the plan again (CompareWithApproved).
@@ -23,7 +26,8 @@ type safetyCheck struct {
 	waitsOn []string
 }
 
-// exemption says why a check does not apply to a step. For a precondition, the step may be zero.
+// exemption says why a check does not apply to a step. For a precondition, the step may be zero. Package disruption has the exemptions of
+// repairs, read replicas and planned outages.
 type exemption struct {
 	applies func(*Plan, Step) bool
 	reason  string
@@ -34,13 +38,13 @@ const (
 	checkLockQuorum      = "lock-quorum"
 	checkSplitBrain      = "split-brain"
 	checkStateKeys       = "state"
-	checkQuorum          = "quorum"
-	checkHealth          = "health"
-	checkNeededReplica   = "needed-replica"
-	checkLastCopy        = "last-copy"
-	checkBackup          = "backup"
+	checkQuorum          = string(disruption.Quorum)
+	checkHealth          = string(disruption.Health)
+	checkNeededReplica   = string(disruption.NeededReplica)
+	checkLastCopy        = string(disruption.LastCopy)
+	checkBackup          = string(disruption.Backup)
 	checkArchiveGap      = "archive-gap"
-	checkSlots           = "replication-slots"
+	checkSlots           = string(disruption.Slots)
 	checkVolumeExpansion = "volume-expansion"
 	checkUpgradeVersions = "upgrade-path"
 	checkDataVersion     = "data-version"
@@ -61,7 +65,6 @@ func safetyChecks() []safetyCheck {
 	recovery := exemption{isRecovery, "a restore or recovery stops all replicas, and must work without a quorum"}
 	cleanUp := exemption{isCleanUp, "a tombstoned cluster is no longer part of the database"}
 	removed := exemption{stopsRemovedMember, "another region has confirmed that the member is removed"}
-	reader := exemption{isReadReplica, "the database does not depend on its read replicas"}
 	volumesDelete := exemption{deletesRetainedVolumes, "no replica uses a retained volume, which the step verifies"}
 	replacesAllData := exemption{isRecovery, "a restore or recovery replaces all members, and starts them with the topology's template"}
 	return []safetyCheck{
@@ -146,7 +149,7 @@ func safetyChecks() []safetyCheck {
 		{name: checkGitOpsSuspended, effects: effectRecreatesStatefulSet | effectRemovesPartition, evaluate: refuseReconciledStatefulSets},
 		{
 			name: checkQuorum, effects: effectTakesDown, beforeStep: true, evidence: quorumEvidence, evaluate: refuseQuorumLoss,
-			waitsOn: []string{codeBreaksGoal, codeOutage}, exemptions: []exemption{destroy, recovery, cleanUp, reader},
+			waitsOn: []string{codeBreaksGoal, codeOutage}, exemptions: []exemption{destroy, recovery, cleanUp},
 		},
 		{
 			name: "voter-placement", effects: effectPlannedOutage, beforeStep: true, evidence: placementEvidence,
@@ -155,23 +158,22 @@ func safetyChecks() []safetyCheck {
 		{
 			// The plan has health check steps, and the engine's guard repeats them. A plan is not refused, because health may return.
 			name: checkHealth, effects: effectTakesDown, evaluate: checkHealthEverywhere,
-			exemptions: []exemption{destroy, recovery, cleanUp, removed, reader},
+			exemptions: []exemption{destroy, recovery, cleanUp, removed},
 		},
 		{
 			// A repair skips `quorum` and `health`, but not this check.
 			name: checkNeededReplica, effects: effectTakesDown | effectGivesUpVolume | effectRemovesMember, beforeStep: true,
 			evidence: neededReplicaEvidence, evaluate: refuseNeededReplicas, waitsOn: []string{checkNeededReplica},
 			exemptions: []exemption{
-				destroy, recovery, cleanUp, removed, reader,
+				destroy, recovery, cleanUp, removed,
 				{acceptsOutage, "the user has accepted an outage with --expect-unavailable"},
-				{isPlannedOutage, "an evacuation or a drill needs a healthy database, or finishes what the user has begun"},
 				{stopsNoReplica, "`survival-goal` covers the removal of a member that keeps running"},
 			},
 		},
 		{
 			name: checkLastCopy, effects: effectGivesUpVolume | effectRemovesMember, beforeStep: true, evidence: lastCopyEvidence,
 			evaluate: refuseLastCopies, exemptions: []exemption{
-				destroy, recovery, reader,
+				destroy, recovery,
 				{isDeclaredLost, "the user has declared the volume lost"},
 				{keepsAllData, "the database has removed the member, and its volume is retained"},
 			},
@@ -193,8 +195,8 @@ func safetyChecks() []safetyCheck {
 			},
 		},
 		{
-			name: "removal-dry-run", effects: effectRemovesMember, evidence: removalDryRunEvidence,
-			evaluate: ignoringSteps(refuseFailedRemovalCheck), exemptions: []exemption{recovery, reader},
+			name: string(disruption.RemovalDryRun), effects: effectRemovesMember, evidence: removalDryRunEvidence,
+			evaluate: ignoringSteps(refuseFailedRemovalCheck), exemptions: []exemption{recovery},
 		},
 		{
 			name: checkCorruptionAlarm, effects: effectRemovesMember, beforeStep: true, evidence: corruptionEvidence,
@@ -226,10 +228,7 @@ func safetyChecks() []safetyCheck {
 			name: checkVolumeAtRisk, effects: everyPlan, evaluate: ignoringSteps(refuseVolumeLoss),
 			exemptions: []exemption{{isRecovery, "every PV is retained before a pod stops"}},
 		},
-		{
-			name: checkBackup, effects: effectNeedsBackup, evidence: backupEvidence, evaluate: refuseWithoutBackup,
-			exemptions: []exemption{{isRepair, "the database may need the repair in order to take or report a backup"}},
-		},
+		{name: checkBackup, effects: effectNeedsBackup, evidence: backupEvidence, evaluate: refuseWithoutBackup},
 		{
 			name: checkArchiveGap, effects: effectMovesLeader, beforeStep: true, evidence: archiveGapEvidence, evaluate: refuseArchiveGap,
 			exemptions: []exemption{{
@@ -239,9 +238,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{
 			name: checkSlots, effects: effectTakesDown | effectMovesLeader, beforeStep: true, evidence: slotsEvidence,
-			evaluate: refuseSlotsAtRisk, waitsOn: []string{checkSlots}, exemptions: []exemption{
-				destroy, recovery, cleanUp, removed, reader, {isRepair, "an abandoned slot must not block a repair"},
-			},
+			evaluate: refuseSlotsAtRisk, waitsOn: []string{checkSlots}, exemptions: []exemption{destroy, recovery, cleanUp, removed},
 		},
 		{
 			// The engine's guard repeats the rule (Plan.NodeWaitConditions) on the read that its write is based on.
@@ -308,15 +305,13 @@ func isDestroy(p *Plan, _ Step) bool { return p.Destroys }
 
 func isRecovery(p *Plan, _ Step) bool             { return p.Recovery != nil || isRequest[RecoveryRequest](p) }
 func isCleanUp(p *Plan, _ Step) bool              { return p.CleansUp }
-func isInstallation(p *Plan, _ Step) bool         { return !p.Promise.InForce }
+func isInstallation(p *Plan, _ Step) bool         { return p.Lifecycle().IsNew() }
 func deletesRetainedVolumes(p *Plan, _ Step) bool { return p.Discards }
 func isApply(p *Plan, _ Step) bool                { return isRequest[applyRequest](p) }
 func isFailback(p *Plan, _ Step) bool             { return isRequest[failbackRequest](p) }
 func isFinalize(p *Plan, _ Step) bool             { return isRequest[finalizeRequest](p) }
 func isReplace(p *Plan, s Step) bool              { return s.Payload.Replaces || isRequest[replaceRequest](p) }
-func isReadReplica(_ *Plan, s Step) bool          { return s.Payload.ReadReplica }
 func acceptsOutage(_ *Plan, s Step) bool          { return s.Payload.AcceptsOutage }
-func isPlannedOutage(_ *Plan, s Step) bool        { return s.Traits().Calm }
 func removesLostMembers(_ *Plan, s Step) bool     { return len(s.Payload.Leavers) > 0 }
 func removesReplica(_ *Plan, s Step) bool         { return s.Traits().Removes || s.Traits().PreparesRemoval }
 func stopsRemovedMember(_ *Plan, s Step) bool     { return s.Traits().Removes }

@@ -113,5 +113,5 @@ func noteBackupNotChecked(backup Backup, b *planBuilder) {
 }
 
 func backupEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
-	return onlyIf(ps.Topology.Spec.Rollout.MaxBackupAge() > 0 && !ps.Backup.Waived && ps.initialised, evidence.Backup)
+	return onlyIf(ps.Topology.Spec.Rollout.MaxBackupAge() > 0 && !ps.Backup.Waived && ps.stage.IsInstalled(), evidence.Backup)
 }

@@ -18,7 +18,7 @@ const noteConfigurationNotCompared = "the database's configuration was not compa
 // comparesConfiguration reports whether an apply queries the configuration that the database stores. A new database gets it from
 // hooks.init, or from the next apply.
 func (ps *planState) comparesConfiguration() bool {
-	return ps.Profile.Configuration != nil && ps.initialised && !ps.Offline
+	return ps.Profile.Configuration != nil && ps.stage.IsInstalled() && !ps.Offline
 }
 
 // configurationReports returns nil unless the plan reconciles the configuration.

@@ -43,7 +43,7 @@ func (r Switchover) build(in Input) *Plan { return BuildSwitchover(in, r) }
 
 func (Switchover) evidence(ps *planState) []evidence.Kind {
 	return slices.Concat(ps.toleranceEvidence(), ps.archiveEvidence(),
-		onlyIf(ps.initialised && ps.Profile.Hooks.Handover.CanChooseLeader(), evidence.SwitchoverTarget))
+		onlyIf(ps.stage.IsInstalled() && ps.Profile.Hooks.Handover.CanChooseLeader(), evidence.SwitchoverTarget))
 }
 
 func (r Switchover) addStep(ps *planState, b *planBuilder) {
@@ -54,7 +54,7 @@ func (r Switchover) addStep(ps *planState, b *planBuilder) {
 			Hint: "use the database's own tools. To move all work out of a region, run `quorate region evacuate REGION`",
 		})
 	case len(b.plan.Refusals) > 0:
-	case !ps.initialised:
+	case !ps.stage.IsInstalled():
 		b.addRefusal(Refusal{Code: "not-installed", Message: "the database is not installed", Hint: "install it first: quorate apply"})
 	case !choice.HasLeader() && !choice.HasTarget():
 		b.addRefusal(ps.unknownLeaderRefusal())
@@ -119,7 +119,7 @@ func rejectedTargetsRefusal(rejected []leadership.Rejection) Refusal {
 // profile be approved first.
 func (ps *planState) notesLeaderDeviation() bool {
 	profile := ps.Topology.ProfileSource
-	return ps.initialised && len(ps.Topology.Spec.PreferredLeaderRegions) > 0 &&
+	return ps.stage.IsInstalled() && len(ps.Topology.Spec.PreferredLeaderRegions) > 0 &&
 		!slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
 			return profile != nil && !s.Record.Profile.Approves(profile)
 		})

@@ -5,23 +5,15 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
-// PossiblyRunningReplicas returns the members whose database process may be running. It includes Pending pods with an IP address,
-// because a pod is Pending even if only another container fails to start.
+// PossiblyRunningReplicas returns the members whose database process may be running.
 func PossiblyRunningReplicas(states []regions.ClusterState) []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for _, state := range states {
-		for _, pod := range state.MemberPods() {
-			if pod.Phase == "Running" || pod.Phase == "Pending" && len(pod.IPs) > 0 {
-				out = append(out, pod.ID)
-			}
-		}
-	}
-	return out
+	return replicas.IDs(replicas.Members(states...), replicas.Replica.MayRunDatabase)
 }
 
 // PossibleQuorumReason explains why the database may have a quorum. It is empty only if every cluster is reachable, and every running pod
@@ -57,10 +49,11 @@ func PossibleQuorumReason(p kustomize.Profile, unreachable []string, running []r
 func ReplicasToQueryForQuorum(in Input) []regions.ReplicaID {
 	ps := newPlanState(in)
 	states, unreachable := ps.splitByReachability()
-	if !ps.initialised && answers.SupportsQuorumQuery(ps.Profile.Hooks) && len(ps.outdatedReplicaIDs()) > 0 && ps.isMajorityRunning() {
+	if !ps.stage.IsInstalled() && answers.SupportsQuorumQuery(ps.Profile.Hooks) && len(ps.outdatedReplicaIDs()) > 0 &&
+		ps.isMajorityRunning() {
 		return PossiblyRunningReplicas(states) // for refuseServingDatabase
 	}
-	if !ps.initialised || !answers.SupportsQuorumQuery(ps.Profile.Hooks) || len(unreachable) > 0 ||
+	if !ps.stage.IsInstalled() || !answers.SupportsQuorumQuery(ps.Profile.Hooks) || len(unreachable) > 0 ||
 		len(ps.poolsWithMissingMembers()) == 0 ||
 		ps.newPlanBuilder().hasQuorum() {
 		return nil

@@ -71,7 +71,7 @@ func WithConfiguredQuotas(
 	}
 	out := slices.Clone(members)
 	for _, state := range states {
-		for _, pod := range state.Pods {
+		for _, pod := range state.AllPods() {
 			host := CurrentHostname(t, state, pod.ID)
 			if at := slices.IndexFunc(out, func(m answers.QuotaUsage) bool { return m.Host == host && m.Quota == 0 }); at >= 0 {
 				out[at].Quota = configuredQuota(t, profile, templateOfPod(state, pod))

@@ -140,7 +140,7 @@ func (s *targetCluster) workloadsToStop() (statefulSets []regions.ObjectRef, rep
 			Name: name,
 		})
 	}
-	for _, pod := range s.state.Pods {
+	for _, pod := range s.state.AllPods() {
 		if !slices.Contains(replicas, pod.ID) { // orphaned by the user or by an interrupted run
 			replicas = append(replicas, pod.ID)
 		}

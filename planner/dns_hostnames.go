@@ -18,7 +18,7 @@ func Hostname(t *regions.Topology, id regions.ReplicaID) string {
 func UnavailableHostnames(t *regions.Topology, states []regions.ClusterState) []string {
 	up := map[regions.ReplicaID]bool{}
 	for _, state := range states {
-		for _, pod := range state.Pods {
+		for _, pod := range state.AllPods() {
 			up[pod.ID] = pod.IsUp()
 		}
 	}

@@ -95,7 +95,7 @@ func dnsServerWaitReason(ps *planState, b *planBuilder, s *targetCluster) string
 	switch {
 	case s.isUnavailable():
 		return ""
-	case !ps.initialised:
+	case !ps.stage.IsInstalled():
 		return "replicas discover each other through DNS"
 	case !ps.scope.includes(s.spec.HasOnlyReadReplicas()):
 		return ""

@@ -59,7 +59,7 @@ func (r Drill) refuseUnsafeFullRestart(ps *planState, b *planBuilder) {
 			Hint: hintOutage,
 		})
 	}
-	if !ps.initialised || ps.hasUnavailableCluster() {
+	if !ps.stage.IsInstalled() || ps.hasUnavailableCluster() {
 		return
 	}
 	// The health precondition has reported some of these already.

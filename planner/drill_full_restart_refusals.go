@@ -75,7 +75,7 @@ func unfinishedRecordRefusals(t *regions.Topology, state regions.ClusterState) [
 // statefulSetChangeRefusals refuses if a cluster runs other replicas than the given ones, or if a pod would restart with another template.
 func statefulSetChangeRefusals(state regions.ClusterState, replicas []regions.ReplicaID) []Refusal {
 	var out []Refusal
-	live := slices.Concat(ExpectedReplicas(state), lists.Map(state.Pods, func(p regions.PodState) regions.ReplicaID { return p.ID }))
+	live := slices.Concat(ExpectedReplicas(state), lists.Map(state.AllPods(), func(p regions.PodState) regions.ReplicaID { return p.ID }))
 	if slices.ContainsFunc(live, func(id regions.ReplicaID) bool { return !slices.Contains(replicas, id) }) ||
 		len(ExpectedReplicas(state)) != len(replicas) {
 		out = append(out, Refusal{

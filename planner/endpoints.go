@@ -11,7 +11,7 @@ import (
 )
 
 func (ps *planState) proxiesEvidence() []evidence.Kind {
-	return onlyIf(ps.Topology.Spec.Endpoints != nil && ps.initialised && !ps.Offline, evidence.Proxies)
+	return onlyIf(ps.Topology.Spec.Endpoints != nil && ps.stage.IsInstalled() && !ps.Offline, evidence.Proxies)
 }
 
 // postponeProxies keeps applyObjects from changing the proxies of all clusters at once. A recovery does that, because nothing serves.

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
@@ -22,7 +23,8 @@ func BuildEviction(in Input, id regions.ReplicaID) *Plan {
 }
 
 func (e evictionRequest) addStep(ps *planState, b *planBuilder) {
-	if !ps.initialised && !ps.isStopped(e.Replica) && ps.possibleServiceReason() != "" {
+	facts := disruption.Facts{Stage: ps.stage, Harmless: ps.isStopped(e.Replica)}
+	if !ps.stage.IsInstalled() && !facts.Harmless && facts.Class() != disruption.Installation {
 		b.addRefusal(Refusal{
 			Code: codeInitUnfinished, Cluster: e.Cluster, Hint: "finish the installation first: quorate apply",
 			Message: "the replicas may be serving clients, but cannot be checked until `quorate apply` has finished the installation",
@@ -49,7 +51,7 @@ func (e evictionRequest) addStep(ps *planState, b *planBuilder) {
 
 // EvictsWithoutChecks reports whether a plan from BuildEviction is for an unfinished installation that cannot need the replica.
 func (p *Plan) EvictsWithoutChecks() bool {
-	return !p.Promise.InForce && !slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeInitUnfinished })
+	return p.Lifecycle().IsNew() && !slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeInitUnfinished })
 }
 
 // EvictionStep returns the step of a plan from BuildEviction, or why the eviction has to wait.

@@ -25,7 +25,7 @@ func refuseUnsyncableChanges(ps *planState, b *planBuilder) {
 	if !ps.ExpectsSync || len(ps.clusterStates) == 0 {
 		return
 	}
-	if !ps.initialised {
+	if !ps.stage.IsInstalled() {
 		b.addRefusal(Refusal{
 			Code: "sync-first-installation", Message: "the database is not installed yet, and Argo CD or Flux cannot bootstrap it",
 			Hint: "install it with `quorate apply`, without --wait-for-sync. Then commit the output of `quorate render`, and create the " +
@@ -35,7 +35,7 @@ func refuseUnsyncableChanges(ps *planState, b *planBuilder) {
 	}
 	for _, s := range ps.clusters {
 		switch {
-		case s.beingRemoved && len(s.state.StatefulSets)+len(s.state.Pods) > 0:
+		case s.beingRemoved && len(s.state.StatefulSets)+len(s.state.AllPods()) > 0:
 			b.addRefusal(Refusal{
 				Code: "sync-removes-cluster", Cluster: s.name,
 				Message: fmt.Sprintf("cluster %s must be decommissioned before the other clusters' overlays stop listing it, and a sync "+

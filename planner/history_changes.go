@@ -15,7 +15,7 @@ func IntendedChanges(in Input, p *Plan) []regions.Change {
 	overrides := lists.Map(p.AssumedSafe, func(check string) regions.Change {
 		return regions.Change{Kind: regions.ChangeAssumedSafe, To: check}
 	})
-	if slices.ContainsFunc(p.Steps, func(s Step) bool { return (s.Payload.Repairs || !p.Promise.InForce) && s.Payload.AcceptsOutage }) {
+	if slices.ContainsFunc(p.Steps, func(s Step) bool { return (s.Payload.Repairs || p.Lifecycle().IsNew()) && s.Payload.AcceptsOutage }) {
 		overrides = append(overrides, regions.Change{Kind: regions.ChangeAcceptedOutage})
 	}
 	return slices.Concat(overrides, plannedChanges(in, p))
@@ -32,7 +32,7 @@ func plannedChanges(in Input, p *Plan) []regions.Change {
 		return []regions.Change{{Kind: regions.ChangeImport, Where: r.Request.Database, To: string(r.Request.Action)}}
 	}
 	ps := newPlanState(in)
-	if adds := p.HasStep(func(t Traits) bool { return t.Replicas == EffectAdds }); adds && !p.Promise.InForce {
+	if adds := p.HasStep(func(t Traits) bool { return t.Replicas == EffectAdds }); adds && p.Lifecycle().IsNew() {
 		return []regions.Change{{Kind: regions.ChangeInstalled, To: imageTag(ps.plannedImage())}}
 	}
 	c := changeCollector{planState: ps, plan: p}

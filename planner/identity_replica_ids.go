@@ -54,7 +54,7 @@ func refuseReplicaIDConflict(ps *planState, b *planBuilder, ids regions.ReplicaI
 	default:
 		return
 	}
-	if !ps.initialised {
+	if !ps.stage.IsInstalled() {
 		refusal.Hint += ". To discard the unfinished installation and its IDs, run `quorate destroy --delete-data " +
 			b.plan.Deployment + "`"
 	}

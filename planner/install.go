@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
@@ -53,7 +53,7 @@ func recreateOutdatedPodsBeforeInit(ps *planState, b *planBuilder, p *pool) {
 		return
 	}
 	s, why := p.cluster, "the database is not initialised yet, so restarting its pods cannot cause an outage"
-	mayServe := ps.possibleServiceReason() != ""
+	mayServe := ps.stage != lifecycle.CannotServe
 	if mayServe {
 		why = "all replicas restart at once although they may be serving clients, which may cause an outage (--expect-unavailable)"
 	}
@@ -79,10 +79,10 @@ func recreateOutdatedPodsBeforeInit(ps *planState, b *planBuilder, p *pool) {
 
 // refuseServingDatabase keeps an installation from restarting replicas that may serve although their readiness probes fail.
 func refuseServingDatabase(ps *planState, b *planBuilder, p *pool) bool {
-	reason := ps.possibleServiceReason()
-	if reason == "" || ps.ExpectsOutage {
+	if ps.stage == lifecycle.CannotServe || ps.ExpectsOutage {
 		return false
 	}
+	reason := cmp.Or(ps.possibleQuorumReason(), "they are running, and may belong to a database that was installed outside quorate")
 	b.addRefusal(Refusal{
 		Code: codeInitUnfinished, Cluster: p.cluster.name,
 		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. Until an installation or adoption has finished, that "+
@@ -92,38 +92,6 @@ func refuseServingDatabase(ps *planState, b *planBuilder, p *pool) bool {
 			"revert your change, fix the replicas, and run `quorate apply` to finish the installation first",
 	})
 	return true
-}
-
-// possibleServiceReason explains why a database without a finished installation may be serving. It is empty if it cannot be.
-func (ps *planState) possibleServiceReason() string {
-	switch {
-	case !ps.isMajorityRunning(), ps.awaitsInitCommand():
-		return ""
-	case !slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Exists }):
-		return cmp.Or(ps.possibleQuorumReason(), "they are running, and may belong to a database that was installed outside quorate")
-	}
-	return ps.possibleQuorumReason()
-}
-
-// awaitsInitCommand reports whether the database cannot serve yet, which explains why its queries fail: the unfinished installation has
-// created all its volumes, and has not begun the init command that it needs.
-func (ps *planState) awaitsInitCommand() bool {
-	mayHaveData := func(s regions.ClusterState) bool {
-		return slices.ContainsFunc(s.MemberPods(), func(pod regions.PodState) bool {
-			return !s.Record.Exists || slices.ContainsFunc(replicaPVCs(s, pod.ID), func(pvc regions.PVCState) bool {
-				return pvc.Created.Before(s.Record.Created)
-			})
-		})
-	}
-	run, replica := ps.recordedInitAttempt()
-	return ps.Profile.Hooks.Init != nil && run+replica == "" && !ps.hasUnavailableCluster() &&
-		!slices.ContainsFunc(ps.clusterStates, mayHaveData) &&
-		!slices.ContainsFunc(ps.Quorum, func(s answers.QuorumStatus) bool { return s.Serves })
-}
-
-func (ps *planState) isMajorityRunning() bool {
-	members := ps.observedLayout().Members
-	return 2*len(lists.Filter(members, func(m regions.Member) bool { return !ps.isStopped(m.ID) })) > len(members)
 }
 
 // groupByRegion preserves the rollout order.

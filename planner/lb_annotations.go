@@ -38,7 +38,7 @@ func checkLoadBalancerAnnotations(ps *planState, b *planBuilder) {
 
 // deployedAnnotationFindings also checks the topology of the latest run, so that a deleted Service can be recreated as it was.
 func (ps *planState) deployedAnnotationFindings(s *targetCluster) []loadbalancer.Finding {
-	if !ps.initialised {
+	if !ps.stage.IsInstalled() {
 		return nil
 	}
 	t, _ := ps.deployedTopology(s)

@@ -216,7 +216,7 @@ func refuseUnsafeSwitch(ps *planState, b *planBuilder) {
 func refuseSwitchDuringOutage(ps *planState, b *planBuilder) {
 	started := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.LoadBalancers != nil })
 	at := slices.IndexFunc(ps.clusters, func(s *targetCluster) bool { return s.unavailable == ReasonUnreachable && !s.beingRemoved })
-	if at < 0 || started || !ps.initialised || ps.Topology.InClusterDNSServer() == nil {
+	if at < 0 || started || !ps.stage.IsInstalled() || ps.Topology.InClusterDNSServer() == nil {
 		return
 	}
 	b.addRefusal(Refusal{
@@ -251,7 +251,7 @@ func checkNetworkPolicy(ps *planState, b *planBuilder, s *targetCluster) {
 
 func refusePublicPlaintext(ps *planState, b *planBuilder) {
 	for _, state := range ps.clusterStates {
-		if ps.initialised && ps.Topology.AllowsPublicAddresses() && acceptsPlaintext(ps.Topology, state) {
+		if ps.stage.IsInstalled() && ps.Topology.AllowsPublicAddresses() && acceptsPlaintext(ps.Topology, state) {
 			b.addRefusal(Refusal{
 				Code: "load-balancer-address", Cluster: state.Cluster, Message: "the topology allows public addresses, but replicas in " +
 					state.Cluster + " still accept connections without TLS",

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/loadbalancer"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -54,9 +55,8 @@ func (ps *planState) publishesAtOnce() bool {
 
 // isNothingServing reports whether a change of the network mode cannot disrupt the database.
 func (ps *planState) isNothingServing() bool {
-	return !ps.initialised || !ps.hasUnavailableCluster() && !slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-		return slices.ContainsFunc(s.Pods, regions.PodState.Running)
-	})
+	return !ps.stage.IsInstalled() ||
+		!ps.hasUnavailableCluster() && !slices.ContainsFunc(replicas.WithReadReplicas(ps.clusterStates...), replicas.Replica.IsRunning)
 }
 
 // remainingAvailableClusters excludes the clusters that are being removed.
@@ -66,11 +66,11 @@ func (ps *planState) remainingAvailableClusters() []*targetCluster {
 
 // replicasWithPods excludes terminating pods, and those of StatefulSets that the topology does not have.
 func (s *targetCluster) replicasWithPods() []regions.ReplicaID {
-	return podReplicaIDs(lists.Filter(s.state.Pods, func(pod regions.PodState) bool {
-		return !pod.Terminating && slices.ContainsFunc(s.pools, func(p *pool) bool {
-			return p.name == pod.ID.Pool && (!p.isRead || pod.ID.Ordinal < p.want)
+	return replicas.IDs(replicas.WithReadReplicas(s.state), func(r replicas.Replica) bool {
+		return r.IsLive() && slices.ContainsFunc(s.pools, func(p *pool) bool {
+			return p.name == r.ID.Pool && (!p.isRead || r.ID.Ordinal < p.want)
 		})
-	}))
+	})
 }
 
 // replicasAfterRepair returns the replicas that run once the plan has recovered those that are down, and before it adds any.
@@ -88,7 +88,7 @@ func repairLoadBalancers(ps *planState, b *planBuilder) { repairLoadBalancersWit
 
 // repairLoadBalancersWith also provisions the Services of replicas that may have no pod, such as one that is replaced in a rebuilt cluster.
 func repairLoadBalancersWith(ps *planState, b *planBuilder, starting ...regions.ReplicaID) {
-	if !ps.Topology.MayHaveLoadBalancers() || !ps.initialised {
+	if !ps.Topology.MayHaveLoadBalancers() || !ps.stage.IsInstalled() {
 		return
 	}
 	planned, before := b.plannedLoadBalancers(ps), len(b.plan.Steps)
@@ -118,7 +118,7 @@ func prepareLoadBalancers(ps *planState, b *planBuilder) {
 			return b.deleteAllLoadBalancersSteps(ps, s, "the network mode is flat, and no replica is serving")
 		}))
 	case !b.plannedLoadBalancers(ps).required:
-	case !ps.initialised || ps.restoring:
+	case !ps.stage.IsInstalled() || ps.restoring:
 		deleteOutdatedLoadBalancers(ps, b)
 		provisionLoadBalancers(ps, b, "prepare", ps.desiredReplicasIn)
 	default:
@@ -146,7 +146,7 @@ func deleteOutdatedLoadBalancers(ps *planState, b *planBuilder) {
 // isRecreatedBeforeInit reports whether an unfinished installation recreates an outdated Service; lb may be nil. It never does while a
 // cluster is unavailable, because that cluster may have data.
 func (ps *planState) isRecreatedBeforeInit(lb *regions.LoadBalancerState) bool {
-	return ps.Topology.UsesLoadBalancers() && !ps.initialised && !ps.hasUnavailableCluster() && loadbalancer.IsServing(lb) &&
+	return ps.Topology.UsesLoadBalancers() && ps.stage.IsNew() && loadbalancer.IsServing(lb) &&
 		!loadbalancer.Matches(*lb, ps.loadBalancerSettings(lb.Replica))
 }
 

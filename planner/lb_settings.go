@@ -117,7 +117,7 @@ func acceptsPlaintext(t *regions.Topology, state regions.ClusterState) bool {
 	return t.MountsCertificates() && slices.ContainsFunc(state.StatefulSets, func(sts regions.StatefulSetState) bool {
 		return slices.ContainsFunc(sts.Revisions, func(r regions.Revision) bool {
 			return tlsLevelOf(t, r.Template) != tlsRequired && (r.Name == sts.CurrentRevision ||
-				slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return pod.Revision == r.Name }))
+				slices.ContainsFunc(state.AllPods(), func(pod regions.PodState) bool { return pod.Revision == r.Name }))
 		})
 	})
 }

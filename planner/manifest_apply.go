@@ -94,7 +94,8 @@ func pinPartitionsBeforeApply(ps *planState, b *planBuilder, s *targetCluster, b
 		if p.live != nil && p.live.Repairing {
 			before = restoreUpdateStrategy(b, p, before)
 		}
-		if p.live == nil || p.live.Partition >= p.live.Replicas || !p.templateChanged && !(ps.initialised && p.mayRestartAutomatically()) {
+		if p.live == nil || p.live.Partition >= p.live.Replicas ||
+			!p.templateChanged && !(ps.stage.IsInstalled() && p.mayRestartAutomatically()) {
 			continue
 		}
 		why := "prevents the new pod template from restarting pods automatically"
@@ -135,7 +136,7 @@ func (ps *planState) isStateConfigMapOutdated(s *targetCluster) bool {
 		record.Database.Zone != ps.Topology.Spec.DNS.Zone || !slices.Equal(record.NonVoting, regions.NonVotingPoolsOf(ps.Topology)) {
 		return true
 	}
-	if ps.initialised && record.Database.Installed == "" || hasStaleReleasedPartition(s.state) || ps.hasOutdatedReplicaIDs(s) {
+	if ps.stage.IsInstalled() && record.Database.Installed == "" || hasStaleReleasedPartition(s.state) || ps.hasOutdatedReplicaIDs(s) {
 		return true
 	}
 	return !ps.hasCurrentClusterUIDs(s) || ps.hasOutdatedTopology(s) ||

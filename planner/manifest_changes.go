@@ -65,7 +65,7 @@ func (ps *planState) leavesScriptsAlone(o regions.ObjectState) bool {
 		changes := diffObjects(comparableLiveObject(o), o.After)
 		return len(changes) > 0 && len(slices.DeleteFunc(changes, isShellScriptField)) == 0
 	}
-	return ps.isScriptsObject(o.Ref) && ps.initialised
+	return ps.isScriptsObject(o.Ref) && ps.stage.IsInstalled()
 }
 
 // isProxyConfigMap reports whether the object has the proxies' configuration, and the built-in script that loads it.

@@ -36,7 +36,7 @@ func (ps *planState) dataDirectoryMoves(p *pool) []string {
 	changesConfig := slices.ContainsFunc(s.objects, func(o regions.ObjectState) bool {
 		return o.Ref.IsBuiltinKind("ConfigMap") && !equalValues(o.Live["data"], o.After["data"])
 	})
-	if !ps.initialised || desired == nil || s.emptied || p.live != nil && len(p.outdatedOrdinals()) == 0 && !changesConfig {
+	if !ps.stage.IsInstalled() || desired == nil || s.emptied || p.live != nil && len(p.outdatedOrdinals()) == 0 && !changesConfig {
 		return nil
 	}
 	next := manifest.NewWorkload(ps.Topology, s.spec, desired, ps.desiredObjects(s))

@@ -58,7 +58,7 @@ func (c deployedFindings) isDeployed(s *targetCluster, f manifest.Finding) bool 
 		return true
 	}
 	running := slices.DeleteFunc(slices.Clone(c.state.clusters), func(other *targetCluster) bool {
-		return len(other.state.Pods) == 0 ||
+		return len(other.state.AllPods()) == 0 ||
 			other.beingRemoved
 	})
 	lacksFault := func(other *targetCluster) bool { return !slices.ContainsFunc(c.findingsIn(other), f.IsSameProblem) }

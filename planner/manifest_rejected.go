@@ -28,7 +28,7 @@ func refuseRejectedObject(ps *planState, b *planBuilder, s *targetCluster, o reg
 		b.addRefusal(*refusal)
 		return
 	}
-	if o.Rejected == "" && !ps.initialised && o.Ref.IsBuiltinKind("StatefulSet") && s.pvcTemplatesDifferFor(o.Ref.Name) {
+	if o.Rejected == "" && !ps.stage.IsInstalled() && o.Ref.IsBuiltinKind("StatefulSet") && s.pvcTemplatesDifferFor(o.Ref.Name) {
 		o.Rejected = "spec: Forbidden: " + immutableStatefulSetMessage // its PVCs may have no PVs to expand yet
 	}
 	if o.Rejected == "" {
@@ -63,7 +63,7 @@ func refuseRejectedObject(ps *planState, b *planBuilder, s *targetCluster, o reg
 // listed members, which vote as soon as they start.
 func (ps *planState) recreateStatefulSetHint(s *targetCluster, ref regions.ObjectRef) string {
 	run, replica := ps.recordedInitAttempt()
-	if !ref.IsBuiltinKind("StatefulSet") || !s.state.Record.Exists || ps.initialised || ps.hasUnavailableCluster() || run+replica != "" ||
+	if !ref.IsBuiltinKind("StatefulSet") || !s.state.Record.Exists || !ps.stage.IsNew() || run+replica != "" ||
 		ps.Topology.UsesMemberList() || ps.Topology.Spec.Base != "" {
 		return ""
 	}

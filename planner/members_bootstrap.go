@@ -13,7 +13,7 @@ import (
 // mayBootstrap reports whether replicas with empty volumes may bootstrap the database: no database is known to exist, and every cluster
 // with pods or PVCs has the bootstrap member list. A PVC without that list may hold a database whose state ConfigMaps are all lost.
 func (ps *planState) mayBootstrap() bool {
-	if !ps.Topology.HasDynamicMembership() || ps.initialised || ps.restoring || ps.hasUnavailableCluster() {
+	if !ps.Topology.HasDynamicMembership() || !ps.stage.IsNew() || ps.restoring {
 		return false
 	}
 	return !slices.ContainsFunc(ps.clusters, func(s *targetCluster) bool {
@@ -22,14 +22,15 @@ func (ps *planState) mayBootstrap() bool {
 	})
 }
 
-func (s *targetCluster) hasPodsOrPVCs() bool { return len(s.state.Pods)+len(s.state.Claims) > 0 }
+func (s *targetCluster) hasPodsOrPVCs() bool { return len(s.state.AllPods())+len(s.state.Claims) > 0 }
 
 // allInitialMembersStarted must be true before bootstrap is disabled, or an initial member could be locked out.
 func (ps *planState) allInitialMembersStarted(list *regions.MemberList) bool {
 	if members := ps.databaseMembers(); members != nil {
 		return len(replicas.UnstartedVoters(members, ps.clusterStates)) == 0
 	}
-	return ps.initialised && !slices.ContainsFunc(list.BootstrapMembers(), func(id regions.ReplicaID) bool { return !ps.isReady(id) })
+	return ps.stage.IsInstalled() &&
+		!slices.ContainsFunc(list.BootstrapMembers(), func(id regions.ReplicaID) bool { return !ps.isReady(id) })
 }
 
 // databaseMembers returns the member list that the database reported, or nil if it is unknown.
@@ -70,7 +71,8 @@ func addMemberListStep(ps *planState, b *planBuilder, s *targetCluster, before s
 // list is up to date, or must stay open for initial members that have not started.
 func memberListStep(ps *planState, b *planBuilder, s *targetCluster) (Step, bool) {
 	list := s.state.MemberList
-	if !ps.Topology.HasDynamicMembership() || s.isUnavailable() || b.memberListSteps[s] != "" || s.beingRemoved && len(s.state.Pods) == 0 {
+	if !ps.Topology.HasDynamicMembership() || s.isUnavailable() || b.memberListSteps[s] != "" ||
+		s.beingRemoved && len(s.state.AllPods()) == 0 {
 		return Step{}, false
 	}
 	step := disableBootstrapStep(s, "list")
@@ -122,7 +124,7 @@ func disableBootstrap(ps *planState, b *planBuilder) {
 // refuseChangedInitialMembers refuses a different bootstrap member list once a replica has started with the current one, because that would
 // create two databases.
 func refuseChangedInitialMembers(ps *planState, b *planBuilder) {
-	if !ps.Topology.HasDynamicMembership() || ps.initialised || ps.hasUnavailableCluster() || !slices.ContainsFunc(ps.clusters,
+	if !ps.Topology.HasDynamicMembership() || !ps.stage.IsNew() || !slices.ContainsFunc(ps.clusters,
 		(*targetCluster).hasPodsOrPVCs) {
 		return
 	}

@@ -35,7 +35,7 @@ func (ps *planState) withMembershipChanges() *planState {
 	interrupted := ps.interruptedRemovals()
 	for _, p := range ps.allPools() {
 		p.findForceRemovedMembers(ps, interrupted[p.cluster.name])
-		if !ps.initialised || p.cluster.isUnavailable() {
+		if !ps.stage.IsInstalled() || p.cluster.isUnavailable() {
 			continue
 		}
 		p.findStaleMembershipChanges(ps)

@@ -10,7 +10,7 @@ import (
 func refuseInstallationDuringMove(ps *planState, b *planBuilder) {
 	want := ps.Topology.ProfileFacts().Layout
 	voting := regions.WithoutClusters(regions.WithoutRemovedClusters(ps.Topology), ps.Topology.ReadOnlyClusters())
-	if n := len(voting.Spec.Regions); want.Regions > 0 && n > want.Regions && !ps.initialised {
+	if n := len(voting.Spec.Regions); want.Regions > 0 && n > want.Regions && !ps.stage.IsInstalled() {
 		b.addRefusal(Refusal{
 			Code: regions.CodeUnsupportedLayout, Hint: fmt.Sprintf("list %d regions in the topology", want.Regions),
 			Message: fmt.Sprintf("the database cannot be installed in %d regions: %s", n, regions.SafeLine(want.Reason)),

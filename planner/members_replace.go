@@ -89,14 +89,14 @@ func (r replacement) mustStartOver() bool {
 	hasNewVolume := slices.ContainsFunc(regions.VolumesToRetain(r.clusterState(), r.id(), r.Now), func(now regions.RetainedVolumeRef) bool {
 		return !slices.ContainsFunc(r.recorded.Disks, func(was regions.RetainedVolumeRef) bool { return was.UID == now.UID })
 	})
-	pod := r.pool.findPod(r.ordinal)
+	seen := r.pool.observe(r.ordinal)
 	joined := slices.ContainsFunc(r.databaseMembers().ForReplica(r.id()), func(m regions.DatabaseMember) bool {
 		return m.Started && !slices.Contains(r.recorded.Members, m.ID)
 	})
 	corrupt := slices.ContainsFunc(r.databaseMembers().ForReplica(r.id()), func(m regions.DatabaseMember) bool { return m.Corrupt })
 	return corrupt || r.pool.isReplacementUnstarted(r.planState, *r.recorded) ||
-		hasNewVolume && (regions.LostVolumeReason(r.clusterState(), r.id()) != "" || joined && pod != nil &&
-			pod.Waiting == "CrashLoopBackOff" && pod.Container != regions.ContainerRunning)
+		hasNewVolume && (regions.LostVolumeReason(r.clusterState(), r.id()) != "" || joined &&
+			seen.Process == replicas.Blocked && seen.IsCrashing(r.Now))
 }
 
 // hasNewVolume reports whether the replica is already ready as a new member, and only the old member remains to be removed.

@@ -33,7 +33,7 @@ func checkReplacePreconditions(ps *planState, b *planBuilder, cluster string) bo
 		if hint := ps.lostRegionsHint(b); hint != "" {
 			b.plan.Refusals[0].Hint += ". " + hint
 		}
-	case !ps.initialised:
+	case !ps.stage.IsInstalled():
 		b.addRefusal(Refusal{
 			Code: "not-installed", Cluster: cluster, Message: "there is nothing to replace yet: the database is not installed",
 			Hint: "finish the installation first: quorate apply",

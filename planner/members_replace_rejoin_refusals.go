@@ -114,7 +114,7 @@ func commandsForLostVoters(r replacement, connected, down regions.DatabaseMember
 func (ps *planState) versionBlockingAdd(members []regions.ReplicaID) (version, fixedIn string, known bool) {
 	known = true
 	for _, id := range members {
-		version = kustomize.VersionOf(ps.observedPod(id).Image)
+		version = kustomize.VersionOf(ps.observe(id).Pod.Image)
 		fixedIn, exact := ps.Profile.Members.Recovery.MinVersionForDegradedAdd(version)
 		if fixedIn != "" {
 			return version, fixedIn, true

@@ -21,7 +21,7 @@ func refuseStaticMemberListChange(ps *planState, b *planBuilder) {
 	if isPreExpansionTopology(ps, b) {
 		return // the replicas do not run with this topology's list
 	}
-	if !ps.initialised && !ps.hasUnavailableCluster() && !slices.ContainsFunc(ps.clusters, (*targetCluster).hasCreatedReplicas) {
+	if ps.stage.IsNew() && !slices.ContainsFunc(ps.clusters, (*targetCluster).hasCreatedReplicas) {
 		return // no replica has read the list yet
 	}
 	for _, s := range ps.clusters {
@@ -61,7 +61,7 @@ func refuseStaticMembersWithoutData(ps *planState, b *planBuilder, s *targetClus
 		what = fmt.Sprintf("cluster %s had members of %s, but is now empty", s.name, b.plan.Deployment)
 	}
 	for _, p := range s.pools {
-		if ps.initialised && p.wasDeletedWithPVCs() {
+		if ps.stage.IsInstalled() && p.wasDeletedWithPVCs() {
 			what = fmt.Sprintf("%s: StatefulSet %s and its PVCs were deleted", s.name, p.name)
 			hint = fmt.Sprintf(". If you are sure that none of the StatefulSet's replicas ever started, you can instead remove the "+
 				"StatefulSet from inventory.json in ConfigMap %s", regions.StateConfigMapName(b.plan.Deployment))
@@ -83,7 +83,7 @@ func refuseStaticMembersWithoutData(ps *planState, b *planBuilder, s *targetClus
 // diffStaticMembers compares the member list in a pool's live template with the desired one.
 func (ps *planState) diffStaticMembers(p *pool) (added, removed []string) {
 	s := p.cluster
-	if ps.Topology.Spec.Base != "" && ps.initialised && !s.isUnavailable() { // a user's base does not derive its list from the topology
+	if ps.Topology.Spec.Base != "" && ps.stage.IsInstalled() && !s.isUnavailable() { // a user's base has its own list
 		return p.diffReplicaCounts()
 	}
 	live := findStatefulSetObject(s.objects, p.name)

@@ -20,7 +20,7 @@ func checkHostNetwork(ps *planState, b *planBuilder) {
 		return
 	}
 	found := hostnetwork.Check(ps.Topology, lists.Map(clusters, func(s *targetCluster) hostnetwork.Cluster {
-		return hostnetwork.Cluster{Name: s.name, Objects: s.desired, State: s.state.HostNetwork, Replicas: s.state.Pods}
+		return hostnetwork.Cluster{Name: s.name, Objects: s.desired, State: s.state.HostNetwork, Replicas: s.state.AllPods()}
 	}))
 	for _, s := range clusters {
 		startsPods := slices.ContainsFunc(s.pools, ps.startsNewPods)
@@ -78,7 +78,8 @@ func checkHostNetworkSwitch(ps *planState, b *planBuilder, clusters []*targetClu
 		// A flat topology may set hostNetwork in its own manifests.
 		return usesHostNetwork(podTemplate(p.cluster.desiredStatefulSet(p.name))) == toHost && p.hasReplicaWithHostNetwork(ps, !toHost)
 	}
-	if !ps.initialised || !slices.ContainsFunc(clusters, func(s *targetCluster) bool { return slices.ContainsFunc(s.pools, isSwitching) }) {
+	if !ps.stage.IsInstalled() ||
+		!slices.ContainsFunc(clusters, func(s *targetCluster) bool { return slices.ContainsFunc(s.pools, isSwitching) }) {
 		return
 	}
 	direction := "out of"

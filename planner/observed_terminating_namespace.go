@@ -16,7 +16,7 @@ func (s *targetCluster) describeTerminatingNamespace() string {
 		return fmt.Sprintf("%s: namespace %s and all objects in it are being deleted", s.name, s.observation.State.Namespace)
 	}
 	effect := "its replicas are already deleted"
-	if n := len(s.observation.State.Pods); n > 0 {
+	if n := len(s.observation.State.AllPods()); n > 0 {
 		effect = formatReplicaCount(n) + " will be deleted with it, including PVCs"
 	}
 	return fmt.Sprintf("%s: namespace %s is being deleted, which cannot be cancelled: %s. The cluster's replicas count as down, and the "+

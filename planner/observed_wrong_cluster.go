@@ -154,7 +154,7 @@ func describeClusterContents(state regions.ClusterState) string {
 	for _, part := range []struct {
 		n    int
 		noun string
-	}{{len(state.StatefulSets), "StatefulSet"}, {len(state.Pods), "pod"}, {len(state.Claims), "PVC"}} {
+	}{{len(state.StatefulSets), "StatefulSet"}, {len(state.AllPods()), "pod"}, {len(state.Claims), "PVC"}} {
 		if part.n > 0 {
 			out = append(out, formatCount(part.n, part.noun))
 		}

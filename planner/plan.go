@@ -10,6 +10,7 @@ package planner
 
 import (
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/regions"
 )
 
@@ -50,6 +51,8 @@ type Plan struct {
 	// Unknown has the safety checks that could not be evaluated. AssumedSafe names the checks whose unknown results the user overrides.
 	Unknown     []UnknownResult `json:"unknown,omitempty"`
 	AssumedSafe []string        `json:"assumed_safe,omitempty"`
+	// Stage is zero in a plan that was decoded. Read it through Lifecycle.
+	Stage lifecycle.Stage `json:"-"`
 	// Down are the members that were down when the plan was built.
 	Down []regions.ReplicaID `json:"-"`
 	// DisksAtRisk are the replicas that lose their volumes when their pods terminate, because their PVCs are terminating or lost.
@@ -89,7 +92,7 @@ func (p *Plan) Empty() bool { return len(p.Steps) == 0 && len(p.Refusals) == 0 }
 type SurvivalGoal struct {
 	Failure       regions.Failure        `json:"failure"`
 	WhileUpdating regions.Failure        `json:"while_updating"`
-	InForce       bool                   `json:"in_force"` // false before the database is initialised
+	InForce       bool                   `json:"in_force"` // for display: false if Plan.Lifecycle is new
 	Basis         string                 `json:"basis"`    // declared | live: the source of the zones and nodes
 	AtRest        regions.FaultTolerance `json:"at_rest"`  // with every replica ready
 	Now           regions.FaultTolerance `json:"now"`      // without the replicas that are down or unreachable

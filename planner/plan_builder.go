@@ -147,7 +147,7 @@ func (b *planBuilder) markRecovered(ids ...regions.ReplicaID) {
 
 // toleranceBetweenDisruptions returns nil if the survival goal does not apply yet, or if the database's quorum model is unknown.
 func (b *planBuilder) toleranceBetweenDisruptions() *regions.FaultTolerance {
-	if !b.plan.Promise.InForce || b.members.Layout.Model == regions.ModelNone {
+	if b.plan.Lifecycle().IsNew() || b.members.Layout.Model == regions.ModelNone {
 		return nil
 	}
 	tolerance := b.members.FaultTolerance()

@@ -44,7 +44,7 @@ func refuseUnsupportedScaleDown(ps *planState, b *planBuilder, s *targetCluster)
 
 func (ps *planState) explainUnsupportedRemoval() string {
 	switch {
-	case !ps.initialised:
+	case !ps.stage.IsInstalled():
 		return "replicas can be removed once the installation is finished"
 	case ps.Topology.HasStaticMembership():
 		return "to remove replicas, add " + dynamicMembershipSetting + " under spec"
@@ -123,7 +123,7 @@ func checkUnreadableResources(ps *planState, b *planBuilder, s *targetCluster) {
 	for _, what := range state.NotLooked {
 		b.addNote(fmt.Sprintf("%s: missing permission to read %s", s.name, cmp.Or(descriptions[what], what)))
 	}
-	if ps.initialised || state.Record.Exists || !slices.Contains(state.NotLooked, regions.UnreadOtherNamespaces) ||
+	if ps.stage.IsInstalled() || state.Record.Exists || !slices.Contains(state.NotLooked, regions.UnreadOtherNamespaces) ||
 		ps.hasUnavailableCluster() {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -70,12 +71,10 @@ func estimateRun(ps *planState, b *planBuilder) {
 // readiness later, or waited for others, shows too long a time.
 func (ps *planState) medianStartupTime() (time.Duration, bool) {
 	var took []time.Duration
-	for _, state := range ps.clusterStates {
-		for _, pod := range state.Pods {
-			start := pod.ReadySince.Sub(pod.Created)
-			if pod.IsUp() && !pod.Created.IsZero() && start >= 0 && start <= ps.Topology.Spec.Rollout.TimeoutDuration() {
-				took = append(took, max(start, time.Second)) // API timestamps have whole seconds
-			}
+	for _, r := range replicas.WithReadReplicas(ps.clusterStates...) {
+		start := r.ReadySince().Sub(r.Pod.Created)
+		if r.IsUp() && !r.Pod.Created.IsZero() && start >= 0 && start <= ps.Topology.Spec.Rollout.TimeoutDuration() {
+			took = append(took, max(start, time.Second)) // API timestamps have whole seconds
 		}
 	}
 	if len(took) == 0 {
@@ -144,7 +143,7 @@ func (p *Plan) estimateStepDuration(s Step, start time.Duration) (duration time.
 		return 0, false // a later step waits for the replicas
 	case s.Payload.Condition == ConditionRunning && !s.Disruptive():
 		return start / 2, true // becoming ready takes the other half
-	case t.Replicas == EffectChecks && !p.Promise.InForce:
+	case t.Replicas == EffectChecks && p.Lifecycle().IsNew():
 		return 0, false // all replicas become ready together after the initialisation
 	case s.Disruptive(), t.Replicas == EffectAdds, t.Replicas == EffectStops, t.Whole, t.KeepsDisks:
 		return start, true
@@ -220,7 +219,7 @@ func (ps *planState) maintenanceWindowWait(p *Plan, length DurationEstimate) *Ex
 func (ps *planState) needsApprovalOrWindow(p *Plan, s Step) bool {
 	t := s.Traits()
 	switch {
-	case ps.GoesBack, !p.Promise.InForce, t.Calm, s.Payload.Missing, s.Payload.Together:
+	case ps.GoesBack, p.Lifecycle().IsNew(), t.Calm, s.Payload.Missing, s.Payload.Together:
 		return false
 	case s.Payload.Replaces:
 		return slices.ContainsFunc(s.Disrupts, ps.isReady)

@@ -97,7 +97,7 @@ func noteDeletedObjects(ps *planState, b *planBuilder, s *targetCluster) {
 	for _, o := range s.objects {
 		known := slices.ContainsFunc(s.state.Record.Inventory,
 			func(ref regions.ObjectRef) bool { return sameObjectNamespaceOptional(ref, o.Ref) })
-		if o.Live == nil && known && ps.initialised && !o.Ref.IsBuiltinKind("StatefulSet") {
+		if o.Live == nil && known && ps.stage.IsInstalled() && !o.Ref.IsBuiltinKind("StatefulSet") {
 			gone = append(gone, o.Ref.String())
 		}
 	}

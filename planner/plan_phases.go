@@ -20,7 +20,7 @@ func buildApplyRequest(in Input, request applyRequest, appliesDatabaseSettings b
 	}
 	ps := newPlanState(in)
 	steps := installPasses()
-	if ps.initialised {
+	if ps.stage.IsInstalled() {
 		steps = existingDatabasePasses()
 	}
 	if in.LoseDisk != (regions.ReplicaID{}) {

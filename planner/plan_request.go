@@ -96,7 +96,7 @@ func (r RecoveryRequest) evidence(ps *planState) []evidence.Kind {
 }
 
 func (finalizeRequest) evidence(ps *planState) []evidence.Kind {
-	return onlyIf(ps.initialised && ps.Profile.Upgrade.Finalization != nil, evidence.DataVersion)
+	return onlyIf(ps.stage.IsInstalled() && ps.Profile.Upgrade.Finalization != nil, evidence.DataVersion)
 }
 
 func (r destroyRequest) evidence(*planState) []evidence.Kind {
@@ -129,7 +129,7 @@ func EvidenceForApply(in Input) []evidence.Kind {
 	ps := newPlanState(in)
 	return lists.Filter(slices.Concat(
 		[]evidence.Kind{evidence.RemovalDryRun, evidence.Quorum, evidence.UpgradeBlockers, evidence.ConfigMaps, evidence.ExpansionDryRuns},
-		ps.toleranceEvidence(), onlyIf(ps.initialised && ps.identifiesDatabase(), evidence.Identities),
+		ps.toleranceEvidence(), onlyIf(ps.stage.IsInstalled() && ps.identifiesDatabase(), evidence.Identities),
 		onlyIf(len(ReplicasToRemove(in)) > 0, evidence.DiskUsage, evidence.VolumePermissions),
 		onlyIf(DataVersionQuery(in) != nil, evidence.DataVersion), onlyIf(DataSizeQuery(in) != nil, evidence.DataSizes),
 		onlyIf(NeedsBackup(in), evidence.Backup), onlyIf(ps.notesLeaderDeviation(), evidence.Leadership),

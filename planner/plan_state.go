@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -14,8 +16,7 @@ type planState struct {
 	clusters      []*targetCluster       // in rollout order
 	clusterStates []regions.ClusterState // of the available clusters, in the same order; empty if offline
 	seeds         []regions.ReplicaID    // the replicas behind the seed DNS names
-	// initialised is set if a state ConfigMap or a ready replica shows that the database has data. The survival goal then applies.
-	initialised bool
+	stage         lifecycle.Stage
 	// running is set if the engine checks a step.
 	running *StepCheck
 	// removedClusters are the clusters that are being removed. fullTopology includes all of them, even untouched ones.
@@ -49,9 +50,13 @@ func newPlanState(in Input) *planState {
 	full := in.Topology
 	removed, in := findRemovedClusters(in)
 	ps := &planState{Input: in, clusterStates: in.availableStates(), seeds: SeedReplicas(in), removedClusters: removed, fullTopology: full}
-	ps.initialised = regions.DatabaseHasData(in.Topology, ps.clusterStates)
+	seen := regions.LifecycleEvidence(in.Topology, ps.clusterStates)
+	ps.stage = seen.Stage() // the pools depend only on whether it is installed
 	for _, c := range in.Topology.OrderedClusters() {
 		ps.clusters = append(ps.clusters, newTargetCluster(ps, c))
+	}
+	if !ps.stage.IsInstalled() {
+		ps.stage = ps.withServiceEvidence(seen).Stage()
 	}
 	return ps
 }
@@ -80,12 +85,15 @@ func (ps *planState) desiredReplicas() []regions.ReplicaID {
 	return lists.FlatMap(ps.allPools(), func(p *pool) []regions.ReplicaID { return p.firstReplicas(p.want) })
 }
 
-func (ps *planState) isReady(id regions.ReplicaID) bool {
-	return slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-		pod := FindPod(s, id)
-		return pod != nil && pod.IsUp()
-	})
+// observe returns a replica without a pod if its cluster is unavailable.
+func (ps *planState) observe(id regions.ReplicaID) replicas.Replica {
+	if state := findClusterState(ps.clusterStates, id.Cluster); state != nil {
+		return replicas.Of(*state, id)
+	}
+	return replicas.Replica{ID: id}
 }
+
+func (ps *planState) isReady(id regions.ReplicaID) bool { return ps.observe(id).IsUp() }
 
 // recordedInitAttempt returns the run that started to initialise the database, and the replica that it used, from the first state
 // ConfigMap that has them. Both are empty if there was no attempt.

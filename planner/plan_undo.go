@@ -77,7 +77,7 @@ func (ps *planState) undoOfSteps(p *Plan) Undo {
 	switch {
 	case evacuates && restores, p.HasStep(func(t Traits) bool { return t.BringsBack && t.Whole }):
 		return Undo{} // a drill reverts itself
-	case !p.Destroys && (!p.Promise.InForce || ps.hasNoStatefulSets()):
+	case !p.Destroys && (p.Lifecycle().IsNew() || ps.hasNoStatefulSets()):
 		return ps.undoInstallation(p)
 	}
 	for _, command := range undoCommandsByPriority() {
@@ -95,7 +95,7 @@ func (ps *planState) hasNoStatefulSets() bool {
 // undoInstallation suggests deleting the data only if there was certainly none before: no PVC and no unavailable cluster.
 func (ps *planState) undoInstallation(p *Plan) Undo {
 	hasPVCs := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return len(s.Claims) > 0 })
-	if p.Promise.InForce || hasPVCs || ps.hasUnavailableCluster() {
+	if !p.Lifecycle().IsNew() || hasPVCs || ps.hasUnavailableCluster() {
 		return Undo{Command: undoReinstall}
 	}
 	return Undo{Command: fillNamesPlaceholder(undoInstall, []string{p.Deployment})}

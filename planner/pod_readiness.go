@@ -3,8 +3,8 @@ package planner
 import (
 	"fmt"
 	"slices"
-	"strings"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -29,13 +29,13 @@ func describeReadinessBlocker(state regions.ClusterState, id regions.ReplicaID, 
 	if sts.ObservedGeneration < sts.Generation || sts.ObservedGeneration == 0 {
 		return fmt.Sprintf("%s: the StatefulSet controller has not processed generation %d yet", id, sts.Generation)
 	}
-	pod := FindPod(state, id)
-	if pod == nil {
+	r := replicas.Of(state, id)
+	if r.Process == replicas.Absent {
 		return fmt.Sprintf("%s: pod does not exist yet%s%s", id, describeOrderedReadyWait(state, *sts, id), describeCreateFailure(*sts,
 			format))
 	}
-	if reason := describePodBlocker(*pod, want, format); reason != "" {
-		return fmt.Sprintf("%s: %s%s", id, reason, describePendingEvents(state, *pod, format))
+	if reason := r.DescribeBlocker(want == ConditionReady, format); reason != "" {
+		return fmt.Sprintf("%s: %s%s", id, reason, describePendingEvents(state, r, format))
 	}
 	if pvc := findUnboundPVC(state, id); pvc != "" {
 		return fmt.Sprintf("%s: PVC %s is not bound", id, pvc)
@@ -63,7 +63,7 @@ func describeOrderedReadyWait(state regions.ClusterState, sts regions.StatefulSe
 	}
 	for ordinal := range id.Ordinal {
 		before := regions.ReplicaID{Cluster: id.Cluster, Pool: id.Pool, Ordinal: ordinal}
-		if pod := FindPod(state, before); pod == nil || !pod.IsUp() {
+		if !replicas.Of(state, before).IsUp() {
 			return fmt.Sprintf("; it is created when %s is ready (podManagementPolicy OrderedReady)", before.Pod())
 		}
 	}
@@ -77,36 +77,14 @@ func describeCreateFailure(sts regions.StatefulSetState, format func(string) str
 	return ": " + format(sts.CreateFailure)
 }
 
-func describePodBlocker(pod regions.PodState, want Condition, format func(string) string) string {
-	switch {
-	case pod.Terminating:
-		return "the old pod is terminating"
-	case pod.Loose != nil && pod.Loose.Owner != "":
-		return "pod is owned by " + format(pod.Loose.Owner)
-	case pod.Loose != nil && len(pod.Loose.Lacks) > 0:
-		return "pod is missing label " + strings.Join(pod.Loose.Lacks, ", ") + ", which its StatefulSet and Service select on"
-	case pod.StartFailure.Reason != "" && (pod.Waiting != "" || !pod.Ready && want == ConditionReady):
-		return "pod cannot start: " + format(pod.StartFailure.Reason)
-	case pod.Waiting != "":
-		return formatWaitingReason(pod, format)
-	case pod.Phase != "Running":
-		return "pod is " + format(pod.Phase)
-	case len(pod.IPs) == 0:
-		return "pod has no IP address yet"
-	case want == ConditionReady && !pod.Ready:
-		return "pod is running but not ready"
-	}
-	return ""
-}
-
 // describePendingEvents returns the Events of a pod and its PVCs as a suffix, or "".
-func describePendingEvents(state regions.ClusterState, pod regions.PodState, format func(string) string) string {
+func describePendingEvents(state regions.ClusterState, r replicas.Replica, format func(string) string) string {
 	text := ""
-	if pod.Event != "" {
-		text = "; " + format(pod.Event)
+	if event := r.PendingEvent(); event != "" {
+		text = "; " + format(event)
 	}
 	for _, c := range state.Claims {
-		if c.Event != "" && regions.IsPVCOfReplica(state, c, pod.ID) {
+		if c.Event != "" && regions.IsPVCOfReplica(state, c, r.ID) {
 			text += "; PVC " + c.Name + " is Pending: " + format(c.Event)
 		}
 	}
@@ -115,14 +93,7 @@ func describePendingEvents(state regions.ClusterState, pod regions.PodState, for
 
 // PodWaitingReason returns the reason and message that Kubernetes reports for a waiting pod.
 func PodWaitingReason(pod regions.PodState) string {
-	return formatWaitingReason(pod, regions.SafeValue)
-}
-
-func formatWaitingReason(pod regions.PodState, format func(string) string) string {
-	if pod.WaitingMessage == "" {
-		return format(pod.Waiting)
-	}
-	return format(pod.Waiting) + ": " + format(pod.WaitingMessage)
+	return replicas.WaitingReason(pod, regions.SafeValue)
 }
 
 func findUnboundPVC(state regions.ClusterState, id regions.ReplicaID) string {
@@ -136,7 +107,7 @@ func findUnboundPVC(state regions.ClusterState, id regions.ReplicaID) string {
 
 func countReadyPods(state regions.ClusterState, pool string) int {
 	n := 0
-	for _, p := range state.Pods {
+	for _, p := range state.AllPods() {
 		if p.ID.Pool == pool && p.IsUp() {
 			n++
 		}
@@ -171,8 +142,8 @@ func ExpectedReplicas(state regions.ClusterState) []regions.ReplicaID {
 			out = append(out, regions.ReplicaID{Cluster: state.Cluster, Pool: sts.Name, Ordinal: i})
 		}
 	}
-	for _, pod := range state.Pods {
-		if pod.Loose != nil && !pod.Terminating && FindStatefulSet(state, pod.ID.Pool) == nil {
+	for _, pod := range state.AllPods() {
+		if pod.Loose != nil && FindStatefulSet(state, pod.ID.Pool) == nil && replicas.Of(state, pod.ID).IsLive() {
 			out = append(out, pod.ID)
 		}
 	}
@@ -189,7 +160,7 @@ func DownReplicas(states []regions.ClusterState) map[regions.ReplicaID]bool {
 	down := map[regions.ReplicaID]bool{}
 	for _, state := range states {
 		for _, id := range ExpectedMembers(state) {
-			if pod := FindPod(state, id); pod == nil || !pod.IsUp() {
+			if !replicas.Of(state, id).IsUp() {
 				down[id] = true
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/internal/scripts"
 	"quorate.dev/quorate/regions"
 )
@@ -45,16 +46,16 @@ func RecordedStaleConfig(states []regions.ClusterState) []StaleConfig {
 func collectStaleConfig(states []regions.ClusterState,
 	unread func(regions.ClusterState, regions.PodState) []regions.ConfigUse,
 ) []StaleConfig {
-	replicas := map[regions.ConfigUse][]regions.ReplicaID{}
+	users := map[regions.ConfigUse][]regions.ReplicaID{}
 	for _, state := range states {
-		for _, pod := range lists.Filter(state.Pods, func(p regions.PodState) bool { return !p.Terminating }) {
-			for _, use := range unread(state, pod) {
-				replicas[use] = append(replicas[use], pod.ID)
+		for _, r := range lists.Filter(replicas.WithReadReplicas(state), replicas.Replica.IsLive) {
+			for _, use := range unread(state, *r.Pod) {
+				users[use] = append(users[use], r.ID)
 			}
 		}
 	}
 	var out []StaleConfig
-	for use, ids := range replicas {
+	for use, ids := range users {
 		scope := Restart{}
 		if len(ids) == 1 {
 			scope.Replica = ids[0]
@@ -107,7 +108,7 @@ func (ps *planState) changedConfigByPool(s *targetCluster) map[string][]regions.
 	}
 	var out map[string][]regions.ConfigUse
 	seen := map[[2]string]bool{}
-	for _, pod := range s.state.Pods {
+	for _, pod := range s.state.AllPods() {
 		pool := pod.ID.Pool
 		if seen[[2]string{pool, pod.Revision}] {
 			continue

@@ -112,7 +112,7 @@ func quotaBlockingRecreation(quotas []regions.Quota, state regions.ClusterState,
 			case write.Action != regions.WriteReplacementPod:
 				continue
 			case q.Resource == "pods" || q.Resource == "count/pods":
-				if !slices.ContainsFunc(state.Pods, func(p regions.PodState) bool { return p.ID.Pod() == write.Object.Name }) {
+				if !slices.ContainsFunc(state.AllPods(), func(p regions.PodState) bool { return p.ID.Pod() == write.Object.Name }) {
 					needed++
 				}
 			case !strings.HasSuffix(q.Resource, "cpu") && !strings.HasSuffix(q.Resource, "memory"):

@@ -25,7 +25,7 @@ func BuildProfileApproval(in Input) *Plan {
 }
 
 func refuseApprovalBeforeInstallation(ps *planState, b *planBuilder) {
-	if len(ps.clusterStates) > 0 && (!ps.initialised || !slices.ContainsFunc(ps.clusterStates, hasStateConfigMap)) {
+	if len(ps.clusterStates) > 0 && (!ps.stage.IsInstalled() || !slices.ContainsFunc(ps.clusterStates, hasStateConfigMap)) {
 		b.addRefusal(Refusal{
 			Code: "not-installed", Message: "cannot record the approval, because quorate has not installed or adopted this database yet",
 			Hint: "run `quorate apply`, which also approves the profile",

@@ -28,7 +28,7 @@ func VolumeAtRiskReason(state regions.ClusterState, id regions.ReplicaID) string
 // replicasWithVolumeAtRisk returns the replicas that would lose their volumes with their pods. The replica to handle first comes last.
 func (s *targetCluster) replicasWithVolumeAtRisk() []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for _, pod := range s.state.Pods {
+	for _, pod := range s.state.AllPods() {
 		if len(regions.TerminatingPVCs(s.state, pod.ID)) > 0 {
 			out = append(out, pod.ID)
 		}
@@ -114,7 +114,7 @@ func refuseVolumeLoss(ps *planState, b *planBuilder) {
 func (ps *planState) clustersLosingVolumes(plan *Plan) map[string]bool {
 	clusters := map[string]bool{}
 	for _, step := range plan.Steps {
-		if !plan.Promise.InForce || step.Payload.LoseDisk || step.Payload.Replaces {
+		if plan.Lifecycle().IsNew() || step.Payload.LoseDisk || step.Payload.Replaces {
 			continue
 		}
 		for _, id := range step.Disrupts {

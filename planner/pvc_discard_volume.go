@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,7 +25,7 @@ func restartWithEmptyVolume(ps *planState, b *planBuilder) {
 		})
 		return
 	}
-	if !ps.initialised && !ps.hasUnavailableCluster() {
+	if ps.stage.IsNew() {
 		b.addRefusal(Refusal{
 			Code: "not-installed", Cluster: s.name, Message: "there is no volume to discard: the database is not installed",
 			Hint: "finish the installation first: quorate apply",
@@ -82,9 +83,9 @@ func resumeVolumeDiscard(ps *planState, b *planBuilder, s *targetCluster, id reg
 		b.addNote(id.String() + " keeps its volume: none of its PVCs is being deleted")
 		return
 	}
-	if pod := FindPod(s.state, id); pod != nil && pod.Waiting != "" {
+	if r := replicas.Of(s.state, id); r.IsFailing() {
 		b.addNote(fmt.Sprintf("%s has a new volume, but its pod does not start: %s; run `quorate apply` to repair it", id,
-			PodWaitingReason(*pod)))
+			PodWaitingReason(*r.Pod)))
 		return
 	}
 	if down {

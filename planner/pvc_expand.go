@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -23,8 +24,8 @@ func FileSystemResizeTimeout(t *regions.Topology) time.Duration {
 // HasMountedVolumes reports whether a kubelet has a replica's volumes mounted and can expand their file systems: the pod is scheduled, is
 // not terminating, and its node is not known to be down.
 func HasMountedVolumes(state regions.ClusterState, id regions.ReplicaID) bool {
-	pod := FindPod(state, id)
-	return pod != nil && pod.Node != "" && !pod.Terminating && !isOnNotReadyNode(state, *pod)
+	r := replicas.Of(state, id)
+	return r.IsLive() && r.Pod.Node != "" && !isOnNotReadyNode(state, *r.Pod)
 }
 
 func isOnNotReadyNode(state regions.ClusterState, pod regions.PodState) bool {

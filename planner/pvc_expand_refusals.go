@@ -14,7 +14,7 @@ const migrateVolumesHint = "migrate to new volumes: `quorate apply --new-volumes
 // checkVolumeChanges refuses a plan that cannot give every replica the volumes in the topology. If the StatefulSets already have the
 // desired volumeClaimTemplates it only adds notes, so that other changes can be applied during a volume migration.
 func checkVolumeChanges(ps *planState, b *planBuilder) {
-	if !ps.initialised || ps.GoesBack {
+	if !ps.stage.IsInstalled() || ps.GoesBack {
 		return
 	}
 	for _, s := range ps.clusters {

@@ -51,5 +51,6 @@ func (ps *planState) introducesDataQuota(bytes int64) bool {
 		sts := findStatefulSetObject(p.cluster.objects, p.name)
 		return sts != nil && configuredQuota(ps.Topology, ps.Profile, podTemplate(sts.Live)) == bytes
 	})
-	return !applied && (!ps.initialised || slices.ContainsFunc(ps.quotaChanges(), func(q quotaChange) bool { return q.to == bytes }))
+	return !applied &&
+		(!ps.stage.IsInstalled() || slices.ContainsFunc(ps.quotaChanges(), func(q quotaChange) bool { return q.to == bytes }))
 }

@@ -19,7 +19,7 @@ const (
 // claimTemplateRefusal explains a change of a running StatefulSet's volumeClaimTemplates that quorate cannot make. It also works without a
 // dry run. It returns nil for any other object or change.
 func claimTemplateRefusal(ps *planState, s *targetCluster, o regions.ObjectState) *Refusal {
-	if !ps.initialised || !o.Ref.IsBuiltinKind("StatefulSet") || o.Live == nil || s.desiredStatefulSet(o.Ref.Name) == nil {
+	if !ps.stage.IsInstalled() || !o.Ref.IsBuiltinKind("StatefulSet") || o.Live == nil || s.desiredStatefulSet(o.Ref.Name) == nil {
 		return nil
 	}
 	if o.Rejected == "" && o.ClientSide == "" && !ps.ReadOnly {

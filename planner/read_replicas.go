@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -161,10 +163,10 @@ func updateReadReplica(ps *planState, b *planBuilder, r replica, position int) {
 // finishReadReplicas expands their volumes, adds new ones, and updates those that are down.
 func finishReadReplicas(members *planState, b *planBuilder) {
 	ps := members.inScope(readPools)
-	if len(ps.allPools()) == 0 || !ps.initialised && ps.hasUnavailableCluster() {
+	if len(ps.allPools()) == 0 || ps.stage == lifecycle.Unknown {
 		return
 	}
-	if ps.initialised && ps.Topology.InClusterDNSServer() != nil {
+	if ps.stage.IsInstalled() && ps.Topology.InClusterDNSServer() != nil {
 		awaitDNSServers(ps, b, slices.Concat(b.chainDependencies(), b.newDNSServerSteps(ps)))
 	}
 	provisionForReadReplicas(ps, b)
@@ -232,9 +234,8 @@ func addReadReplicas(ps *planState, b *planBuilder) {
 
 // isStarting reports whether a replica is not ready, but nothing shows that it cannot become so. Its pod may not exist yet.
 func (p *pool) isStarting(ordinal int) bool {
-	pod := p.findPod(ordinal)
 	return ordinal >= 0 && !p.cluster.isUnavailable() && !p.isOnFailedNode(ordinal) &&
-		(pod == nil || !pod.Ready && !pod.Terminating && pod.Waiting == "")
+		slices.Contains([]replicas.Process{replicas.Absent, replicas.Pending, replicas.Unready}, p.observe(ordinal).Process)
 }
 
 // staysDegraded reports whether a replica is down, and no step updates it.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -99,12 +100,12 @@ func (ps *planState) cleanUpRefusal(c TombstonedCluster) Refusal {
 // possiblyServingReplicas returns the replicas that have a quorum, and the ready ones that do not report that they lack one.
 func (c TombstonedCluster) possiblyServingReplicas() []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for _, pod := range c.Observed.State.Pods {
+	for _, pod := range c.Observed.State.AllPods() {
 		var report regions.ReplicaReport
 		if at := slices.IndexFunc(c.Reports, func(r regions.ReplicaReport) bool { return r.Replica == pod.ID }); at >= 0 {
 			report = c.Reports[at]
 		}
-		if report.HasQuorum() || pod.Running() && pod.Ready && !report.NoLeader {
+		if report.HasQuorum() || replicas.Of(c.Observed.State, pod.ID).IsReady() && !report.NoLeader {
 			out = append(out, pod.ID)
 		}
 	}

@@ -85,7 +85,7 @@ func (ps *planState) isMarkedEvacuated(region string) bool {
 func (ps *planState) isEvacuationComplete(region string) bool {
 	return ps.isMarkedEvacuated(region) && len(ps.requestedReplicasInRegion(region)) == 0 &&
 		!slices.ContainsFunc(ps.clustersInRegion(region), func(s *targetCluster) bool {
-			return len(s.state.Pods) > 0
+			return len(s.state.AllPods()) > 0
 		})
 }
 

@@ -36,7 +36,8 @@ func (ps *planState) isExpandingRegions() bool {
 	inProgress := func(kind regions.MembershipChangeKind) bool {
 		return slices.ContainsFunc(changes, func(m regions.MembershipChange) bool { return m.Kind == kind })
 	}
-	if !regions.HasRegionExpansion(ps.Topology) || !ps.initialised || inProgress(regions.MemberLeaving) || len(ps.removedClusters) > 0 {
+	if !regions.HasRegionExpansion(ps.Topology) || !ps.stage.IsInstalled() || inProgress(regions.MemberLeaving) ||
+		len(ps.removedClusters) > 0 {
 		return false
 	}
 	return ps.hasExpansionStepsLeft() || inProgress(regions.MemberJoining) || ps.isAwaitingPlacement()

@@ -48,7 +48,7 @@ func refuseRevertToLocalHostnames(ps *planState, b *planBuilder) {
 			continue // its hostname is not known to change
 		}
 		shares := func(s *targetCluster) bool {
-			return s != p.cluster && len(s.state.Pods) > 0 && p.firstHostnameIn(ps, s) == name
+			return s != p.cluster && len(s.state.AllPods()) > 0 && p.firstHostnameIn(ps, s) == name
 		}
 		if at := slices.IndexFunc(ps.clusters, shares); at >= 0 {
 			b.addRefusal(Refusal{

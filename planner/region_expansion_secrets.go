@@ -57,7 +57,7 @@ func ReplicasToCheckCertificates(in Input) []regions.ReplicaID {
 func SecretsToCheck(in Input) map[string][]string {
 	out := map[string][]string{}
 	for _, o := range in.availableObservations() {
-		if !usesUserSecrets(in) || len(o.State.Pods) > 0 {
+		if !usesUserSecrets(in) || len(o.State.AllPods()) > 0 {
 			continue
 		}
 		var needed, made []string

@@ -52,7 +52,7 @@ func checkAdoptedDatabaseTLS(ps *planState, b *planBuilder, s *targetCluster) {
 func refuseCertificateSourceChange(ps *planState, b *planBuilder, p *pool) bool {
 	t := ps.Topology
 	wanted := t.Spec.TLS.Mode == regions.TLSSecret
-	if !ps.initialised || p.live == nil || !p.anyPodRunsTemplate(func(template map[string]any) bool {
+	if !ps.stage.IsInstalled() || p.live == nil || !p.anyPodRunsTemplate(func(template map[string]any) bool {
 		_, start, found := parseTLSStartup(p.cluster.spec, template)
 		return found && wanted != (start.AdvertisesHTTPS() && !mountsCertificates(t, template))
 	}) {
@@ -75,7 +75,7 @@ func refuseCertificateSourceChange(ps *planState, b *planBuilder, p *pool) bool 
 // refuseTLSChangeDuringExpansion refuses to change TLS settings in a run that also renames or adds replicas.
 func refuseTLSChangeDuringExpansion(ps *planState, b *planBuilder, p *pool) {
 	wanted := tlsLevelOf(ps.Topology, podTemplate(p.cluster.desiredStatefulSet(p.name)))
-	if !ps.initialised || p.live == nil ||
+	if !ps.stage.IsInstalled() || p.live == nil ||
 		!p.anyPodRunsTemplate(func(template map[string]any) bool { return tlsLevelOf(ps.Topology, template) != wanted }) {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 
 // clustersToForceRemove returns the removed clusters that may have members that will never run again.
 func (ps *planState) clustersToForceRemove() []string {
-	if !ps.initialised || !ps.canRemoveMembers() {
+	if !ps.stage.IsInstalled() || !ps.canRemoveMembers() {
 		return nil
 	}
 	return removedClusterNames(slices.DeleteFunc(slices.Clone(ps.removedClusters), func(l removedCluster) bool {

@@ -38,14 +38,14 @@ func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
 		unavailable = lists.Filter(unavailable, func(name string) bool {
 			return !ps.findCluster(name).spec.HasOnlyReadReplicas() || ps.Topology.RegionOf(name) == c.exemptRegion
 		})
-	} else if ps.initialised {
+	} else if ps.stage.IsInstalled() {
 		refuseDownReadReplicas(ps, b, c.action)
 	}
 	if len(unavailable) > 0 {
 		b.refuseUnavailable(unavailable, "", c.action+" requires a fully healthy deployment, but "+b.plan.describeUnavailable())
 		return
 	}
-	if !ps.initialised {
+	if !ps.stage.IsInstalled() {
 		b.addRefusal(Refusal{
 			Code: "not-installed", Message: "the database is not installed yet",
 			Hint: "finish the installation first: quorate apply",

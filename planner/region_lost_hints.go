@@ -54,7 +54,7 @@ func describeRegionsAs(names []string, state string) string {
 func (ps *planState) lostRegionsHint(b *planBuilder) string {
 	lost := ps.unreachableRegions()
 	switch {
-	case !ps.initialised || len(lost) == 0:
+	case !ps.stage.IsInstalled() || len(lost) == 0:
 		return ""
 	case !ps.hasLockMajority(b), ps.Topology.UsesMemberList() && !b.hasQuorum():
 		return ps.lostMajorityHint()
@@ -82,7 +82,7 @@ func noteLostRegions(ps *planState, b *planBuilder) {
 // members of a lost cluster.
 func (ps *planState) canReplaceDuringOutage(id regions.ReplicaID) bool {
 	p := ps.findPool(id)
-	if p == nil || p.cluster.isUnavailable() || !ps.initialised {
+	if p == nil || p.cluster.isUnavailable() || !ps.stage.IsInstalled() {
 		return false
 	}
 	if p.isRead || ps.Topology.UsesMemberList() || !ps.canRemoveMembers() || len(ps.unreachableRegions()) == 0 {

@@ -32,7 +32,7 @@ func refuseUnreachableMajority(ps *planState, b *planBuilder) {
 	lockQuorum := regions.ObservedLockQuorum(ps.Topology, ps.clusterStates).WithoutClusters(ClustersInRegions(ps.Topology, ps.Without))
 	isReachable := func(cluster string) bool { return slices.Contains(b.plan.ReachableClusters(), cluster) }
 	switch {
-	case !ps.initialised:
+	case !ps.stage.IsInstalled():
 		b.refuseUnavailable(unreachable, "", "cannot determine whether a database already exists in "+joinWithAnd(unreachable))
 	case lockQuorum.UnmetQuorum(isReachable) != nil:
 		lacking := lockQuorum.UnmetQuorum(isReachable)

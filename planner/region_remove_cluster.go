@@ -95,7 +95,7 @@ func refuseRemovalWhileUnavailable(ps *planState, b *planBuilder) {
 // refuseLosingLockQuorum refuses to unregister a cluster whose vote later runs need for the lock, because --exclude-region could no
 // longer name it.
 func refuseLosingLockQuorum(ps *planState, b *planBuilder, lost removedCluster) {
-	if !ps.hasLockMajority(b) || !ps.initialised {
+	if !ps.hasLockMajority(b) || !ps.stage.IsInstalled() {
 		b.addRefusal(Refusal{
 			Code: "no-majority", Cluster: lost.Name,
 			Message: fmt.Sprintf("cluster %s is unreachable, and cannot be removed, because too few clusters would remain to acquire "+
@@ -179,7 +179,7 @@ func unregisterCluster(ps *planState, b *planBuilder, l removedCluster) {
 	switch {
 	case l.lost:
 		b.addNote(ps.describeLostCluster(l))
-	case l.Untouched != "" && ps.initialised && !ps.canRemoveMembers():
+	case l.Untouched != "" && ps.stage.IsInstalled() && !ps.canRemoveMembers():
 		b.addNote(l.Name + ": " + l.Untouched + ". If the database still has members in that cluster, remove them with the database's " +
 			"own " +
 			"tools")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -222,9 +223,10 @@ func addBackToTopologyHint(clusters ...string) string {
 
 // refuseOrphanedPods refuses to remove a cluster with pods that no StatefulSet would terminate.
 func refuseOrphanedPods(_ *planState, b *planBuilder, s *targetCluster) {
-	if i := slices.IndexFunc(s.state.Pods, func(pod regions.PodState) bool { return pod.Loose != nil && !pod.Terminating }); i >= 0 {
+	isOrphan := func(r replicas.Replica) bool { return r.IsLive() && r.Pod.Loose != nil }
+	if orphans := replicas.IDs(replicas.WithReadReplicas(s.state), isOrphan); len(orphans) > 0 {
 		b.addRefusal(Refusal{
-			Code: "set-gone", Cluster: s.name, Message: fmt.Sprintf("pod %s is orphaned: it has no StatefulSet", s.state.Pods[i].ID),
+			Code: "set-gone", Cluster: s.name, Message: fmt.Sprintf("pod %s is orphaned: it has no StatefulSet", orphans[0]),
 			Hint: addBackToTopologyHint(s.name) + " and run `quorate apply` to recreate the StatefulSet. Then remove the cluster again",
 		})
 	}

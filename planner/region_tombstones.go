@@ -117,7 +117,7 @@ func (in Input) tombstonedClusterHint(c TombstonedCluster) string {
 			"then name its clusters: " + in.RecoverKeepCommand()
 	case c.IsReplaced():
 		return remove + "If the Kubernetes cluster was rebuilt, run " + drop + " instead. It then joins as a new cluster"
-	case c.IsReachable() && !slices.ContainsFunc(c.Observed.State.Pods, regions.PodState.Running):
+	case c.IsReachable() && !slices.ContainsFunc(c.Observed.State.AllPods(), regions.PodState.Running):
 		return remove + "To add the cluster again with empty volumes, run " + cleanUp + " instead"
 	case c.IsReachable():
 		return remove + "To add the cluster again with empty volumes, run " + cleanUp + " instead. If its replicas still serve as a " +

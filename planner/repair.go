@@ -3,7 +3,6 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -132,7 +131,7 @@ func updateUnfinishedMembers(ps *planState, b *planBuilder) {
 	for _, p := range ps.allPools() {
 		for _, ordinal := range p.outdatedOrdinals() {
 			r := stuckReplica{replica: replica{p, ordinal}, outOfOrder: true}
-			switch isSick := replicas.IsStuck(p.live, p.findPod(ordinal)) || ps.isSick(r.id()); {
+			switch isSick := p.observe(ordinal).IsStuck() || ps.isSick(r.id()); {
 			case !isSick, !r.needsMembershipChange(), p.pendingMembershipChange(ordinal) == nil, ordinal >= p.liveReplicas(),
 				VolumeAtRiskReason(p.cluster.state, r.id()) != "", !p.live.Parallel:
 			case p.gitOpsController() != "" && !ps.GitOpsSuspended:

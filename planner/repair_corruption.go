@@ -71,7 +71,7 @@ func (ps *planState) findCorruption() *Corruption {
 	corrupt := slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool { return m.Gone || !m.Corrupt })
 	out, intact := &Corruption{Alarm: cfg.Advice.Alarm, Replicas: replicasOfMembers(corrupt)}, ps.connectedVoters()
 	if out.NeedsRestore = 2*len(intact) <= len(votingMembers(members)); out.NeedsRestore {
-		running := slices.DeleteFunc(replicasOfMembers(members), func(id regions.ReplicaID) bool { return !ps.isRunning(id) })
+		running := slices.DeleteFunc(replicasOfMembers(members), func(id regions.ReplicaID) bool { return !ps.observe(id).IsRunning() })
 		out.Commands = []string{clientCommand(running, cfg.Advice.Compare)}
 		return out
 	}
@@ -127,21 +127,9 @@ func votingMembers(members regions.DatabaseMembers) regions.DatabaseMembers {
 func (ps *planState) connectedVoters() regions.DatabaseMembers {
 	alarm := ps.hasCorruptionAlarm()
 	return slices.DeleteFunc(votingMembers(ps.databaseMembers()), func(m regions.DatabaseMember) bool {
-		pod := ps.observedPod(m.Replica)
-		return m.Corrupt || pod == nil || !pod.IsUp() && (!alarm || !pod.Running())
+		r := ps.observe(m.Replica)
+		return m.Corrupt || !r.IsUp() && (!alarm || !r.IsRunning())
 	})
-}
-
-func (ps *planState) observedPod(id regions.ReplicaID) *regions.PodState {
-	if at := slices.IndexFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Cluster == id.Cluster }); at >= 0 {
-		return FindPod(ps.clusterStates[at], id)
-	}
-	return nil
-}
-
-func (ps *planState) isRunning(id regions.ReplicaID) bool {
-	pod := ps.observedPod(id)
-	return pod != nil && pod.Running()
 }
 
 // replicasOfMembers returns the replicas of the members that have one, sorted.
@@ -211,7 +199,8 @@ func disarmCorruptionAlarm(r replacement, b *planBuilder) {
 }
 
 func (ps *planState) mayBecomeReady(id regions.ReplicaID) bool {
-	return ps.isRunning(id) && !ps.observedPod(id).IsCrashLooping()
+	r := ps.observe(id)
+	return r.IsRunning() && !r.IsCrashing(ps.Now)
 }
 
 func corruptionEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {

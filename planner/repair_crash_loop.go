@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -17,13 +16,13 @@ func (ps *planState) crashingWithoutQuorum() []replica {
 	var out []replica
 	for _, p := range ps.allPools() {
 		for _, ordinal := range p.outdatedOrdinals() {
-			r, pod := replica{p, ordinal}, p.findPod(ordinal)
-			if !r.needsMembershipChange() && (p.isBeingUpdated(ordinal) || replicas.IsCrashing(pod, ps.Now)) {
+			r := replica{p, ordinal}
+			if !r.needsMembershipChange() && (p.isBeingUpdated(ordinal) || p.observe(ordinal).CannotRun(ps.Now)) {
 				out = append(out, r)
 			}
 		}
 	}
-	anyCrashes := slices.ContainsFunc(out, func(r replica) bool { return replicas.IsCrashing(r.pool.findPod(r.ordinal), ps.Now) })
+	anyCrashes := slices.ContainsFunc(out, func(r replica) bool { return r.pool.observe(r.ordinal).CannotRun(ps.Now) })
 	if len(out) < 2 || !anyCrashes ||
 		HasQuorum(regions.ObservedMembership(ps.fullTopology, ps.clusterStates, regions.SurplusCountsAsMember)) {
 		return nil
@@ -33,8 +32,7 @@ func (ps *planState) crashingWithoutQuorum() []replica {
 
 // isBeingUpdated reports whether the partition is lowered, and the controller is replacing an outdated pod.
 func (p *pool) isBeingUpdated(ordinal int) bool {
-	pod := p.findPod(ordinal)
-	return p.live != nil && ordinal >= p.live.Partition && ordinal < p.live.Replicas && (pod == nil || pod.Terminating)
+	return p.live != nil && ordinal >= p.live.Partition && ordinal < p.live.Replicas && !p.observe(ordinal).IsLive()
 }
 
 // updateCrashingReplicas adds the repairs that do not wait for readiness, and returns the remaining ones.

@@ -17,13 +17,13 @@ const codeExpiredCA = "expired-ca"
 
 // isSick reports whether a replica has a pod that is not starting, and that is unready or fails the health check.
 func (ps *planState) isSick(id regions.ReplicaID) bool {
-	switch pod := ps.findPod(id); {
-	case pod == nil || pod.Terminating || !ps.initialised:
+	switch r := ps.observe(id); {
+	case !ps.stage.IsInstalled():
 		return false
-	case pod.IsUp():
+	case r.IsUp():
 		return slices.Contains(ps.Health.Unhealthy, id) || ps.restartsWithoutHealthCheck()
 	default:
-		return pod.Running() && !pod.Ready && (ps.Now.Sub(pod.DownSince) >= replicas.StartupGrace || ps.restartsWithoutHealthCheck())
+		return r.Process == replicas.Unready && (r.HasOutlastedStartup(ps.Now) || ps.restartsWithoutHealthCheck())
 	}
 }
 
@@ -68,7 +68,7 @@ func (ps *planState) hasExpiredCertificates() bool {
 // sicknessEvidence returns the queries that order the restarts of the replicas.
 func (ps *planState) sicknessEvidence(restarted []regions.ReplicaID) []evidence.Kind {
 	mayServe := func(id regions.ReplicaID) bool { return (!ps.isReady(id) || ps.isSick(id)) && !ps.isStopped(id) }
-	if !ps.initialised || ps.Offline {
+	if !ps.stage.IsInstalled() || ps.Offline {
 		return nil
 	}
 	return append(onlyIf(ps.Profile.Hooks.Gate != nil && slices.ContainsFunc(restarted, ps.isReady), evidence.Health),
@@ -181,7 +181,7 @@ func (ps *planState) replicasChangingTrust() []regions.ReplicaID {
 		return annotations[trustAnnotation]
 	}
 	return lists.Filter(ps.outdatedReplicaIDs(), func(id regions.ReplicaID) bool {
-		p, pod := ps.findPool(id), ps.findPod(id)
+		p, pod := ps.findPool(id), ps.observe(id).Pod
 		return pod != nil && annotation(templateOfPod(p.cluster.state, *pod)) != annotation(p.template)
 	})
 }

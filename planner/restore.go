@@ -126,7 +126,7 @@ func (r *recoveryPlanner) describeRecovery(ps *planState, b *planBuilder) {
 	b.plan.Recovery = &Recovery{
 		Operation: r.Operation, Snapshot: r.Snapshot, ChoosesSide: r.ChoosesSide, SkipVolumes: r.SkipVolumes,
 		Lost:       lists.Map(r.lost, func(l lostCluster) string { return l.Name }),
-		Overwrites: ps.initialised || slices.ContainsFunc(ps.clusters, (*targetCluster).hasPodsOrPVCs),
+		Overwrites: ps.stage.IsInstalled() || slices.ContainsFunc(ps.clusters, (*targetCluster).hasPodsOrPVCs),
 	}
 	b.plan.Recovery.PreviousImages = ps.imagesOfCurrentVolumes()
 	b.plan.DisksAtRisk = nil // every PV is retained before a pod stops

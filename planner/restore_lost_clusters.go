@@ -88,7 +88,7 @@ func (l lostCluster) isMarkedFenced() bool {
 
 // isFenced reports whether nothing in a reachable cluster can run as a member any more.
 func (l lostCluster) isFenced() bool {
-	return l.State.IsEmpty() || l.isMarkedFenced() && len(l.State.Pods) == 0 && !hasReplicasOrVolumes(l.State)
+	return l.State.IsEmpty() || l.isMarkedFenced() && len(l.State.AllPods()) == 0 && !hasReplicasOrVolumes(l.State)
 }
 
 // fencingObstacle returns why quorate cannot make sure that the cluster's replicas have stopped, or "". Only a kubelet can confirm that,
@@ -102,7 +102,7 @@ func (l lostCluster) fencingObstacle() string {
 			return "it has StatefulSet " + regions.SafeValue(ref.Name) + ", which is missing from the topology"
 		}
 	}
-	for _, pod := range l.State.Pods {
+	for _, pod := range l.State.AllPods() {
 		if quorum.IsOnFailedNode(l.State, pod) {
 			return fmt.Sprintf("node %s of pod %s is not ready", regions.SafeValue(pod.Node), pod.ID)
 		}

@@ -93,7 +93,7 @@ func refusePossibleFailover(ps *planState, reports archive.Reports, b *planBuild
 
 func (r RecoveryRequest) archiveEvidence(ps *planState) []evidence.Kind {
 	return append(onlyIf(ps.promotesSurvivor() && r.Operation == OperationRecover, evidence.Survivors),
-		onlyIf(ps.promotesSurvivor() && ps.initialised, evidence.Archive)...)
+		onlyIf(ps.promotesSurvivor() && ps.stage.IsInstalled(), evidence.Archive)...)
 }
 
 // addBootstrapSteps lets the stopped survivors start with new volumes for their sidecars.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -65,7 +66,7 @@ func (r *recoveryPlanner) runningLostReplicas(ps *planState) []regions.ReplicaRe
 			if at := slices.IndexFunc(ps.Reports, func(s regions.ReplicaReport) bool { return s.Replica == id }); at >= 0 {
 				report = ps.Reports[at]
 			}
-			if !l.isMarkedFenced() || !FindPod(l.State, id).Terminating || report.Serves {
+			if !l.isMarkedFenced() || replicas.Of(l.State, id).IsLive() || report.Serves {
 				out = append(out, report)
 			}
 		}

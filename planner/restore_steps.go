@@ -27,7 +27,7 @@ func (r *recoveryPlanner) planRestore(ps *planState, b *planBuilder) {
 	if len(b.plan.Refusals) > 0 {
 		return
 	}
-	if !ps.initialised && !op.isStaged() {
+	if !ps.stage.IsInstalled() && !op.isStaged() {
 		op.addBeginStep(b) // so that no apply bootstraps an empty database meanwhile
 		b.endChainAsBarrier()
 	}
@@ -254,7 +254,7 @@ func (p *pool) hasOutdatedPods() bool {
 }
 
 func stopReplicasStep(state regions.ClusterState, region string) Step {
-	ids := slices.Concat(ExpectedReplicas(state), podReplicaIDs(state.Pods))
+	ids := slices.Concat(ExpectedReplicas(state), podReplicaIDs(state.AllPods()))
 	slices.SortFunc(ids, regions.ReplicaID.Compare)
 	return Step{
 		ID: state.Cluster + "/halt", Kind: KindStopReplicas, Cluster: state.Cluster, Region: region,

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 
+	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/regions"
 )
 
@@ -93,7 +94,7 @@ type RenderedDigest struct {
 // Save returns the plan together with its baseline.
 func Save(p *Plan, in Input) *SavedPlan {
 	plan := *p
-	plan.FormatVersion, plan.Request, plan.Down = SavedVersion, nil, nil // the file has neither
+	plan.FormatVersion, plan.Request, plan.Down, plan.Stage = SavedVersion, nil, nil, lifecycle.Unknown // the file has none of these
 	saved := &SavedPlan{Plan: &plan, Basis: newBaseline(in)}
 	if saved.lacksConfiguration() {
 		saved.Basis.Applied = newPlanState(in).lastAppliedDigest("")

@@ -109,7 +109,7 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 		drift = append(drift, Drift{Code: "database", Message: fmt.Sprintf("the recorded database ID was %s and is now %s", saved,
 			cmp.Or(is, "none"))})
 	}
-	if s.Promise.InForce && !fresh.Promise.InForce && len(fresh.UnavailableClusters()) == 0 {
+	if !s.Lifecycle().IsNew() && fresh.Lifecycle().IsNew() && len(fresh.UnavailableClusters()) == 0 {
 		drift = append(drift, Drift{Code: "database", Message: "the database existed when the plan was saved, but can no longer be found"})
 	}
 	for _, change := range fresh.Objects {
@@ -279,7 +279,7 @@ func (s *SavedPlan) disruptionDrift(fresh *Plan, in Input) []Drift {
 	}
 	serving := map[regions.ReplicaID]bool{}
 	for _, state := range in.availableStates() {
-		for _, pod := range state.Pods {
+		for _, pod := range state.AllPods() {
 			serving[pod.ID] = pod.IsUp()
 		}
 	}

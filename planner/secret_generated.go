@@ -16,14 +16,16 @@ func (ps *planState) generatedSecretEvidence() []evidence.Kind {
 // repairGeneratedSecret restores the Secret where it is missing or differs, before a pod needs it.
 func repairGeneratedSecret(ps *planState, b *planBuilder) {
 	addGeneratedSecretStep(ps, b, "secret", func(s *targetCluster) bool {
-		return ps.initialised && len(s.state.StatefulSets) > 0 &&
+		return ps.stage.IsInstalled() && len(s.state.StatefulSets) > 0 &&
 			(slices.Contains(ps.SecretOutdatedIn, s.name) || ps.Evidence[evidence.GeneratedSecret].Status == evidence.Failed)
 	})
 }
 
 // createGeneratedSecret gives the Secret to the clusters of a new database, and to those whose StatefulSets this plan creates.
 func createGeneratedSecret(ps *planState, b *planBuilder) {
-	addGeneratedSecretStep(ps, b, "secret/new", func(s *targetCluster) bool { return !ps.initialised || len(s.state.StatefulSets) == 0 })
+	addGeneratedSecretStep(ps, b, "secret/new", func(s *targetCluster) bool {
+		return !ps.stage.IsInstalled() || len(s.state.StatefulSets) == 0
+	})
 }
 
 func addGeneratedSecretStep(ps *planState, b *planBuilder, id string, needsSecret func(*targetCluster) bool) {

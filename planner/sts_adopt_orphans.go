@@ -73,7 +73,7 @@ func originFromRevisions(state regions.ClusterState, pods []regions.PodState) po
 // ControllerRevision has the template of its running pods.
 func NeedsPreviousTemplates(in Input) bool {
 	ps := newPlanState(in)
-	return ps.initialised && slices.ContainsFunc(ps.everyPool(), func(p *pool) bool {
+	return ps.stage.IsInstalled() && slices.ContainsFunc(ps.everyPool(), func(p *pool) bool {
 		state := p.cluster.state
 		if p.cluster.isUnavailable() || FindStatefulSet(state, p.name) != nil || p.members == 0 {
 			return false
@@ -246,7 +246,7 @@ func labelPodCommand(c regions.Cluster, id regions.ReplicaID, labels []string) s
 
 // refuseForeignOwnedPods refuses if a pod of an existing StatefulSet has a different owner, and notes pods with missing labels.
 func refuseForeignOwnedPods(b *planBuilder, s *targetCluster) {
-	for _, pod := range s.state.Pods {
+	for _, pod := range s.state.AllPods() {
 		switch {
 		case pod.Loose == nil || FindStatefulSet(s.state, pod.ID.Pool) == nil:
 		case pod.Loose.Owner != "":

@@ -21,7 +21,7 @@ func pinPoolPartition(ps *planState, b *planBuilder, p *pool) {
 		return
 	}
 	replicas := p.members
-	if !ps.initialised && !p.isRead {
+	if !ps.stage.IsInstalled() && !p.isRead {
 		replicas = max(p.live.Replicas, p.want)
 	}
 	owned := slices.Contains(p.live.PartitionManagers, RolloutManager) && slices.Contains(p.live.ReplicasManagers, RolloutManager)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -52,9 +53,9 @@ func newPool(ps *planState, s *targetCluster, size regions.PoolSize) *pool {
 		p.members = max(p.created, p.countListedMembers())
 	case s.emptied:
 		p.members = p.want
-	case ps.Topology.HasDynamicMembership() && ps.initialised:
+	case ps.Topology.HasDynamicMembership() && ps.stage.IsInstalled():
 		p.members = max(p.members, p.countListedMembers())
-	case ps.Topology.HasStaticMembership() && ps.initialised && !s.isUnavailable():
+	case ps.Topology.HasStaticMembership() && ps.stage.IsInstalled() && !s.isUnavailable():
 		p.members = max(p.members, p.want)
 	}
 	p.staysReleased = p.canStayReleased()
@@ -128,9 +129,21 @@ func (p *pool) findPod(ordinal int) *regions.PodState {
 	return FindPod(p.cluster.state, p.replicaID(ordinal))
 }
 
-func (p *pool) isReady(ordinal int) bool {
-	pod := p.findPod(ordinal)
-	return pod != nil && pod.IsUp()
+// observe judges an orphaned pod by the StatefulSet that a run will create.
+func (p *pool) observe(ordinal int) replicas.Replica {
+	r := replicas.Of(p.cluster.state, p.replicaID(ordinal))
+	r.Set = p.live
+	return r
+}
+
+func (p *pool) isReady(ordinal int) bool { return p.observe(ordinal).IsUp() }
+
+// revisionOf returns the revision that a replica runs, or would be recreated from.
+func (p *pool) revisionOf(ordinal int) string {
+	if r := p.observe(ordinal); r.IsLive() {
+		return r.Pod.Revision
+	}
+	return p.live.CurrentRevision
 }
 
 func (p *pool) firstReplicas(n int) []regions.ReplicaID {
@@ -150,11 +163,7 @@ func (p *pool) outdatedOrdinals() []int {
 	}
 	var out []int
 	for ordinal := p.members - 1; ordinal >= 0; ordinal-- {
-		revision := p.live.CurrentRevision
-		if pod := p.findPod(ordinal); pod != nil && !pod.Terminating {
-			revision = pod.Revision
-		}
-		if p.targetRevision == "" || revision != p.targetRevision {
+		if p.targetRevision == "" || p.revisionOf(ordinal) != p.targetRevision {
 			out = append(out, ordinal)
 		}
 	}

@@ -20,7 +20,8 @@ func (p *pool) statefulSetWithPreviousTemplate(ps *planState) *regions.StatefulS
 	s, previous := p.cluster, ps.Former[p.cluster.name][p.name]
 	desired := s.desiredStatefulSet(p.name)
 	existed := s.emptied || countReplicasWithPVCs(s.state, p.name, ps.Topology.Pools(s.spec)) > 0
-	if previous == nil || ps.FormerUntried || desired == nil || !existed || !ps.initialised || len(s.state.OrphanedPods(p.name)) > 0 ||
+	if previous == nil || ps.FormerUntried || desired == nil || !existed || !ps.stage.IsInstalled() ||
+		len(s.state.OrphanedPods(p.name)) > 0 ||
 		equalValues(previous, podTemplate(desired)) {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -42,8 +43,9 @@ func recreateStatefulSets(ps *planState, b *planBuilder) {
 // findStuckTerminatingPod returns a replica whose pod cannot finish terminating because its node is down, unless an earlier step waits
 // for it.
 func findStuckTerminatingPod(b *planBuilder, p *pool) (regions.ReplicaID, bool) {
-	for _, pod := range p.cluster.state.Pods {
-		if pod.ID.Pool == p.name && pod.Terminating && isOnNotReadyNode(p.cluster.state, pod) && b.members.Down[pod.ID] {
+	for _, pod := range p.cluster.state.AllPods() {
+		if pod.ID.Pool == p.name && !p.observe(pod.ID.Ordinal).IsLive() && isOnNotReadyNode(p.cluster.state, pod) &&
+			b.members.Down[pod.ID] {
 			return pod.ID, true
 		}
 	}
@@ -127,11 +129,11 @@ func RunningTemplate(state regions.ClusterState, sts regions.StatefulSetState) (
 	if sts.ObservedGeneration < sts.Generation {
 		return nil, fmt.Sprintf("the controller in %s to process the latest change to StatefulSet %s", state.Cluster, sts.Name)
 	}
-	pods := slices.DeleteFunc(slices.Clone(state.Pods), func(p regions.PodState) bool { return p.ID.Pool != sts.Name })
+	pods := slices.DeleteFunc(slices.Clone(state.AllPods()), func(p regions.PodState) bool { return p.ID.Pool != sts.Name })
 	revision := sts.UpdateRevision
 	for i, pod := range pods {
 		switch {
-		case pod.Terminating || pod.ID.Ordinal >= sts.Replicas:
+		case !replicas.Of(state, pod.ID).IsLive() || pod.ID.Ordinal >= sts.Replicas:
 			return nil, "pod " + pod.ID.String() + " to terminate"
 		case pod.Loose != nil:
 			return nil, "pod " + pod.ID.String() + " to be adopted by its StatefulSet"

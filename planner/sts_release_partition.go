@@ -32,7 +32,7 @@ func releasePartition(ps *planState, b *planBuilder, p *pool) {
 	s := p.cluster
 	name := s.name
 	switch {
-	case p.live == nil || !ps.initialised:
+	case p.live == nil || !ps.stage.IsInstalled():
 		b.addRefusal(Refusal{
 			Code: "not-installed", Cluster: name,
 			Message: fmt.Sprintf("%s: cannot release the rolling-update partition, because StatefulSet %s is not installed yet", name,

@@ -39,7 +39,7 @@ func (b *planBuilder) initSurvivalGoal(ps *planState) {
 	p := SurvivalGoal{
 		Failure: survive.Failure, WhileUpdating: survive.WhileUpdating, Basis: goalBasisDeclared,
 		Conditional: ps.Topology.IsSurvivalConditional(),
-		InForce:     ps.initialised || ps.hasUnavailableCluster(), // an unavailable cluster may have data
+		InForce:     !ps.stage.IsNew(),
 	}
 	layout := regions.DeclaredLayout(ps.Topology)
 	if ps.CheckManifests {
@@ -47,9 +47,9 @@ func (b *planBuilder) initSurvivalGoal(ps *planState) {
 		p.Guaranteed = guaranteeIfBelowDeclared(ps.Topology, layout)
 	}
 	b.members = regions.Membership{Layout: layout, Down: map[regions.ReplicaID]bool{}}
-	if p.InForce {
+	if !ps.stage.IsNew() {
 		b.members = regions.ObservedMembership(ps.fullTopology, ps.clusterStates, regions.SurplusCountsAsMember)
-		if slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return len(s.Pods) > 0 }) {
+		if slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return len(s.AllPods()) > 0 }) {
 			p.Basis = goalBasisLive
 		}
 		p.Replication = regions.DistinctRules(EffectiveReplicationRules(ps.Input))
@@ -61,7 +61,7 @@ func (b *planBuilder) initSurvivalGoal(ps *planState) {
 	}
 	shown.Layout = ps.withRecordedGoal(shown.Layout)
 	p.AtRest, p.Now = shown.Layout.FaultTolerance(nil), shown.FaultTolerance()
-	b.plan.Promise = p
+	b.plan.Promise, b.plan.Stage = p, ps.stage
 	b.lowerGoalToAchievable(ps)
 }
 
@@ -105,7 +105,7 @@ func SurvivalGoalViolation(e regions.FaultTolerance, goal regions.Failure) strin
 // would refuse, so that the rest of the plan can run.
 func (b *planBuilder) checkSurvivalGoal(s Step) bool {
 	unavailable := strings.Join(b.plan.UnavailableClusters(), ", ")
-	if unavailable == "" || s.Payload.Repairs || areAllDown(b.members, s.Disrupts) || !b.plan.Promise.InForce {
+	if unavailable == "" || b.plan.classAt(s, b.members).IsRepair() {
 		return true
 	}
 	switch reason := b.plan.DisruptionViolation(*s.Exposure); {

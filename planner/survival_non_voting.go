@@ -16,7 +16,7 @@ const codeVotingChanged = "voting-changed"
 // gets a note, and so do a recovery and a destroy, which stop all replicas.
 func checkVotingChange(ps *planState, b *planBuilder) {
 	change := DescribeVotingChange(ps.fullTopology, ps.clusterStates)
-	if change == "" || !ps.initialised {
+	if change == "" || !ps.stage.IsInstalled() {
 		return
 	}
 	usesDeclaration := slices.ContainsFunc(b.plan.Steps, func(s Step) bool {

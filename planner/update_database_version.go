@@ -67,10 +67,7 @@ func (ps *planState) imageChanges() []imageChange {
 
 // templateOfReplica returns the pod template that a replica runs, or would be recreated from. It returns nil if that revision is gone.
 func (p *pool) templateOfReplica(ordinal int) map[string]any {
-	name := p.live.CurrentRevision
-	if pod := p.findPod(ordinal); pod != nil && !pod.Terminating {
-		name = pod.Revision
-	}
+	name := p.revisionOf(ordinal)
 	for _, r := range p.live.Revisions {
 		if r.Name == name {
 			return r.Template

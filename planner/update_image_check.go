@@ -15,7 +15,7 @@ import (
 // checkUpdatedImages runs the profile's image check before anything is applied, for each pool in which a running replica gets another
 // image. A replica that is down does not count, so that its repair never waits for the check.
 func checkUpdatedImages(ps *planState, b *planBuilder) {
-	if !ps.initialised {
+	if !ps.stage.IsInstalled() {
 		return
 	}
 	addImageChecks(ps, b, func(p *pool) bool {
@@ -30,7 +30,7 @@ func checkUpdatedImages(ps *planState, b *planBuilder) {
 
 // checkFirstImages runs the image check for the pools that have no replicas yet. It needs their namespace and ServiceAccount.
 func checkFirstImages(ps *planState, b *planBuilder) {
-	addImageChecks(ps, b, func(p *pool) bool { return !ps.initialised || p.members == 0 && p.want > 0 })
+	addImageChecks(ps, b, func(p *pool) bool { return !ps.stage.IsInstalled() || p.members == 0 && p.want > 0 })
 }
 
 func addImageChecks(ps *planState, b *planBuilder, needsCheck func(*pool) bool) {

@@ -86,10 +86,10 @@ func sortInUpdateOrder[R any](ps *planState, s *targetCluster, all []R, replicaO
 // repaired.
 func (ps *planState) replicasToRepair(p *pool, crashing []replica) (out []stuckReplica) {
 	for _, ordinal := range p.outdatedOrdinals() {
-		switch r, pod := (replica{p, ordinal}), p.findPod(ordinal); {
+		switch r := (replica{p, ordinal}); {
 		case slices.Contains(crashing, r):
 			out = append(out, stuckReplica{replica: r, lacksQuorum: true})
-		case r.needsMembershipChange(), len(crashing) > 0 && pod != nil && pod.Running():
+		case r.needsMembershipChange(), len(crashing) > 0 && p.observe(ordinal).IsRunning():
 		case r.isStuck(), r.isBeingRecreated(), ordinal < p.liveReplicas() && ps.isSick(r.id()):
 			out = append(out, stuckReplica{replica: r})
 		}
@@ -115,14 +115,14 @@ func (r *stuckReplica) chooseMethod(ps *planState, updated map[replica]bool) {
 
 // isBeingRecreated reports whether an earlier run was killed after it had deleted the replica's pod under OnDelete.
 func (r replica) isBeingRecreated() bool {
-	pod := r.pool.findPod(r.ordinal)
+	process := r.pool.observe(r.ordinal).Process
 	return r.pool.live.Repairing && r.ordinal < r.pool.live.Replicas &&
-		(pod != nil && pod.Terminating || pod == nil && r.pool.live.Parallel)
+		(process == replicas.Terminating || process == replicas.Absent && r.pool.live.Parallel)
 }
 
 // isStuck reports whether the replica's pod exists but is not ready, and a pod from another revision may fix that.
 func (r replica) isStuck() bool {
-	return !r.needsMembershipChange() && replicas.IsStuck(r.pool.live, r.pool.findPod(r.ordinal))
+	return !r.needsMembershipChange() && r.pool.observe(r.ordinal).IsStuck()
 }
 
 // needsMembershipChange reports whether a new pod alone cannot repair the replica.

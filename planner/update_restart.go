@@ -127,7 +127,7 @@ func (progress *restartProgress) classifyReplicas(ps *planState, s *targetCluste
 		case progress.finished:
 		case !unrecorded && (pod == nil || !s.state.Record.Restart.NeedsRestart(*pod)):
 			progress.done++ // or is restarting now
-		case pod == nil || pod.Terminating:
+		case !r.pool.observe(r.ordinal).IsLive():
 		case progress.omits(r, *pod):
 			progress.omitted = append(progress.omitted, r)
 		case r.pool.isRead, pod.IsUp() && !ps.isSick(id):

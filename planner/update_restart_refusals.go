@@ -4,16 +4,18 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/lifecycle"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
 func (progress *restartProgress) refuseIfUnsafe(ps *planState, b *planBuilder) {
 	switch {
-	case !ps.initialised && ps.hasUnavailableCluster():
+	case ps.stage == lifecycle.Unknown:
 		b.refuseUnavailable(ps.unavailableClusters(), "", "cannot determine whether the database is installed: "+
 			b.plan.describeUnavailable())
 		return
-	case !ps.initialised:
+	case !ps.stage.IsInstalled():
 		b.addRefusal(Refusal{
 			Code: "not-installed", Message: "there is nothing to restart yet: the database is not installed",
 			Hint: "finish the installation first: quorate apply",
@@ -82,7 +84,7 @@ func (p *Plan) IsRefusedRegardlessOfOutage() bool {
 // hasPendingRestarts reports whether any replica in the cluster still has to restart. If the earlier run was only waiting for other
 // replicas, restarting those may unblock it.
 func hasPendingRestarts(s *targetCluster) bool {
-	return slices.ContainsFunc(s.state.Pods, s.state.Record.Restart.NeedsRestart)
+	return slices.ContainsFunc(s.state.AllPods(), s.state.Record.Restart.NeedsRestart)
 }
 
 // refuseIncompletePool refuses if replicas are missing that only an apply recreates, or if pods are orphaned.
@@ -140,9 +142,10 @@ func (progress *restartProgress) leavesAlone(p *pool, id regions.ReplicaID) bool
 // below the partition from the current revision, and the others from the update revision. Both the planner and the engine check this
 // before a restart.
 func RevisionChangeOnRestart(state regions.ClusterState, id regions.ReplicaID) string {
-	sts, pod := FindStatefulSet(state, id.Pool), FindPod(state, id)
+	r := replicas.Of(state, id)
+	sts, pod := r.Set, r.Pod
 	switch {
-	case pod == nil || pod.Terminating:
+	case !r.IsLive():
 		return ""
 	case sts == nil || pod.Loose != nil:
 		return "pod " + id.String() + " has no StatefulSet, so it would not be recreated"

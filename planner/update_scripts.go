@@ -14,7 +14,7 @@ import (
 const scriptsStepID = "scripts"
 
 func (ps *planState) scriptsEvidence() []evidence.Kind {
-	return onlyIf(ps.Profile.Scripts != nil && ps.initialised && !ps.Offline, evidence.Scripts)
+	return onlyIf(ps.Profile.Scripts != nil && ps.stage.IsInstalled() && !ps.Offline, evidence.Scripts)
 }
 
 func (in Input) isScriptsObject(ref regions.ObjectRef) bool {

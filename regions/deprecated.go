@@ -542,6 +542,13 @@ func PlainPath(path string) bool { return IsSafeContainerPath(path) }
 // Deprecated: Use [PodState.IsCrashLooping].
 func (p PodState) KeepsEnding() bool { return p.IsCrashLooping() }
 
+// IsCrashLooping reports whether a container is in CrashLoopBackOff, or an unready pod has restarted more than once.
+//
+// Deprecated: It also counts earlier restarts. Use [PodState.Waiting] and [PodState.CrashExpectedBy].
+func (p PodState) IsCrashLooping() bool {
+	return p.Waiting == "CrashLoopBackOff" || p.Running() && !p.Ready && p.Restarts > 1
+}
+
 // Deprecated: Use [PodState.IsUp].
 func (p PodState) Up() bool { return p.IsUp() }
 

@@ -231,6 +231,8 @@ type PVCState struct {
 	Event string
 	// Created is by the API server's clock.
 	Created time.Time
+	// HasDataSource is set if its volume is filled from a snapshot, another PVC or a populator.
+	HasDataSource bool
 }
 
 // LeaseState is one cluster's Lease (coordination.k8s.io/v1) of the deployment lock.

@@ -1,23 +1,28 @@
 package regions
 
+import (
+	"quorate.dev/quorate/internal/lifecycle"
+	"quorate.dev/quorate/internal/lists"
+)
+
 // DatabaseHasData reports whether the database is known to have data: it is recorded as initialised or installed, or a replica is up. If
 // the database uses a member list, a member can be ready before bootstrap, so a majority of the declared replicas must be up.
 func DatabaseHasData(t *Topology, states []ClusterState) bool {
-	ready := 0
+	return LifecycleEvidence(t, states).Stage().IsInstalled()
+}
+
+// LifecycleEvidence returns what the clusters' objects show about the installation. The planner adds what it knows about the rest.
+func LifecycleEvidence(t *Topology, states []ClusterState) (e lifecycle.Evidence) {
 	for _, s := range states {
 		if s.Record.Database.ClusterID != "" || s.Record.Database.Installed != "" {
-			return true
+			return lifecycle.Evidence{IsRecorded: true}
 		}
-		for _, pod := range s.MemberPods() {
-			if pod.IsUp() {
-				ready++
-			}
-		}
+		e.Ready += len(lists.Filter(s.MemberPods(), PodState.IsUp))
 	}
 	if t.UsesMemberList() {
-		return ready > len(t.MemberReplicas())/2
+		e.ReadyBeforeBootstrap = len(t.MemberReplicas()) / 2
 	}
-	return ready > 0
+	return e
 }
 
 // HasStaticMembership reports whether the members are exactly the declared replicas, because each starts with a fixed list of all. A

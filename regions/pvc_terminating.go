@@ -25,9 +25,3 @@ func TerminatingPVCs(state ClusterState, id ReplicaID) []PVCState {
 	}
 	return lists.Filter(state.Claims, func(c PVCState) bool { return (c.Terminating || c.IsLost()) && IsPVCOfReplica(state, c, id) })
 }
-
-// IsCrashLooping reports whether the container keeps restarting without becoming ready. The kubelet reports CrashLoopBackOff only for part
-// of the time between restarts.
-func (p PodState) IsCrashLooping() bool {
-	return p.Waiting == "CrashLoopBackOff" || p.Running() && !p.Ready && p.Restarts > 1
-}

@@ -57,6 +57,9 @@ func (s ClusterState) MemberPods() []PodState {
 	return lists.Filter(s.Pods, func(pod PodState) bool { return !s.IsReadReplica(pod.ID) })
 }
 
+// AllPods returns the pods of the members and the read replicas. The caller must not modify the result.
+func (s ClusterState) AllPods() []PodState { return s.Pods }
+
 // unusedReadVolumes returns the PVCs that a scale-down of the read replicas has left. A later scale-up may reuse them.
 func (s ClusterState) unusedReadVolumes() (out []RetainedVolumeRef) {
 	if s.ReadPool == "" {

@@ -36,7 +36,6 @@ func IsStoppedForRemoval(state regions.ClusterState, id regions.ReplicaID) bool 
 
 func isUp(id regions.ReplicaID, states []regions.ClusterState) bool {
 	return slices.ContainsFunc(states, func(s regions.ClusterState) bool {
-		pod := regions.FindPod(s, id)
-		return s.Cluster == id.Cluster && pod != nil && pod.IsUp()
+		return s.Cluster == id.Cluster && Of(s, id).IsUp()
 	})
 }

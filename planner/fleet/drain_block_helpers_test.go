@@ -22,27 +22,24 @@ type simulatedBudget struct {
 }
 
 // startBlock polls the pods in place of a watch. The caller has locked the simulator.
-func (d *drainSimulator) startBlock(ctx context.Context, cluster string) *evictions.Block {
+func (d *drainSimulator) startBlock(ctx context.Context, judge evictions.Judge) *evictions.Block {
 	d.turns++
+	cluster := judge.Cluster
 	budget := simulatedBudget{d, cluster, fmt.Sprint(drains.HolderWebhook, d.turns)}
 	safeState := ""
 	block := &evictions.Block{
 		Budget: budget,
-		Assess: func(context.Context) (map[regions.ReplicaID]string, error) {
+		Assess: func(ctx context.Context) (map[regions.ReplicaID]string, error) {
 			var state string
 			d.readLocked(func() { state = d.describeMembers() })
 			if state == safeState { // planning again for hours of simulated time is slow
 				return map[regions.ReplicaID]string{}, nil
 			}
-			in, _, err := d.observeRecordedTopology()
-			if err != nil {
-				return nil, err
-			}
-			denials := planner.EvictionDenials(in, cluster)
-			if len(denials) == 0 {
+			denials, err := judge.Assess(ctx)
+			if err == nil && len(denials) == 0 {
 				safeState = state
 			}
-			return denials, nil
+			return denials, err
 		},
 		ReadLocal: func(ctx context.Context) (local drains.Local, _ error) {
 			err := budget.request(ctx, func() {

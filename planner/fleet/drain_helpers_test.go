@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -75,8 +74,9 @@ func (f *testSimulator) withWebhooks(w testTopology, scenario func(*drainSimulat
 func (d *drainSimulator) startWebhook(cluster string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &webhookProcess{cancel: cancel}
+	judge := d.newJudge(cluster, p)
 	p.queue = &evictions.Queue{
-		Attempt: func(ctx context.Context, e *evictions.Eviction) error { return d.attempt(ctx, p, e) },
+		Attempt: judge.Attempt,
 		Publish: func(_ context.Context, e regions.WaitingEviction) error {
 			d.mutateLocked(func() {
 				report := &d.clusters[cluster].webhook.waiting
@@ -85,7 +85,7 @@ func (d *drainSimulator) startWebhook(cluster string) {
 			return nil
 		},
 	}
-	d.processes[cluster], p.queue.Block = p, d.startBlock(ctx, cluster)
+	d.processes[cluster], p.queue.Block = p, d.startBlock(ctx, judge)
 	d.running.Go(func() { p.queue.Run(ctx) })
 }
 
@@ -100,60 +100,47 @@ func (d *drainSimulator) crashWebhook(cluster string) {
 	d.startWebhook(cluster)
 }
 
-// observeRecordedTopology runs no query.
-func (d *drainSimulator) observeRecordedTopology() (in planner.Input, text string, err error) {
-	d.mutateLocked(func() {
-		var states []regions.ClusterState
-		for _, c := range d.clusters {
-			if !c.apiUnreachable {
-				states = append(states, c.observedState())
+// newJudge connects the webhook's own judge with the simulator.
+func (d *drainSimulator) newJudge(cluster string, p *webhookProcess) evictions.Judge {
+	return evictions.Judge{
+		Cluster: cluster,
+		ReadRecord: func(ctx context.Context) (record regions.StateConfigMap, _ error) {
+			err := simulatedBudget{d: d, cluster: cluster}.request(ctx, func() { record = d.clusters[cluster].observedState().Record })
+			return record, err
+		},
+		NewRunID: func() (id string, _ error) {
+			d.mutateLocked(func() { d.turns++; id = fmt.Sprint(cluster, "-", d.turns) })
+			return id, nil
+		},
+		Observe: func(_ context.Context, text string, _ bool) (seen evictions.Observation, _ error) {
+			d.mutateLocked(func() {
+				if d.topologies[text] == nil {
+					d.topologies[text], _ = regions.ParseWithProfile([]byte(text), "topology.yaml", openTestProfile)
+				}
+				seen.Input = d.observeClusters(planner.Input{Topology: d.topologies[text], Profile: d.file.profileFor(d.topologies[text])})
+			})
+			in := seen.Input
+			seen.Connect = func(run string, e *evictions.Eviction, live map[string][]map[string]any) (rollout.Ports, func()) {
+				in.Desired = live
+				return d.attemptPorts(p, in, run, e), func() {}
 			}
-		}
-		if text = regions.NewStateQuorum(d.topology, nil).NewestTopologyText(states); text == "" {
-			err = errors.New("no majority has recorded a topology")
-			return
-		}
-		if d.topologies[text] == nil {
-			d.topologies[text], _ = regions.ParseWithProfile([]byte(text), "topology.yaml", openTestProfile)
-		}
-		in = d.observeClusters(planner.Input{Topology: d.topologies[text], Profile: d.file.profileFor(d.topologies[text])})
-		in.Desired = drains.LiveOverlays(planner.ReachableStates(in.Observed))
-	})
-	return in, text, err
+			return seen, nil
+		},
+	}
 }
 
-// attempt corresponds to session.Evictor.Attempt.
-func (d *drainSimulator) attempt(ctx context.Context, p *webhookProcess, e *evictions.Eviction) error {
-	in, text, err := d.observeRecordedTopology()
-	if err != nil {
-		return err
-	}
-	plan := planner.BuildEviction(in, e.Replica)
-	r := d.newRun(in, plan, "")
+func (d *drainSimulator) attemptPorts(p *webhookProcess, in planner.Input, run string, e *evictions.Eviction) rollout.Ports {
+	r := d.newRun(in, planner.BuildEviction(in, e.Replica), "")
 	d.mutateLocked(func() {
-		d.turns++
-		r.id, r.crashed, p.attempt = fmt.Sprint(drains.Offer, e.Replica.Cluster, "-", d.turns), p.crashed, r
+		r.id, r.crashed, p.attempt = run, p.crashed, r
 		r.openSteps["evict"] = journal.Entry{} // a webhook has no journal
 	})
-	config := r.runConfig(in)
-	config.TopologyText = text
 	ports := r.enginePorts()
-	ports.Authority, ports.Evictions = noDNSServers{r}, drainHolds{d, r}
+	ports.Evictions = drainHolds{d, r}
 	if _, isDryRun := e.Target(); !isDryRun {
 		ports.Pods, ports.Planner = queriesInTurn{podsPort{r}, d}, queriesInTurn{podsPort{r}, d}
 	}
-	return rollout.Evict(ctx, ports, config, plan, e)
-}
-
-// noDNSServers fails every lookup, because a webhook has no access to the DNS servers.
-type noDNSServers struct{ *simulatedRun }
-
-var errNoDNSServer = errors.New("the webhook has no DNS server")
-
-func (noDNSServers) Lookup(context.Context, string) ([]string, error) { return nil, errNoDNSServer }
-
-func (noDNSServers) LookupByViewer(context.Context, string) (map[string][]string, error) {
-	return nil, errNoDNSServer
+	return ports
 }
 
 // requestEviction sends one request, and returns why it was denied, or "".

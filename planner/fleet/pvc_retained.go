@@ -58,7 +58,7 @@ func isPVListed(c *fakeCluster, name string) bool {
 	}
 	_, known := regions.ClustersMissingFromTopology(regions.WithoutRemovedClusters(c.sim.topology), others)[c.name]
 	agreed, disputed := regions.RecordedClusterRemovals(others)
-	return known || !regions.DatabaseHasData(c.sim.topology, others) ||
+	return known || !slices.ContainsFunc(others, func(s regions.ClusterState) bool { return recordsDatabase(s.Record) }) ||
 		slices.ContainsFunc(slices.Concat(agreed, disputed), func(r regions.ClusterRemovalRecord) bool { return r.Name == c.name })
 }
 

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -78,6 +79,13 @@ func TestNewTemplateDuringAnUnfinishedInstallation(t *testing.T) {
 			f.mustRun(f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(withCure(w), "resumed") }))
 			f.assertConverged(withCure(w))
 		},
+		"a new PVC may be bound to a volume with data": func(f *testSimulator) {
+			w := cockroachTopology(imageV1)
+			f.crashBeforeStep(f.prepareApply(w, "killed"), "init")
+			f.mutateLocked(func() { f.clusters[east0.Cluster].pods[east0.Pod()].dataVolume.name = "volume-of-an-earlier-pvc" })
+			c := f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(withCure(w), "cure") })
+			f.assertRefused(c, "init-unfinished")
+		},
 		"a database that bootstraps by itself may serve although queries fail": func(f *testSimulator) {
 			w := installUnreadyEtcd(f, unreadyButServing)
 			c := f.prepareWhileQueriesFail(func() *preparedRun { return f.prepareApply(withCure(w), "cure") })
@@ -140,4 +148,47 @@ func TestEvictionsDuringAnUnfinishedInstallation(t *testing.T) {
 		"a minority cannot serve": scenario(sickReplicas{west0: crashLooping, north0: crashLooping},
 			func(d *drainSimulator) { d.mustDrain(east0, time.Minute) }),
 	})
+}
+
+// lateRequest opens a request only after onAwait has returned.
+type lateRequest struct {
+	rollout.EvictionRequests
+	onAwait  func()
+	admitted bool
+}
+
+func (l *lateRequest) Await(context.Context) (bool, error) {
+	l.onAwait()
+	return true, nil
+}
+
+func (l *lateRequest) Admit(func() bool) bool {
+	l.admitted = true
+	return true
+}
+
+func (l *lateRequest) AdmitUnchecked(context.Context) error {
+	l.onAwait()
+	l.admitted = true
+	return nil
+}
+
+func TestUncheckedEvictionReadsTheClustersAfterItsWait(t *testing.T) {
+	w := withoutUpdateSurvivalGoal(threeMemberEtcd())
+	runScenarios(t, map[string]func(*testSimulator){"a majority starts meanwhile": func(f *testSimulator) {
+		f.installWithLeader(w)
+		f.sickenUntilUpdated(w, sickReplicas{west0: crashLooping, north0: crashLooping})
+		f.editStateConfigMaps(forgetInstallation)
+		in := f.prepareApply(w, "unused").input
+		plan := planner.BuildEviction(in, east0)
+		assert.Assert(f.t, plan.EvictsWithoutChecks())
+		requests := &lateRequest{onAwait: func() {
+			f.sickenUntilUpdated(w, sickReplicas{west0: unreadyButServing, north0: crashLooping})
+			time.Sleep(10 * time.Minute) // the kubelet's back-off
+		}}
+		r := f.newRun(in, plan, "drain")
+		err := rollout.Evict(f.t.Context(), r.enginePorts(), r.runConfig(in), plan, requests)
+		assert.Assert(f.t, f.isCommitting() && !requests.admitted)
+		assert.ErrorContains(f.t, err, "[init-unfinished]")
+	}})
 }

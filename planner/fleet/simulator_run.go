@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/collector"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/planner/journal"
@@ -117,11 +118,12 @@ func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *sim
 		minResourceVersion: map[string]int{}, seenLeases: map[string]observedLease{},
 		steps:           map[string]planner.Step{},
 		skippedClusters: map[string]bool{}, excludedRegions: plan.Without, removedReplicas: plan.RemovedReplicas(),
-		isInstallation:       !plan.Promise.InForce && (in.Topology.UsesMemberList() || f.declaredDatabase() != nil && f.noInitCommand),
 		startedWithoutQuorum: !f.lockAndCheckMajorityRunning(), planAcceptsOutage: plan.AcceptsOutage,
 	}
 	f.mutateLocked(func() {
 		r.recoveryRun = f.recovery.requests[plan]
+		bootstrapsItself := in.Topology.UsesMemberList() || f.declaredDatabase() != nil && f.noInitCommand
+		r.isInstallation = bootstrapsItself && len(plan.UnavailableClusters()) == 0 && !f.hasFinishedInstallation(in.Topology)
 		f.skipsHealthCheck[id] = in.ExpectsOutage || slices.ContainsFunc(plan.Unknown, func(u planner.UnknownResult) bool {
 			return u.Check == "health" && u.Assumed
 		})
@@ -136,6 +138,22 @@ func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *sim
 		r.skippedClusters[cluster] = true
 	}
 	return r
+}
+
+// hasFinishedInstallation is the simulator's own judgement. The caller has locked the simulator.
+func (f *Simulator) hasFinishedInstallation(t *regions.Topology) bool {
+	ready := 0
+	for _, c := range f.clusters {
+		if recordsDatabase(c.stateConfigMap) {
+			return true
+		}
+		ready += len(lists.Filter(c.sortedPods(), func(p *fakePod) bool { return p.isUp() && !p.isReadReplica() }))
+	}
+	return ready > 0 && !t.UsesMemberList() || 2*ready > len(t.MemberReplicas())
+}
+
+func recordsDatabase(s regions.StateConfigMap) bool {
+	return s.Database.ClusterID != "" || s.Database.Installed != ""
 }
 
 func (r *simulatedRun) runConfig(in planner.Input) rollout.RunConfig {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -38,15 +39,11 @@ func (c certificatesStep) readyTLSReplicas(state regions.ClusterState) []regions
 }
 
 // unreadyTLSReplicas returns the other running replicas, if the profile has a reload command.
-func (c certificatesStep) unreadyTLSReplicas(state regions.ClusterState) (out []regions.ReplicaID) {
-	for _, pod := range state.Pods {
-		isRunning := !pod.Terminating && (pod.Running() || pod.Container == regions.ContainerRunning)
-		if isRunning && !pod.IsUp() && len(c.run.Profile.Certificates.Reload) > 0 && c.run.plan.Promise.InForce &&
-			!planner.RunsWithoutTLS(c.run.Topology, state, pod) {
-			out = append(out, pod.ID)
-		}
-	}
-	return out
+func (c certificatesStep) unreadyTLSReplicas(state regions.ClusterState) []regions.ReplicaID {
+	return replicas.IDs(replicas.WithReadReplicas(state), func(r replicas.Replica) bool {
+		return r.RunsDatabase() && !r.IsUp() && len(c.run.Profile.Certificates.Reload) > 0 && !c.run.plan.Lifecycle().IsNew() &&
+			!planner.RunsWithoutTLS(c.run.Topology, state, *r.Pod)
+	})
 }
 
 // waitForSecretPropagation waits until the replicas of all clusters have received their files, if they must reload at the same time.

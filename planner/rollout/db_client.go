@@ -168,13 +168,13 @@ func (d databaseClient) mayBeServing(ctx context.Context) bool {
 }
 
 func (d databaseClient) hasData(v clusterSnapshot) bool {
-	return d.run.plan.Promise.InForce || regions.DatabaseHasData(d.run.Topology, v.sortedStates())
+	return !d.run.plan.Lifecycle().IsNew() || regions.DatabaseHasData(d.run.Topology, v.sortedStates())
 }
 
 // requireNotInstalled guards actions that are safe only before the first initialisation. It fails if another run has installed the
 // database since planning.
 func (d databaseClient) requireNotInstalled(ctx context.Context) error {
-	if d.run.plan.Promise.InForce {
+	if !d.run.plan.Lifecycle().IsNew() {
 		return nil
 	}
 	return d.waiter().pollUntil(ctx, waitSpec{

@@ -209,7 +209,7 @@ func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterSt
 
 // isEnabled reports whether the profile has a health check and the database is initialised.
 func (g healthChecker) isEnabled() bool {
-	return g.run.Profile.Hooks.Gate != nil && g.run.plan.Promise.InForce
+	return g.run.Profile.Hooks.Gate != nil && !g.run.plan.Lifecycle().IsNew()
 }
 
 // waitUntilHealthy uses the topology's interval, or else the profile's.

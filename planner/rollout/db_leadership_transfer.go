@@ -37,7 +37,7 @@ type leadershipTransfer struct {
 // on what the step repairs, so a failure only warns: the safety checks have shown that the others can elect a leader.
 func (h leadershipTransfer) ensureNotLeader(ctx context.Context, seen clusterSnapshot) error {
 	err := h.transferUntilFollower(ctx, seen)
-	if err == nil || ctx.Err() != nil || isReady(seen, h.target) && !h.disruptionGuard().isTargetUnhealthy(ctx) {
+	if err == nil || ctx.Err() != nil || seen.replica(h.target).IsUp() && !h.disruptionGuard().isTargetUnhealthy(ctx) {
 		return err
 	}
 	h.emitNote(fmt.Sprintf("skipping the leadership transfer, because %s is sick: %v", h.target, err))
@@ -78,8 +78,7 @@ func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterS
 	err error,
 ) {
 	target := h.target
-	if pod := planner.FindPod(seen.states[target.Cluster], target); pod == nil || pod.Terminating || !pod.Running() &&
-		pod.Container != regions.ContainerRunning {
+	if !seen.replica(target).RunsDatabase() {
 		return answers.Leadership{}, false, nil
 	}
 	status, err = h.databaseClient().queryLeaderStatus(ctx, target)

@@ -148,7 +148,7 @@ func (c networkPartition) canOpenConnection(ctx context.Context) (bool, error) {
 
 func firstRunningReplica(v clusterSnapshot, ids []regions.ReplicaID) (regions.ReplicaID, error) {
 	for _, id := range ids {
-		if pod := planner.FindPod(v.states[id.Cluster], id); pod != nil && pod.Running() {
+		if v.replica(id).IsRunning() {
 			return id, nil
 		}
 	}

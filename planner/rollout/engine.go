@@ -240,7 +240,7 @@ func (x *planExecution) activeClusters() []string {
 // markInstalled records in every cluster that the first installation has finished. From then on the survival goal applies, even while no
 // replica serves.
 func (x *planExecution) markInstalled(ctx context.Context) error {
-	if x.plan.Promise.InForce || x.plan.Destroys || x.plan.Discards || x.onlyRecordsOwner() {
+	if !x.plan.Lifecycle().IsNew() || x.plan.Destroys || x.plan.Discards || x.onlyRecordsOwner() {
 		return nil // the apply step recorded it
 	}
 	if err := x.Journal.Append(journal.Entry{

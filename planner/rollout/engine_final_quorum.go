@@ -60,7 +60,7 @@ func (x *planExecution) checkFinalQuorum(ctx context.Context) error {
 	evacuated := x.evacuatedClusters(v)
 	// Without its state, all declared replicas of a stopped cluster count as down, even those that have left no PVC.
 	states := lists.Filter(v.sortedStates(), func(s regions.ClusterState) bool {
-		return len(s.Pods) > 0 || !slices.Contains(evacuated, s.Cluster)
+		return len(s.AllPods()) > 0 || !slices.Contains(evacuated, s.Cluster)
 	})
 	members := regions.ObservedMembership(topology, states, regions.SurplusCountsAsMember).
 		WithPendingChanges(states, x.expectedDown.removalProgress())
@@ -114,7 +114,7 @@ func (x *planExecution) evacuatedClusters(v clusterSnapshot) []string {
 // data is replaced says nothing about its successor.
 func (x *planExecution) isQuorumExpected(members regions.Membership) bool {
 	replacesData := x.plan.Recovery != nil && x.plan.Recovery.ReplacesData
-	if x.plan.Promise.InForce && x.plan.Promise.Now.HasQuorum() && !replacesData {
+	if !x.plan.Lifecycle().IsNew() && x.plan.Promise.Now.HasQuorum() && !replacesData {
 		return true
 	}
 	return hasQuorumWith(members, lists.FlatMap(x.plan.Steps, func(s planner.Step) []regions.ReplicaID {
@@ -133,11 +133,11 @@ func (x *planExecution) isQuorumLostByUpdate(v clusterSnapshot, members regions.
 		updated := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
 			return s.Traits().Replicas == planner.EffectRestarts && !s.Traits().AsTheyWere && slices.Contains(s.Disrupts, id)
 		})
-		switch pod := planner.FindPod(state, id); {
-		case pod == nil || quorum.IsOnFailedNode(state, *pod):
-		case updated && (isFailingToStart(v, id) || pod.IsCrashLooping()):
+		switch r := v.replica(id); {
+		case r.Pod == nil || quorum.IsOnFailedNode(state, *r.Pod):
+		case updated && (r.IsFailing() || r.IsCrashing(x.Now())):
 			failing = append(failing, id)
-		case pod.Running():
+		case r.IsRunning():
 			waiting = append(waiting, id)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -95,13 +96,12 @@ func (l waitTimeoutError) Error() string { return string(l) }
 
 // restartHint names a replica that may be hung: a wait timed out, and no step of the plan restarts that replica.
 func (x *planExecution) restartHint(v clusterSnapshot, cause error) string {
-	if _, waited := errors.AsType[waitTimeoutError](cause); !waited || !x.plan.Promise.InForce {
+	if _, waited := errors.AsType[waitTimeoutError](cause); !waited || x.plan.Lifecycle().IsNew() {
 		return ""
 	}
 	for _, id := range replicasInRolloutOrder(x.Topology, v) {
-		pod := planner.FindPod(v.states[id.Cluster], id)
 		touched := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Disrupts, id) })
-		if pod != nil && pod.Running() && !pod.Ready && !touched {
+		if v.replica(id).Process == replicas.Unready && !touched {
 			return fmt.Sprintf("find out why the step timed out (see the cluster status above), then re-run the command to continue "+
 				"from that step. If pod %s is hung, first restart it with `quorate restart %s`", id, id)
 		}
@@ -115,7 +115,7 @@ func (x *planExecution) replaceHint(v clusterSnapshot, cause error) string {
 		return "" // `quorate replace` needs a quorum, and is refused during a restore
 	}
 	_, waited := errors.AsType[waitTimeoutError](cause)
-	if _, broken := errors.AsType[podStartError](cause); !waited && !broken || !x.plan.Promise.InForce {
+	if _, broken := errors.AsType[podStartError](cause); !waited && !broken || x.plan.Lifecycle().IsNew() {
 		return ""
 	}
 	for _, id := range replicasInRolloutOrder(x.Topology, v) {
@@ -123,13 +123,13 @@ func (x *planExecution) replaceHint(v clusterSnapshot, cause error) string {
 		if reason := regions.LostVolumeReason(state, id); reason != "" {
 			return fmt.Sprintf("%s. Run `quorate replace %s` to give the replica a new volume, then re-run the command", reason, id)
 		}
-		pod := planner.FindPod(state, id)
-		if pod != nil && !pod.IsUp() && x.hasGivenEmptyVolume(state, id) {
+		r := v.replica(id)
+		if r.Pod != nil && !r.IsUp() && x.hasGivenEmptyVolume(state, id) {
 			return fmt.Sprintf("find out why %s is not ready with its new volume: `quorate logs %s`. If its pod template is the cause, "+
 				"correct the topology and run `quorate apply`, which updates this replica before any healthy one. After the fix, "+
 				"re-run the command that failed", id, id)
 		}
-		if pod != nil && pod.IsCrashLooping() && x.Topology.HasDynamicMembership() {
+		if r.IsExiting(x.Now()) && x.Topology.HasDynamicMembership() {
 			return fmt.Sprintf("fix the error shown in the logs of pod %s. If the pod's volume is empty or corrupt, run `quorate "+
 				"replace %s`. Then re-run the command", id, id)
 		}
@@ -235,13 +235,13 @@ func describeLeftovers(state regions.ClusterState) []string {
 	for _, name := range state.Ending {
 		out = append(out, "StatefulSet "+name+" is being deleted")
 	}
-	for _, pod := range state.Pods {
+	for _, r := range replicas.WithReadReplicas(state) {
 		switch {
-		case planner.FindStatefulSet(state, pod.ID.Pool) != nil:
-		case pod.Terminating:
-			pods = append(pods, pod.ID.Pod()+" (terminating)")
+		case r.Set != nil:
+		case r.Process == replicas.Terminating:
+			pods = append(pods, r.ID.Pod()+" (terminating)")
 		default:
-			pods = append(pods, pod.ID.Pod())
+			pods = append(pods, r.ID.Pod())
 		}
 	}
 	if len(pods) > 0 {

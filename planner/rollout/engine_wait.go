@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -205,7 +206,7 @@ func (w waiter) replicaWaitSpec(
 				blocker = w.dnsChecker().describeRecordMismatch(ctx, state, *planner.FindPod(state, id))
 			}
 			if blocker != "" {
-				missing = append(missing, blocker+progress.describe(ctx, planner.FindPod(state, id)))
+				missing = append(missing, blocker+progress.describe(ctx, replicas.Of(state, id)))
 			}
 		}
 		return missing, nil

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -51,13 +53,10 @@ type drainTurn struct {
 //
 // It holds the deployment lock until an admitted eviction has happened or can no longer happen, even if ctx is cancelled.
 func Evict(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan, requests EvictionRequests) error {
-	if plan.EvictsWithoutChecks() { // a query can still show that the database is serving
+	if plan.EvictsWithoutChecks() {
 		var err error
-		if plan, err = ports.Planner.Replan(ctx, plan); err != nil {
+		if plan, err = admitDuringInstallation(ctx, ports, plan, requests); plan == nil {
 			return err
-		}
-		if plan.EvictsWithoutChecks() {
-			return requests.AdmitUnchecked(ctx)
 		}
 	}
 	if _, reason := plan.EvictionStep(); reason != "" {
@@ -82,6 +81,26 @@ func Evict(ctx context.Context, ports Ports, config RunConfig, plan *planner.Pla
 		return err
 	}
 	return requests.AdmitUnchecked(ctx)
+}
+
+// admitDuringInstallation waits for a request first, and then reads the clusters and queries the database, which may have begun to serve.
+// In that case it admits nothing, and returns the new plan.
+func admitDuringInstallation(ctx context.Context, ports Ports, plan *planner.Plan, requests EvictionRequests) (*planner.Plan, error) {
+	for isOpen := false; !isOpen; {
+		var err error
+		if isOpen, err = requests.Await(ctx); err != nil || ctx.Err() != nil {
+			return nil, cmp.Or(err, context.Cause(ctx))
+		}
+	}
+	switch fresh, err := ports.Planner.Replan(ctx, plan); {
+	case err != nil:
+		return nil, err
+	case !fresh.EvictsWithoutChecks():
+		return fresh, nil
+	case !requests.Admit(func() bool { return true }):
+		return nil, errNoOpenRequest
+	}
+	return nil, nil //nolint:nilnil // admitted
 }
 
 func (x *planExecution) admitUnderLock(parent context.Context, requests EvictionRequests) error {
@@ -199,8 +218,8 @@ func (t *drainTurn) admit(_ context.Context, seen clusterSnapshot) error {
 
 func (t *drainTurn) isTerminating(state regions.ClusterState) bool {
 	uid, _ := t.requests.Target()
-	pod := planner.FindPod(state, t.step.Disrupts[0])
-	return pod == nil || pod.UID != uid || pod.Terminating
+	r := replicas.Of(state, t.step.Disrupts[0])
+	return !r.IsLive() || r.Pod.UID != uid
 }
 
 // awaitTermination ends the turn as soon as other holders of the lock would see that the replica is down.

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/disruption"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -31,7 +33,7 @@ func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.Re
 	if by := g.run.describePause(v); by != "" && !g.policy.ignorePause {
 		return AwaitsResume, "`quorate resume`: " + by
 	}
-	if g.run.By.TakesBack != "" || allTargetsStuck(v, targets) || g.isRecovery(v, targets) {
+	if g.run.By.TakesBack != "" || v.areAll(targets, replicas.Replica.IsStuck) || g.classify(v, targets).Skips(disruption.AwaitApproval) {
 		return "", ""
 	}
 	region := g.policy.approvalRegion

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -27,9 +28,8 @@ type evictionBlock struct {
 // evictionBlockRenewInterval leaves room for a few failed renewals, since a block expires after two minutes.
 const evictionBlockRenewInterval = 30 * time.Second
 
-// needsEvictionBlock reports whether an action takes down replicas of an initialised database that spans other clusters.
 func (g disruptionGuard) needsEvictionBlock(targets []regions.ReplicaID) bool {
-	return len(targets) > 0 && !g.step.Payload.ReadReplica && g.run.plan.Promise.InForce && len(g.otherClusters()) > 0
+	return len(targets) > 0 && !g.skips(disruption.BlockEvictions) && len(g.otherClusters()) > 0
 }
 
 func (b stepBase) otherClusters() []string {

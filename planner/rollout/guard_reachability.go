@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/loadbalancer"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -36,10 +38,11 @@ type reachabilityProof struct {
 
 // describePath returns what a proof depends on: the replica's process and the load balancer that leads to it.
 func describePath(state regions.ClusterState, pod regions.PodState) string {
+	process := replicas.Of(state, pod.ID).Instance()
 	if lb := state.LoadBalancerOf(pod.ID); lb != nil && lb.Published {
-		return fmt.Sprint(pod.UID, " ", pod.Restarts, " ", lb.UID, lb.IPs)
+		return fmt.Sprint(process, " ", lb.UID, lb.IPs)
 	}
-	return fmt.Sprint(pod.UID, " ", pod.Restarts)
+	return fmt.Sprint(process)
 }
 
 func (p *reachabilityProofs) markRerouted(id regions.ReplicaID) {
@@ -103,7 +106,7 @@ func (p *reachabilityProofs) isFirstSkip() bool {
 // unreachableReplicas lists the other serving replicas that have not been reached from another cluster, if the step takes down or
 // removes a serving replica. Installations, repairs and recoveries never wait for this.
 func (g disruptionGuard) unreachableReplicas(ctx context.Context, v clusterSnapshot, targets []regions.ReplicaID) []string {
-	if !g.run.plan.Promise.InForce || g.policy.recovery || !g.reachabilityChecker().isEnabled(v) {
+	if g.classify(v, targets).Skips(disruption.AwaitReachability) || !g.reachabilityChecker().isEnabled(v) {
 		return nil
 	}
 	removes := g.step.Traits().Removes || g.step.Traits().PreparesRemoval
@@ -113,8 +116,8 @@ func (g disruptionGuard) unreachableReplicas(ctx context.Context, v clusterSnaps
 	var others []regions.ReplicaID
 	takesDown := false
 	for _, id := range replicasInRolloutOrder(g.run.Topology, v) {
-		switch pod := planner.FindPod(v.states[id.Cluster], id); {
-		case pod == nil || !pod.IsUp(): // counts against maxUnavailable
+		switch {
+		case !v.replica(id).IsUp(): // counts against maxUnavailable
 		case slices.Contains(targets, id):
 			takesDown = true
 		case !removes || !g.run.expectedDown.containsReplica(id):

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
@@ -224,9 +225,10 @@ func (x *planExecution) describeOutdatedPods(state regions.ClusterState, sts reg
 	}
 	image := planner.DatabaseImage(planner.NewestTemplate(sts), x.Topology, x.Profile)
 	var missing []string
-	for _, pod := range state.Pods {
+	for _, pod := range state.AllPods() {
 		switch {
-		case pod.ID.Pool != sts.Name || pod.ID.Ordinal >= sts.Replicas || pod.Terminating || x.plan.DefersUpdateOf(pod.ID):
+		case pod.ID.Pool != sts.Name || pod.ID.Ordinal >= sts.Replicas || !replicas.Of(state, pod.ID).IsLive() ||
+			x.plan.DefersUpdateOf(pod.ID):
 		case pod.Revision != sts.UpdateRevision:
 			missing = append(missing, fmt.Sprintf("pod %s to run revision %s instead of %s", pod.ID, sts.UpdateRevision, pod.Revision))
 		case planner.ImageTagsDiffer(pod.Image, image):

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -12,11 +13,9 @@ import (
 // their controller because a partition was left low.
 func (g disruptionGuard) unhealthyReplicas(ctx context.Context, v clusterSnapshot) map[regions.ReplicaID]string {
 	out := downReplicaReasons(v)
-	for _, state := range v.sortedStates() {
-		for _, id := range replicasPendingUpdate(state) {
-			if out[id] == "" {
-				out[id] = id.String() + ": the StatefulSet controller is about to restart the pod"
-			}
+	for _, id := range replicasPendingUpdate(v) {
+		if out[id] == "" {
+			out[id] = id.String() + ": the StatefulSet controller is about to restart the pod"
 		}
 	}
 	if !g.run.isDrain { // the webhook has no access to the DNS servers
@@ -36,24 +35,7 @@ func downReplicaReasons(v clusterSnapshot) map[regions.ReplicaID]string {
 	return out
 }
 
-// replicasPendingUpdate returns the outdated members at or above their partition, which the controller replaces by itself.
-func replicasPendingUpdate(state regions.ClusterState) []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for _, sts := range state.StatefulSets {
-		if sts.Name != state.ReadPool {
-			out = append(out, replicasPendingUpdateIn(state, sts)...)
-		}
-	}
-	return out
-}
-
-func replicasPendingUpdateIn(state regions.ClusterState, sts regions.StatefulSetState) []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for ordinal := sts.Partition; ordinal < sts.Replicas && !sts.OnDelete; ordinal++ {
-		id := regions.ReplicaID{Cluster: state.Cluster, Pool: sts.Name, Ordinal: ordinal}
-		if pod := planner.FindPod(state, id); pod != nil && pod.Revision != sts.UpdateRevision {
-			out = append(out, id)
-		}
-	}
-	return out
+// replicasPendingUpdate returns the members that their controller replaces by itself.
+func replicasPendingUpdate(v clusterSnapshot) []regions.ReplicaID {
+	return replicas.IDs(replicas.Members(v.sortedStates()...), func(r replicas.Replica) bool { return r.Update == replicas.Imminent })
 }

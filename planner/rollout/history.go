@@ -101,7 +101,7 @@ func (h *historyRecorder) recordStepStart(ctx context.Context, s planner.Step) {
 	h.mu.Lock()
 	startsChange := h.tracker.startsChange(s.ID) && !s.Traits().Overlay // an overlay step writes the state ConfigMap first anyway
 	h.mu.Unlock()
-	if !h.plan.Promise.InForce || !s.ChangesReplicas() && !startsChange {
+	if h.plan.Lifecycle().IsNew() || !s.ChangesReplicas() && !startsChange {
 		return
 	}
 	group := h.writeProgress(ctx)

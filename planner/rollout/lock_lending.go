@@ -97,8 +97,8 @@ func (x *planExecution) mayLendLock() bool {
 func evictionNeedingLock(v clusterSnapshot, now time.Time) (regions.ReplicaID, bool) {
 	for _, state := range v.sortedStates() {
 		for _, e := range drains.Waiting(state, now) {
-			if at := slices.IndexFunc(state.Pods, func(p regions.PodState) bool { return p.UID == e.UID }); e.NeedsLock {
-				return state.Pods[at].ID, true
+			if at := slices.IndexFunc(state.AllPods(), func(p regions.PodState) bool { return p.UID == e.UID }); e.NeedsLock {
+				return state.AllPods()[at].ID, true
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func (l *deploymentLock) discardRenewalsBefore(t time.Time) {
 // attributeToDrain marks a timeout that an eviction during the run may have caused. No step is running any more.
 func (x *planExecution) attributeToDrain(err error) error {
 	v, _ := x.watchCache.latestSnapshot()
-	at := slices.IndexFunc(x.loans.replicas, func(id regions.ReplicaID) bool { return !isReady(v, id) })
+	at := slices.IndexFunc(x.loans.replicas, func(id regions.ReplicaID) bool { return !v.replica(id).IsUp() })
 	if at < 0 || !errors.As(err, new(waitTimeoutError)) {
 		return err
 	}

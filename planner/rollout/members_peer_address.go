@@ -58,7 +58,7 @@ func (s stepBase) waitForMemberList(ctx context.Context) error {
 
 // managesMemberAddresses reports whether the profile registers member addresses and the database is initialised.
 func (s stepBase) managesMemberAddresses() bool {
-	return s.run.Profile.Members.Address != nil && s.run.plan.Promise.InForce
+	return s.run.Profile.Members.Address != nil && !s.run.plan.Lifecycle().IsNew()
 }
 
 func updatedReplicas(seen clusterSnapshot) []regions.ReplicaID {

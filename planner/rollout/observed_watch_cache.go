@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
 )
@@ -163,4 +164,13 @@ func (v clusterSnapshot) firstError() error {
 		return v.errs[cluster]
 	}
 	return nil
+}
+
+func (v clusterSnapshot) replica(id regions.ReplicaID) replicas.Replica {
+	return replicas.Of(v.states[id.Cluster], id)
+}
+
+// areAll returns false for an empty list.
+func (v clusterSnapshot) areAll(ids []regions.ReplicaID, matches func(replicas.Replica) bool) bool {
+	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id regions.ReplicaID) bool { return !matches(v.replica(id)) })
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -57,9 +58,12 @@ func (c *stabilityTimer) timeRemaining(now time.Time, duration time.Duration) ti
 // podInstance identifies one uninterrupted period of readiness of a replica's pod, by its cluster's clock.
 type podInstance struct {
 	replica    regions.ReplicaID
-	uid        string
-	restarts   int
+	process    replicas.Instance
 	readySince int64
+}
+
+func instanceOf(r replicas.Replica) podInstance {
+	return podInstance{r.ID, r.Instance(), r.ReadySince().UnixNano()}
 }
 
 // podInstances lists the pods of all expected members. Two results differ if a replica restarted in between, which a watch may miss.
@@ -67,8 +71,8 @@ func podInstances(v clusterSnapshot) []podInstance {
 	var out []podInstance
 	for _, state := range v.sortedStates() {
 		for _, id := range planner.ExpectedMembers(state) {
-			if pod := planner.FindPod(state, id); pod != nil {
-				out = append(out, podInstance{id, pod.UID, pod.Restarts, pod.ReadySince.UnixNano()})
+			if r := replicas.Of(state, id); r.Pod != nil {
+				out = append(out, instanceOf(r))
 			}
 		}
 	}

@@ -3,10 +3,10 @@ package rollout
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -24,36 +24,31 @@ func newStartFailureTracker(timeout time.Duration, now func() time.Time) *startF
 }
 
 // gracePeriodFor returns zero if the failure may last as long as the wait itself.
-func (p *startFailureTracker) gracePeriodFor(reason string) time.Duration {
-	switch reason {
-	case "ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull",
-		"CreateContainerConfigError", "CreateContainerError", "RunContainerError":
-		return min(p.timeout/4, time.Minute)
-	case "CrashLoopBackOff":
-		return min(p.timeout/2, 3*time.Minute)
-	}
-	return 0
+func (p *startFailureTracker) gracePeriodFor(failure replicas.Failure) time.Duration {
+	return map[replicas.Failure]time.Duration{
+		replicas.ContainerError: min(p.timeout/4, time.Minute), replicas.BackOff: min(p.timeout/2, 3*time.Minute),
+	}[failure]
 }
 
 // checkPodStart fails for a pod that has exceeded its grace period. A container that runs briefly between two crashes has not recovered.
 func (p *startFailureTracker) checkPodStart(state regions.ClusterState, id regions.ReplicaID) error {
-	pod := planner.FindPod(state, id)
+	r := replicas.Of(state, id)
+	sts, pod := r.Set, r.Pod
 	if pod == nil {
 		return p.checkPodCreation(state, id)
 	}
-	if pod.Terminating {
+	if r.Process == replicas.Terminating {
 		return nil
 	}
 	// The step may be about to replace a pod of an earlier revision.
-	sts := planner.FindStatefulSet(state, id.Pool)
 	if sts != nil && sts.ObservedGeneration >= sts.Generation && pod.Revision == sts.UpdateRevision {
-		if err := p.checkContainerStart(id.String(), pod.UID, pod.StartFailure); err != nil {
+		if err := p.checkContainerStart(id.String(), pod.UID, r.StartFailure()); err != nil {
 			return err
 		}
 	}
-	grace := p.gracePeriodFor(pod.Waiting)
+	grace := p.gracePeriodFor(r.Failure())
 	if grace == 0 {
-		if pod.Ready || pod.Restarts == 0 {
+		if r.IsReady() || r.Instance().Restarts == 0 {
 			delete(p.since, pod.UID)
 		}
 		return nil
@@ -62,7 +57,7 @@ func (p *startFailureTracker) checkPodStart(state regions.ClusterState, id regio
 		return nil
 	}
 	err := fmt.Errorf("pod %s fails to start: %s (image %s)", id, planner.PodWaitingReason(*pod), regions.SafeValue(pod.Image))
-	if isImagePullDenied(*pod) {
+	if r.IsPullDenied() {
 		return imagePullDeniedError{err}
 	}
 	return podStartError{err}
@@ -73,7 +68,7 @@ const permanentFailureGrace = 10 * time.Second
 
 // checkContainerStart fails for a pod with a container that has been unable to start for its grace period.
 func (p *startFailureTracker) checkContainerStart(pod, uid string, failure regions.StartFailure) error {
-	key, grace := "container of "+uid, p.gracePeriodFor("RunContainerError")
+	key, grace := "container of "+uid, p.gracePeriodFor(replicas.ContainerError)
 	if failure.Reason == "" {
 		delete(p.since, key)
 		return nil
@@ -100,12 +95,6 @@ func (p *startFailureTracker) checkDeploymentStart(cluster string, problem regio
 	return hintedError{errors.New(err.Error()), "correct " + field + ", or the patch that changes the container; then re-run the command"}
 }
 
-// isImagePullDenied recognises the registry authentication errors of containerd and CRI-O.
-func isImagePullDenied(pod regions.PodState) bool {
-	return strings.Contains(pod.Waiting, "ImagePull") &&
-		regexp.MustCompile(`(?i)unauthori[sz]ed|authorization failed|access denied|authentication required|no basic auth|403 forbidden|denied:`).MatchString(pod.WaitingMessage)
-}
-
 // checkPodCreation fails for a pod that its controller has been unable to create for a while. Until then, a quota or policy may still be
 // lifted.
 func (p *startFailureTracker) checkPodCreation(state regions.ClusterState, id regions.ReplicaID) error {
@@ -114,7 +103,7 @@ func (p *startFailureTracker) checkPodCreation(state regions.ClusterState, id re
 		delete(p.since, id.String())
 		return nil
 	}
-	if !p.hasFailedFor(id.String(), p.gracePeriodFor("CrashLoopBackOff")) {
+	if !p.hasFailedFor(id.String(), p.gracePeriodFor(replicas.BackOff)) {
 		return nil
 	}
 	err := fmt.Errorf("pod %s cannot be created: %s", id, regions.SafeValue(sts.CreateFailure))

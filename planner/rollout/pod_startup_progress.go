@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -25,19 +26,19 @@ type replicaProgress struct {
 }
 
 // describe returns a suffix for the wait message of a replica that is not ready.
-func (s *startupProgress) describe(ctx context.Context, pod *regions.PodState) string {
+func (s *startupProgress) describe(ctx context.Context, r replicas.Replica) string {
 	hook := s.run.Profile.Hooks.StartupProgress
-	if hook == nil || pod == nil || !pod.Running() || pod.Ready {
+	if hook == nil || r.Process != replicas.Unready {
 		return ""
 	}
-	if s.replicas[pod.ID] == nil {
-		s.replicas[pod.ID] = &replicaProgress{queriedAt: s.run.Now()}
+	if s.replicas[r.ID] == nil {
+		s.replicas[r.ID] = &replicaProgress{queriedAt: s.run.Now()}
 	}
-	p := s.replicas[pod.ID]
+	p := s.replicas[r.ID]
 	if s.run.Now().Sub(p.queriedAt) < startupProgressInterval {
 		return p.text
 	}
-	result, err := s.databaseClient().runHook(ctx, pod.ID, *hook)
+	result, err := s.databaseClient().runHook(ctx, r.ID, *hook)
 	if p.queriedAt = s.run.Now(); err != nil || result.ExitCode != 0 {
 		return p.text
 	}

@@ -35,10 +35,10 @@ func (a applyStep) recordInventory(ctx context.Context) error {
 		if clusterID != "" {
 			r.Database.ClusterID = clusterID
 		}
-		if a.run.plan.Promise.InForce && r.Database.Installed == "" {
+		if !a.run.plan.Lifecycle().IsNew() && r.Database.Installed == "" {
 			r.Database.Installed = a.run.Run
 		}
-		if !a.run.plan.Promise.InForce {
+		if a.run.plan.Lifecycle().IsNew() {
 			r.Database.Unverified = a.run.Run // until it is installed; otherwise the next run might find nothing to do
 		}
 		for _, name := range planner.StaleClusterEntries(a.run.Topology, *r, regions.ClustersMissingFromTopology(a.run.Topology,
@@ -62,7 +62,7 @@ func (x *planExecution) recordNewClusters(ctx context.Context) error {
 	creates := func(o planner.ObjectChange) bool {
 		return o.Action == planner.ActionCreate && o.Object.IsBuiltinKind("StatefulSet")
 	}
-	if !x.plan.Promise.InForce || !slices.ContainsFunc(x.plan.Objects, creates) {
+	if x.plan.Lifecycle().IsNew() || !slices.ContainsFunc(x.plan.Objects, creates) {
 		return nil
 	}
 	v, err := x.observeAll(ctx, x.activeClusters())

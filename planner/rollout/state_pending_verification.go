@@ -26,12 +26,12 @@ func (x *planExecution) markVerificationPending(ctx context.Context) error {
 // needsVerification reports whether the run changes replicas of an initialised database, and so must run health checks and soaks
 // afterwards. A restore records that itself, once its volumes are in place.
 func (x *planExecution) needsVerification() bool {
-	return x.plan.Promise.InForce && x.plan.Recovery == nil && slices.ContainsFunc(x.plan.Steps, planner.Step.ChangesReplicas)
+	return !x.plan.Lifecycle().IsNew() && x.plan.Recovery == nil && slices.ContainsFunc(x.plan.Steps, planner.Step.ChangesReplicas)
 }
 
 // markVerificationDone clears the marker that this run or an earlier one set. All steps, including the health checks, are done by now.
 func (x *planExecution) markVerificationDone(ctx context.Context) error {
-	if !x.needsVerification() && !(x.plan.Promise.InForce &&
+	if !x.needsVerification() && !(!x.plan.Lifecycle().IsNew() &&
 		x.plan.HasStep(func(t planner.Traits) bool { return t.Replicas == planner.EffectChecks })) {
 		return nil
 	}

@@ -26,7 +26,7 @@ func (a applyStep) recordStaleConfig(ctx context.Context) error {
 	seen, err := a.run.observeAll(ctx, []string{a.step.Cluster})
 	if err == nil {
 		err = a.run.Records.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
-			for _, pod := range seen.states[a.step.Cluster].Pods {
+			for _, pod := range seen.states[a.step.Cluster].AllPods() {
 				r.StaleConfig = r.StaleConfig.With(pod, a.step.Payload.ChangedConfig[pod.ID.Pool])
 			}
 			return nil

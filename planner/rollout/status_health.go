@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
@@ -116,7 +117,7 @@ func buildHealth(v clusterSnapshot, t *regions.Topology, plan *planner.Plan, dep
 				h.Replicas = append(h.Replicas, replicaHealth(v, id, region))
 			}
 		}
-		for _, pod := range v.states[c.Name].Pods {
+		for _, pod := range v.states[c.Name].AllPods() {
 			_, removed := departures[pod.ID]
 			if removed && !slices.ContainsFunc(h.Replicas, func(r ReplicaHealth) bool { return r.ID == pod.ID }) {
 				h.Replicas = append(h.Replicas, removedReplicaHealth(v, pod.ID, region))
@@ -150,26 +151,23 @@ func replicaHealth(v clusterSnapshot, id regions.ReplicaID, region string) Repli
 	if !known || v.errs[id.Cluster] != nil {
 		return out
 	}
-	pod := planner.FindPod(state, id)
-	out.State = replicaState(pod)
-	if sts := planner.FindStatefulSet(state, id.Pool); pod != nil && sts != nil {
-		out.Updated = pod.Revision == sts.UpdateRevision
-	}
+	r := replicas.Of(state, id)
+	out.State, out.Updated = replicaState(r), r.Pod != nil && r.Set != nil && r.Update == replicas.Current
 	if out.State != ReplicaServing {
 		out.Why = strings.TrimPrefix(planner.ReadinessBlocker(state, id, planner.ConditionReady), id.String()+": ")
 	}
 	return out
 }
 
-func replicaState(pod *regions.PodState) ReplicaState {
+func replicaState(r replicas.Replica) ReplicaState {
 	switch {
-	case pod == nil:
+	case r.Process == replicas.Absent:
 		return ReplicaAbsent
-	case pod.IsUp():
+	case r.IsUp():
 		return ReplicaServing
-	case pod.Terminating:
+	case r.Process == replicas.Terminating:
 		return ReplicaStopping
-	case pod.Waiting != "":
+	case r.IsFailing():
 		return ReplicaFailing
 	}
 	return ReplicaStarting

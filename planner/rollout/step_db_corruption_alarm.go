@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -48,7 +48,7 @@ func (s disarmCorruptionStep) verifyStep(ctx context.Context) error {
 	return s.pollAllClusters(ctx, s.waitTimeout(), func(_ context.Context, seen clusterSnapshot) error {
 		for _, state := range seen.sortedStates() {
 			for _, id := range s.run.expectedDown.requiredReplicas(state) {
-				if pod := planner.FindPod(state, id); pod != nil && pod.Running() && !pod.Ready && !pod.IsCrashLooping() {
+				if r := seen.replica(id); r.Process == replicas.Unready && !r.IsCrashing(s.run.Now()) {
 					return pendingError("pod " + id.String() + " to become ready after the alarm was cleared")
 				}
 			}

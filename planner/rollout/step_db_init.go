@@ -51,7 +51,7 @@ func (i initDatabaseStep) waitUntilSafeToInit(ctx context.Context) (clusterSnaps
 				}
 			}
 			missing := seen.describeUnreachable(i.run.activeClusters())
-			if len(missing) > 0 || i.run.plan.Promise.InForce {
+			if len(missing) > 0 || !i.run.plan.Lifecycle().IsNew() {
 				return missing, nil
 			}
 			return i.describeNotRunning(ctx, seen), nil

@@ -41,8 +41,8 @@ const hintIfDestroyDenied = hintIfDeleteDenied + ". To redeploy the database ins
 
 // deleteOrphanedPods deletes the target pods that have no owner, which nothing else would terminate.
 func (s deleteStatefulSetsStep) deleteOrphanedPods(ctx context.Context, seen clusterSnapshot) error {
-	for _, pod := range seen.states[s.step.Cluster].Pods {
-		if pod.Loose == nil || pod.Loose.Owner != "" || pod.Terminating || !slices.Contains(s.step.Payload.Targets, pod.ID) {
+	for _, pod := range seen.states[s.step.Cluster].AllPods() {
+		if pod.Loose == nil || pod.Loose.Owner != "" || !seen.replica(pod.ID).IsLive() || !slices.Contains(s.step.Payload.Targets, pod.ID) {
 			continue
 		}
 		if err := s.journalIntent(ctx, "delete Pod/"+pod.ID.Pod(), seen); err != nil {
@@ -84,7 +84,7 @@ func (s deleteStatefulSetsStep) verifyStep(ctx context.Context) error {
 				}
 			}
 			missing := v.describeUnreachable([]string{s.step.Cluster})
-			for _, pod := range v.states[s.step.Cluster].Pods {
+			for _, pod := range v.states[s.step.Cluster].AllPods() {
 				if slices.Contains(s.step.Payload.Targets, pod.ID) {
 					missing = append(missing, "pod "+pod.ID.String()+" to terminate")
 				}

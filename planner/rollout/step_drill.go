@@ -216,8 +216,7 @@ func (f injectFaultStep) lostNonTargets(v clusterSnapshot) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, state := range v.sortedStates() {
 		for _, id := range planner.ExpectedMembers(state) {
-			pod := planner.FindPod(state, id)
-			if (pod == nil || pod.Terminating) && !slices.Contains(f.step.Payload.Targets, id) {
+			if !v.replica(id).IsLive() && !slices.Contains(f.step.Payload.Targets, id) {
 				out = append(out, id)
 			}
 		}

@@ -268,7 +268,7 @@ func (d deleteLoadBalancersStep) deleteServices(ctx context.Context, seen cluste
 			return nil
 		case d.step.Disruptive() && lb.Published:
 			return stalePlanError("the DNS name of " + id.String() + " points to its load balancer again")
-		case !d.step.Disruptive() && d.run.plan.Promise.InForce && lb.SelectsPod && pod != nil && pod.Running():
+		case !d.step.Disruptive() && !d.run.plan.Lifecycle().IsNew() && lb.SelectsPod && pod != nil && pod.Running():
 			return stalePlanError("cannot delete the load balancer of " + id.String() + ", because its pod is running")
 		}
 		return d.deleteService(ctx, seen, *lb)

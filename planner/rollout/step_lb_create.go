@@ -160,7 +160,7 @@ func (c createLoadBalancersStep) performStep(ctx context.Context) error {
 
 // mayBeUpdating reports whether an interrupted run may just have changed the Service, whose status would still show the previous address.
 func (c createLoadBalancersStep) mayBeUpdating(lb regions.LoadBalancerState) bool {
-	return c.run.plan.Promise.InForce && !lb.SelectsPod && !c.created[lb.Replica]
+	return !c.run.plan.Lifecycle().IsNew() && !lb.SelectsPod && !c.created[lb.Replica]
 }
 
 // requestAddress creates or replaces a Service as needed. It returns nil once the Service has an acceptable address.

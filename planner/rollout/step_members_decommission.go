@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -33,9 +34,8 @@ func (r cancelRemovalStep) restartDrainedMembers(ctx context.Context, seen clust
 	var unready []regions.ReplicaID
 	for _, id := range r.step.Payload.Targets {
 		state := seen.states[id.Cluster]
-		pod := planner.FindPod(state, id)
 		restartable := planner.RevisionChangeOnRestart(state, id) == "" && r.refuseVolumeLoss(seen, []regions.ReplicaID{id}) == nil
-		if restartable && pod != nil && pod.Running() && !pod.Ready {
+		if restartable && seen.replica(id).Process == replicas.Unready {
 			unready = append(unready, id)
 		}
 	}

@@ -132,14 +132,14 @@ func (j joinMemberStep) startPod(ctx context.Context, seen clusterSnapshot, sts 
 	if sts.Replicas < want {
 		return j.statefulSetClient().setReplicasAndPartition(ctx, all, sts, want, max(sts.Partition, want))
 	}
-	pod := planner.FindPod(state, j.targetReplica())
-	if pod == nil || pod.Terminating || !pod.IsCrashLooping() || !state.MemberList.IsOpen() {
+	r := seen.replica(j.targetReplica())
+	if !r.IsExiting(j.run.Now()) || !state.MemberList.IsOpen() {
 		return nil
 	}
-	if err := j.journalIntent(ctx, "delete Pod/"+pod.ID.Pod(), all); err != nil {
+	if err := j.journalIntent(ctx, "delete Pod/"+r.ID.Pod(), all); err != nil {
 		return err
 	}
-	return j.statefulSetClient().deletePod(ctx, *pod)
+	return j.statefulSetClient().deletePod(ctx, *r.Pod)
 }
 
 // waitUntilPodReachable waits until the pod runs and has its DNS record.

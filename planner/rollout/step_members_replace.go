@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -176,12 +177,12 @@ func (n replaceVolumeStep) recordNewlyBoundPVs(ctx context.Context, state region
 
 // deleteOldPod does nothing if the pod already has a new volume.
 func (n replaceVolumeStep) deleteOldPod(ctx context.Context, state regions.ClusterState, retainer pvRetention) error {
-	pod := planner.FindPod(state, n.targetReplica())
+	r := replicas.Of(state, n.targetReplica())
 	hasNew := retainer.requirePVCsDeleted(state) == nil && len(regions.VolumesToRetain(state, n.targetReplica(), n.run.Now())) > 0
-	if pod == nil || pod.Terminating || hasNew {
+	if !r.IsLive() || hasNew {
 		return nil
 	}
-	return n.statefulSetClient().deletePod(ctx, *pod)
+	return n.statefulSetClient().deletePod(ctx, *r.Pod)
 }
 
 func (n replaceVolumeStep) verifyStep(ctx context.Context) error {

@@ -62,7 +62,7 @@ func (s scaleDownStep) scaleDownFirstIfUnmounted(ctx context.Context, seen clust
 	id, state := s.targetReplica(), seen.states[s.step.Cluster]
 	sts, pod := planner.FindStatefulSet(state, id.Pool), planner.FindPod(state, id)
 	switch {
-	case sts == nil, pod != nil && pod.Node != "" && !pod.Terminating:
+	case sts == nil, seen.replica(id).IsLive() && pod.Node != "":
 	case sts.Replicas > *s.step.Payload.Replicas:
 		if err := retainer.retainPVs(ctx); err != nil {
 			return withHintIfDenied(err, hintIfScaleDownDenied)
@@ -108,7 +108,7 @@ func (s scaleDownStep) terminateReplica(ctx context.Context, seen clusterSnapsho
 			return err
 		}
 		return pendingError("pod " + id.String() + " to terminate")
-	case pod != nil && !pod.Terminating && (pod.Loose != nil || sts == nil):
+	case seen.replica(id).IsLive() && (pod.Loose != nil || sts == nil):
 		if err := s.statefulSetClient().deletePod(ctx, *pod); err != nil {
 			return err
 		}

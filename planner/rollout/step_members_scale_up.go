@@ -41,7 +41,7 @@ func (s scaleUpStep) performStep(ctx context.Context) error {
 	if s.step.Payload.Together {
 		return s.statefulSetClient().retryOnFreshStatefulSet(ctx, s.step.Payload.Pool, s.scaleUpIfNeeded)
 	}
-	if !s.run.plan.Promise.InForce && !s.step.Payload.ReadReplica {
+	if s.run.plan.Lifecycle().IsNew() && !s.step.Payload.ReadReplica {
 		if err := s.databaseClient().requireNotInstalled(ctx); err != nil {
 			return err
 		}
@@ -65,7 +65,7 @@ func (s scaleUpStep) scaleUpIfNeeded(ctx context.Context, seen clusterSnapshot, 
 	switch {
 	case sts.Replicas >= want:
 		return nil
-	case s.run.plan.Promise.InForce && !s.step.Payload.Together && sts.Replicas != want-1:
+	case !s.run.plan.Lifecycle().IsNew() && !s.step.Payload.Together && sts.Replicas != want-1:
 		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
 			s.step.Cluster, sts.Name, sts.Replicas))
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -12,7 +13,7 @@ import (
 // refuseVolumeLoss fails if taking a target down would delete its volume, because its PVC was deleted after planning. v is the read that
 // the action is based on. A deletion cannot be undone, so there is nothing to wait for.
 func (b stepBase) refuseVolumeLoss(v clusterSnapshot, targets []regions.ReplicaID) error {
-	if !b.run.plan.Promise.InForce || len(targets) == 0 || b.step.Payload.Replaces {
+	if b.skips(disruption.KeepVolumes) || len(targets) == 0 || b.step.Payload.Replaces {
 		return nil
 	}
 	for _, state := range v.sortedStates() {

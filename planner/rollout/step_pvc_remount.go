@@ -47,7 +47,7 @@ func (r restartForExpansionStep) performStep(ctx context.Context) error {
 			state := seen.states[r.step.Cluster]
 			pod, undersized := planner.FindPod(state, r.targetReplica()), r.undersizedVolumes(state)
 			detaches := slices.ContainsFunc(undersized, awaitsControllerExpansion)
-			if len(undersized) == 0 || !detaches && (pod == nil || pod.Terminating) {
+			if len(undersized) == 0 || !detaches && !seen.replica(r.targetReplica()).IsLive() {
 				return nil
 			}
 			if changed := planner.RevisionChangeOnRestart(state, r.targetReplica()); changed != "" {

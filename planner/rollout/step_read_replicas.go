@@ -70,7 +70,7 @@ func isStrandedReadReplica(state regions.ClusterState, id regions.ReplicaID) boo
 
 // podsToAwait returns the pods whose termination a step waits for.
 func podsToAwait(state regions.ClusterState) []regions.PodState {
-	return lists.Filter(state.Pods, func(pod regions.PodState) bool { return !isStrandedReadReplica(state, pod.ID) })
+	return lists.Filter(state.AllPods(), func(pod regions.PodState) bool { return !isStrandedReadReplica(state, pod.ID) })
 }
 
 // observeSoakTargets returns the pods of the read replicas that a soak watches besides the members, and why any of them is not ready.
@@ -79,8 +79,7 @@ func observeSoakTargets(v clusterSnapshot, targets []regions.ReplicaID) (pods []
 		if blocker := planner.ReadinessBlocker(v.states[id.Cluster], id, planner.ConditionReady); blocker != "" {
 			down = append(down, blocker)
 		} else {
-			pod := planner.FindPod(v.states[id.Cluster], id)
-			pods = append(pods, podInstance{id, pod.UID, pod.Restarts, pod.ReadySince.UnixNano()})
+			pods = append(pods, instanceOf(v.replica(id)))
 		}
 	}
 	return pods, down

@@ -82,12 +82,12 @@ func (w cleanUpClusterStep) waitUntilClusterEmpty(ctx context.Context) (seen clu
 			}
 			state := seen.states[w.step.Cluster]
 			// The PVC of a removed read replica counts as retained only once its pod has terminated.
-			isStoppingReaders := len(planner.ExpectedReplicas(state)) == 0 && len(state.Pods) > len(state.MemberPods())
+			isStoppingReaders := len(planner.ExpectedReplicas(state)) == 0 && len(state.AllPods()) > len(state.MemberPods())
 			if !isStoppingReaders && w.hasReplicas(state) {
 				return nil, stalePlanError("cannot remove cluster " + state.Cluster + ": replicas or their PVCs have reappeared in it")
 			}
-			if len(state.Pods) > 0 {
-				return []string{"pod " + state.Pods[0].ID.String() + " to terminate"}, nil
+			if len(state.AllPods()) > 0 {
+				return []string{"pod " + state.AllPods()[0].ID.String() + " to terminate"}, nil
 			}
 			return w.describeRemainingDNSRecord(ctx), nil
 		},

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -20,7 +21,7 @@ func (s stopReplicasStep) performStep(ctx context.Context) error {
 	nodes := map[string]bool{}
 	err := s.statefulSetClient().pollStepCluster(ctx, volumePollInterval, func(ctx context.Context, seen clusterSnapshot) error {
 		state := seen.states[s.step.Cluster]
-		for _, pod := range state.Pods {
+		for _, pod := range state.AllPods() {
 			nodes[pod.Node] = true
 		}
 		if !retained {
@@ -34,7 +35,7 @@ func (s stopReplicasStep) performStep(ctx context.Context) error {
 		}
 		pods := podsToAwait(state)
 		if fences {
-			pods = state.Pods
+			pods = state.AllPods()
 		}
 		if len(pods) > 0 {
 			return pendingError("pod " + pods[0].ID.String() + " to terminate")
@@ -97,8 +98,8 @@ func (s stopReplicasStep) terminateAllPods(ctx context.Context, seen clusterSnap
 	case scaled:
 		return pendingError("the StatefulSet controller in " + s.step.Cluster + " to scale down")
 	}
-	for _, pod := range lists.Filter(state.Pods, func(p regions.PodState) bool { return !p.Terminating }) {
-		if err := s.statefulSetClient().deletePod(ctx, pod); err != nil {
+	for _, r := range lists.Filter(replicas.WithReadReplicas(state), replicas.Replica.IsLive) {
+		if err := s.statefulSetClient().deletePod(ctx, *r.Pod); err != nil {
 			return err
 		}
 	}

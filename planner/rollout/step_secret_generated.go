@@ -45,10 +45,10 @@ func (g generatedSecretStep) performStep(ctx context.Context) error {
 	for _, key := range keys {
 		switch unavailable := g.run.plan.UnavailableClusters(); {
 		case data[key] != "":
-		case len(unavailable) > 0 && g.run.plan.Promise.InForce:
+		case len(unavailable) > 0 && !g.run.plan.Lifecycle().IsNew():
 			return fmt.Errorf("no available cluster has key %s of Secret %s, but %s may have it. Copy the Secret from there, or re-run "+
 				"the command when all clusters are available", key, name, unavailable[0])
-		case g.run.plan.Promise.InForce:
+		case !g.run.plan.Lifecycle().IsNew():
 			g.emitNote("warning: no cluster had " + key + ", so it has a new value. If pods use an earlier one, run `quorate restart`")
 			fallthrough
 		default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -13,7 +14,7 @@ import (
 type setPartitionStep struct{ stepBase }
 
 func (h setPartitionStep) performStep(ctx context.Context) error {
-	if !h.run.plan.Promise.InForce {
+	if h.run.plan.Lifecycle().IsNew() {
 		return h.setPartitionBeforeInit(ctx)
 	}
 	unpinned, err := h.findUnpinnedDownReplica(ctx)
@@ -48,10 +49,10 @@ func (h setPartitionStep) findUnpinnedDownReplica(ctx context.Context) (*regions
 		if sts.ObservedGeneration < sts.Generation {
 			return pendingError("the StatefulSet controller to observe the latest generation of " + sts.Name)
 		}
-		lowered := *sts
-		lowered.Partition = *h.step.Payload.Partition
 		state := seen.states[h.step.Cluster]
-		ids := replicasPendingUpdateIn(state, lowered)
+		ids := replicas.IDs(replicas.WithReadReplicas(state), func(r replicas.Replica) bool {
+			return r.ID.Pool == sts.Name && r.UpdateAt(*h.step.Payload.Partition) == replicas.Imminent
+		})
 		down := planner.DownReplicas([]regions.ClusterState{state})
 		if len(ids) == 1 && down[ids[0]] {
 			unpinned = &ids[0]
@@ -98,7 +99,7 @@ func (h setPartitionStep) setPartitionBeforeInit(ctx context.Context) error {
 }
 
 func hasReadyOutdatedPod(state regions.ClusterState, sts *regions.StatefulSetState) bool {
-	for _, pod := range state.Pods {
+	for _, pod := range state.AllPods() {
 		if pod.ID.Pool == sts.Name && pod.IsUp() && pod.Revision != sts.UpdateRevision {
 			return true
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/disruption"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -57,7 +59,7 @@ func (u updateReplicaStep) performStep(ctx context.Context) error {
 // preparationFunc returns the function that transfers leadership and updates member addresses before the target is taken down. It returns
 // nil if neither applies, or the database is not initialised.
 func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapshot) error {
-	if u.run.Profile.Hooks.Handover == nil && !u.managesMemberAddresses() || !u.run.plan.Promise.InForce || u.step.Payload.ReadReplica {
+	if u.run.Profile.Hooks.Handover == nil && !u.managesMemberAddresses() || u.skips(disruption.MoveLeader) {
 		return nil
 	}
 	return func(ctx context.Context, seen clusterSnapshot) error {
@@ -122,16 +124,15 @@ func (u updateReplicaStep) verifyStep(ctx context.Context) error {
 // and with any policy in Kubernetes 1.35.0 to 1.35.3, or wherever MaxUnavailableStatefulSet is on before 1.37
 // (kubernetes/kubernetes#137409). It also keeps a ready pod while another is not ready, which a repair cannot wait for.
 func (u updateReplicaStep) isUpdateStuck(v clusterSnapshot) bool {
-	state := v.states[u.step.Cluster]
-	sts, pod := planner.FindStatefulSet(state, u.targetReplica().Pool), planner.FindPod(state, u.targetReplica())
-	return sts != nil && pod != nil && sts.ObservedGeneration >= sts.Generation && sts.Partition <= u.targetReplica().Ordinal &&
-		pod.Revision != sts.UpdateRevision && !pod.Terminating && (!pod.IsUp() || u.step.Payload.Repairs || u.awaitsOtherReadReplica(state))
+	r := v.replica(u.targetReplica())
+	return r.IsLive() && r.Update != replicas.Current && r.Set.ObservedGeneration >= r.Set.Generation && r.Set.Partition <= r.ID.Ordinal &&
+		(!r.IsUp() || u.step.Payload.Repairs || u.awaitsOtherReadReplica(v.states[u.step.Cluster]))
 }
 
 func (u updateReplicaStep) awaitsOtherReadReplica(state regions.ClusterState) bool {
 	return u.step.Payload.ReadReplica && slices.ContainsFunc(planner.ExpectedReplicas(state), func(id regions.ReplicaID) bool {
-		pod := planner.FindPod(state, id)
-		return state.IsReadReplica(id) && (pod == nil || !pod.IsUp())
+		r := replicas.Of(state, id)
+		return r.Role == replicas.ReadReplica && !r.IsUp()
 	})
 }
 
@@ -181,8 +182,7 @@ func (r recreatePodsStep) performStep(ctx context.Context) error {
 		state := seen.states[r.step.Cluster]
 		for _, id := range r.step.Payload.Targets {
 			pod := planner.FindPod(state, id)
-			if pod == nil || pod.Terminating || describeRevisionMismatch(state, id) == "" || pod.IsUp() &&
-				r.databaseClient().hasData(seen) {
+			if !seen.replica(id).IsLive() || describeRevisionMismatch(state, id) == "" || pod.IsUp() && r.databaseClient().hasData(seen) {
 				continue
 			}
 			if err := r.run.checkTemplateUnchanged(r.step.Cluster, planner.FindStatefulSet(state, id.Pool)); err != nil {
@@ -198,7 +198,7 @@ func (r recreatePodsStep) performStep(ctx context.Context) error {
 
 func (r recreatePodsStep) verifyStep(ctx context.Context) error {
 	check := func(state regions.ClusterState, id regions.ReplicaID) string {
-		if r.run.plan.Promise.InForce {
+		if !r.run.plan.Lifecycle().IsNew() {
 			return ""
 		}
 		return describeRevisionMismatch(state, id)

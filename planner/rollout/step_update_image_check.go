@@ -82,7 +82,7 @@ func (c checkImageStep) performStep(ctx context.Context) error {
 
 // queryCurrent returns the value that all running replicas report, or "" if there is no database yet.
 func (c checkImageStep) queryCurrent(ctx context.Context, hook *hooks.Hook) (current string, _ error) {
-	if hook == nil || !c.run.plan.Promise.InForce {
+	if hook == nil || c.run.plan.Lifecycle().IsNew() {
 		return "", nil
 	}
 	err := c.waiter().pollUntil(ctx, waitSpec{

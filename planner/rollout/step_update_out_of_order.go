@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -110,9 +110,9 @@ func (u updateOutOfOrderStep) deleteOutdatedPod(ctx context.Context, seen cluste
 	if err != nil {
 		return err
 	}
-	pod := planner.FindPod(seen.states[u.step.Cluster], u.targetReplica())
+	r := seen.replica(u.targetReplica())
 	switch {
-	case pod == nil || pod.Terminating || pod.Revision == sts.UpdateRevision:
+	case !r.IsLive() || r.Update == replicas.Current:
 		return nil
 	case !sts.OnDelete:
 		return u.strategyRevertedError()
@@ -123,7 +123,7 @@ func (u updateOutOfOrderStep) deleteOutdatedPod(ctx context.Context, seen cluste
 	if err := u.journalIntent(ctx, u.step.Summary, seen); err != nil {
 		return err
 	}
-	return u.statefulSetClient().deletePod(ctx, *pod)
+	return u.statefulSetClient().deletePod(ctx, *r.Pod)
 }
 
 func (u updateOutOfOrderStep) strategyRevertedError() error {
@@ -133,12 +133,10 @@ func (u updateOutOfOrderStep) strategyRevertedError() error {
 
 // describePendingPod waits only for the new pod to exist, which fixes its template.
 func (u updateOutOfOrderStep) describePendingPod(_ context.Context, v clusterSnapshot) ([]string, error) {
-	state := v.states[u.step.Cluster]
-	sts, pod := planner.FindStatefulSet(state, u.step.Payload.Pool), planner.FindPod(state, u.targetReplica())
-	switch {
-	case sts != nil && pod != nil && !pod.Terminating && pod.Revision == sts.UpdateRevision:
+	switch r := v.replica(u.targetReplica()); {
+	case r.Set != nil && r.IsLive() && r.Update == replicas.Current:
 		return nil, nil
-	case sts != nil && !sts.OnDelete:
+	case r.Set != nil && !r.Set.OnDelete:
 		return nil, u.strategyRevertedError()
 	}
 	return []string{"pod " + u.targetReplica().String() + " to be recreated from the new pod template"}, nil

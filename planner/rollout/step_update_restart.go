@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -56,7 +57,7 @@ func (r restartReplicaStep) performStep(ctx context.Context) error {
 }
 
 func (r restartReplicaStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if r.run.Profile.Hooks.Handover == nil || r.step.Payload.ReadReplica {
+	if r.run.Profile.Hooks.Handover == nil || r.skips(disruption.MoveLeader) {
 		return nil
 	}
 	return leadershipTransfer{stepBase: r.stepBase, target: r.targetReplica()}.ensureNotLeader(ctx, seen)

@@ -136,7 +136,7 @@ func (s updateScriptsStep) prepareUpdate(ctx context.Context, seen clusterSnapsh
 	for _, pod := range db.RunningPods(seen.states[cluster]) {
 		if _, err := db.ScriptChecksums(ctx, spec, pod); err == nil {
 			u.running = append(u.running, pod.ID)
-		} else if isReady(seen, pod.ID) {
+		} else if seen.replica(pod.ID).IsUp() {
 			return u, pendingChecksumsError(pod.ID, err)
 		}
 	}
@@ -176,7 +176,7 @@ func (s updateScriptsStep) healthyReplicas(ctx context.Context, seen clusterSnap
 	if in.Health.FailsEverywhere || result.Status != evidence.Known && result.Status != evidence.Unsupported {
 		return nil, cmp.Or(in.Health.Problem, result.Cause), false
 	}
-	ready := lists.Filter(planner.ExpectedMembers(seen.states[cluster]), func(id regions.ReplicaID) bool { return isReady(seen, id) })
+	ready := lists.Filter(planner.ExpectedMembers(seen.states[cluster]), func(id regions.ReplicaID) bool { return seen.replica(id).IsUp() })
 	return lists.Difference(ready, in.Health.Unhealthy), cmp.Or(in.Health.Problem, "its pod is not ready"), true
 }
 

@@ -31,12 +31,16 @@ func TestCrashLoopIsObservedBetweenBackOffs(t *testing.T) {
 			{Name: "etcd", RestartCount: 3, State: c.state, LastTerminationState: c.previous},
 		}}}
 		state := regions.PodState{Phase: "Running", DownSince: at(c.downSince).In(time.UTC)}
-		if observeCrashLoop(pod, "etcd", &state); replicas.IsCrashing(&state, at(c.now).Time) != c.want {
+		if observeCrashLoop(pod, "etcd", &state); cannotRun(state, at(c.now).Time) != c.want {
 			t.Errorf("%s: crashing is %t: %+v", name, !c.want, state)
 		}
 		state = regions.PodState{Phase: "Running", Container: regions.ContainerRunning}
-		if observeCrashLoop(pod, "another", &state); replicas.IsCrashing(&state, at(c.now).Time) {
+		if observeCrashLoop(pod, "another", &state); cannotRun(state, at(c.now).Time) {
 			t.Errorf("%s: a sidecar counts as the database: %+v", name, state)
 		}
 	}
+}
+
+func cannotRun(pod regions.PodState, now time.Time) bool {
+	return replicas.Of(regions.ClusterState{Pods: []regions.PodState{pod}}, pod.ID).CannotRun(now)
 }

@@ -16,7 +16,7 @@ func toPVCState(pvc *corev1.PersistentVolumeClaim) regions.PVCState {
 	state := regions.PVCState{
 		Name: pvc.Name, UID: string(pvc.UID), Phase: string(pvc.Status.Phase), Size: pvc.Spec.Resources.Requests.Storage().String(),
 		Terminating: pvc.DeletionTimestamp != nil, Volume: pvc.Spec.VolumeName, Resize: resizeStatus(pvc),
-		Created: pvc.CreationTimestamp.Time,
+		Created: pvc.CreationTimestamp.Time, HasDataSource: pvc.Spec.DataSource != nil || pvc.Spec.DataSourceRef != nil,
 	}
 	if capacity := pvc.Status.Capacity.Storage(); !capacity.IsZero() {
 		state.Capacity = capacity.String()

@@ -77,9 +77,9 @@
   is: "\t\tif err != nil {"
   tests: [planner/fleet]
 - bug: other replicas that are down do not count towards maxUnavailable
-  file: planner/rollout/guard.go
-  was: "\tif len(others)+len(targets) > budget || len(targets) == 0 && len(others) > 0 {"
-  is: "\tif len(targets) > budget {"
+  file: planner/rollout/guard_blockers.go
+  was: "g.exceedsBudget(len(others), len(targets))"
+  is: "g.exceedsBudget(0, len(targets))"
   tests: [planner/fleet]
 - bug: the survival goal is not checked against live health
   file: planner/check_quorum.go
@@ -87,7 +87,7 @@
   is: "\t\tif reason := b.plan.DisruptionViolation(tolerance); reason != \"\" && b.running == nil {"
   tests: [planner/fleet]
 - bug: the guard does not wait for the StatefulSet controller to observe the latest generation
-  file: planner/rollout/guard.go
+  file: planner/rollout/guard_blockers.go
   was: "\t\t\tif sts.ObservedGeneration < sts.Generation && matters {"
   is: "\t\t\tif sts.ObservedGeneration < 0 && matters {"
   tests: [planner/fleet]
@@ -97,9 +97,9 @@
   is: "\tif err := v.firstError(); err != nil && len(v.states) == 0 {"
   tests: [planner/fleet]
 - bug: every replica counts as stuck
-  file: planner/rollout/guard.go
-  was: "return pod != nil && pod.Waiting != \"\" && !pod.Terminating"
-  is: "return pod != nil && !pod.Terminating"
+  file: internal/replicas/failures.go
+  was: "return r.Process == Blocked || r.Process == SidecarFailing"
+  is: "return r.IsLive()"
   tests: [planner/fleet]
 - bug: database health is not checked before a replica is taken down
   file: planner/rollout/guard.go
@@ -108,8 +108,8 @@
   tests: [planner/fleet]
 - bug: a replica that is about to be replaced counts as up
   file: planner/rollout/guard_unhealthy_replicas.go
-  was: "\t\t\tif out[id] == \"\" {"
-  is: "\t\t\tif out[id] == \"-\" {"
+  was: "\t\tif out[id] == \"\" {"
+  is: "\t\tif out[id] == \"-\" {"
   tests: [planner/fleet]
 - bug: the partition is written without a resourceVersion precondition
   file: planner/rollout/sts_client.go

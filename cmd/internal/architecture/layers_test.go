@@ -49,7 +49,11 @@ func layerRules() []layerRule {
 		{"internal/survival", layerPure, nil},
 		{"internal/judge", layerPure, nil},
 		{"internal/evidence", layerPure, nil},
-		{"regions", layerPure, []string{"internal/profiles", "internal/hooks", "regions/addresses", "internal/survival"}},
+		{"internal/lifecycle", layerPure, nil},
+		{"internal/disruption", layerPure, []string{"internal/lifecycle"}},
+		{"regions", layerPure, []string{
+			"internal/profiles", "internal/hooks", "regions/addresses", "internal/survival", "internal/lifecycle",
+		}},
 		{"regions/edit", layerPure, []string{"regions"}},
 		{"internal/recommended", layerPure, []string{"regions"}},
 		{"regions/discover", layerPure, []string{
@@ -110,7 +114,9 @@ func layerRules() []layerRule {
 		{"planner/journal", layerEngine, []string{"planner"}},
 		{"planner/clock", layerEngine, nil},
 		{"internal/dbclient", layerEngine, append(slices.Clone(core), "planner/clock")},
-		{"internal/evictions", layerEngine, []string{"regions", "internal/drains", "planner/clock"}},
+		{"internal/evictions", layerEngine, []string{
+			"regions", "internal/drains", "planner", "planner/clock", "planner/journal", "planner/rollout",
+		}},
 		{"internal/collector", layerEngine, core},
 		{"internal/writeaudit", layerEngine, []string{"internal/hooks", "planner/drill"}},
 		{"planner/rollout", layerEngine, append(slices.Clone(core), "planner/clock", "planner/journal")},

@@ -10,11 +10,12 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// findSurvivalArithmetic reports files that use the planner's fault tolerance calculation. They may use its result type.
+// findSurvivalArithmetic reports files that use the planner's fault tolerance calculation or its other safety facts. They may use the
+// calculation's result type.
 func findSurvivalArithmetic(sources []sourceFile) []string {
 	calculation := []string{
 		"Layout", "DeclaredLayout", "LiveLayout", "Membership", "ObservedMembership", "DisplayedFaultTolerance", "WorstFaultTolerance",
-		"CanSpreadVoters", "HasPlacesFor",
+		"CanSpreadVoters", "HasPlacesFor", "DatabaseHasData", "LifecycleEvidence", "Lifecycle", "InForce", "DisruptionOf",
 	}
 	var found []string
 	for _, s := range sources {
@@ -23,7 +24,9 @@ func findSurvivalArithmetic(sources []sourceFile) []string {
 				found = append(found, fmt.Sprintf("%s uses %s: use internal/judge instead", s.file, name))
 			}
 		}
-		for _, imported := range []string{"internal/survival", "internal/quorum"} {
+		for _, imported := range []string{
+			"internal/survival", "internal/quorum", "internal/lifecycle", "internal/replicas", "internal/disruption",
+		} {
 			if slices.Contains(s.imports, modulePath+"/"+imported) {
 				found = append(found, fmt.Sprintf("%s imports %s: use internal/judge instead", s.file, imported))
 			}

@@ -73,8 +73,8 @@ func (c *evictionWebhookCmd) serve(ctx context.Context) error {
 	}).Run(ctx)
 	server := &webhook.Server{
 		Cluster: local, Scope: c.scope, Credentials: os.DirFS(c.credentialsDir), Now: c.now, Log: c.log,
-		Queue:    &evictions.Queue{Attempt: evictor.Attempt, Block: evictor.NewBlock()},
-		SelfTest: evictor.SelfTest, CheckBlock: evictor.CheckBlock,
+		Queue:    &evictions.Queue{Attempt: evictor.Judge().Attempt, Block: evictor.NewBlock()},
+		SelfTest: evictor.Judge().SelfTest, CheckBlock: evictor.CheckBlock,
 	}
 	if err := server.Serve(ctx, listener); ctx.Err() == nil {
 		return err

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,7 +14,6 @@ import (
 	"quorate.dev/quorate/internal/evictions"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -37,8 +34,7 @@ func (p webhookPort) IssueWebhookCredentials(ctx context.Context, cluster string
 	return errors.Join(err, c.StoreWebhookCredentials(ctx, scope, grants))
 }
 
-// Evictor judges the evictions in one cluster, one at a time. It has no topology file, and uses the topology that the clusters have
-// recorded. It must be the [kube.ExecGuard] of its clients.
+// Evictor connects the judge of one cluster's evictions with the clusters. It must be the [kube.ExecGuard] of its clients.
 type Evictor struct {
 	Session *Session
 	Local   *kube.Cluster
@@ -59,92 +55,54 @@ func (e *Evictor) AuthorizeExec(ctx context.Context, cluster string) error {
 	return e.guard.Load().AuthorizeExec(ctx, cluster)
 }
 
-// Attempt is [evictions.Queue.Attempt].
-func (e *Evictor) Attempt(ctx context.Context, eviction *evictions.Eviction) error {
-	w, observed, text, err := e.observeRecordedTopology(ctx)
+// Judge returns the judge. Local must be set.
+func (e *Evictor) Judge() evictions.Judge {
+	return evictions.Judge{
+		Cluster: e.Local.Name(), Observe: e.observe, NewRunID: e.Session.NewRunID,
+		ReadRecord: func(ctx context.Context) (regions.StateConfigMap, error) {
+			return e.Local.ReadState(ctx, e.Scope.Namespace, e.Scope.Deployment)
+		},
+	}
+}
+
+func (e *Evictor) observe(ctx context.Context, text string, isLocal bool) (seen evictions.Observation, _ error) {
+	w, err := e.openClusters(text)
 	if err != nil {
-		return err
+		return seen, err
 	}
-	if e.isBeingRemoved(w, observed) {
-		return eviction.AdmitUnchecked(ctx)
+	if isLocal {
+		e.recorded.Store(w)
 	}
-	defer w.CloseTunnels()
+	observed, err := w.Observe(ctx, false)
+	if err != nil {
+		return seen, err
+	}
+	seen.Input, seen.Unreachable = w.PlanInput(observed), UnreachableError(observed)
+	if clusters := w.ClustersWithoutProfileApproval(observed); len(clusters) > 0 {
+		seen.Unapproved = errors.New("its copy of the profile is not approved in " + strings.Join(clusters, ", "))
+	}
+	seen.Connect = func(_ string, eviction *evictions.Eviction, live map[string][]map[string]any) (rollout.Ports, func()) {
+		w.Desired = live
+		return e.attemptPorts(ctx, w, observed, eviction.Replica), w.CloseTunnels
+	}
+	return seen, nil
+}
+
+func (e *Evictor) attemptPorts(ctx context.Context, w *Clusters, observed []planner.Observation, id regions.ReplicaID) rollout.Ports {
 	EnableVoterQuery(w) // for the plan that is built again under the lock
 	e.guard.Store(w.profileGuard)
-	id, err := e.Session.NewRunID()
-	if err != nil {
-		return err
-	}
-	id = drains.Offer + id
 	ports := w.enginePorts(dnsservers.Client{}, leaseOptions{
-		holderInfo: "the eviction of " + eviction.Replica.String() + " by " + e.Session.leaseHolderInfo(), ttl: drains.LeaseDuration,
+		holderInfo: "the eviction of " + id.String() + " by " + e.Session.leaseHolderInfo(), ttl: drains.LeaseDuration,
 		hasFinished: e.Session.newRunFinishedCheck(w.Topology, observed), isDrain: true,
 	})
-	checks, in := evidencePort{w: w, observed: observed}, w.PlanInput(observed)
-	ports.Planner, ports.ConfigMaps, ports.Journal = checks, checks, journal.New(discardedJournal{io.Discard}, id, w.Now)
-	ports.Evictions = drainEvictionsPort{w, eviction.Replica}
+	checks := evidencePort{w: w, observed: observed}
+	ports.Planner, ports.ConfigMaps, ports.Evictions = checks, checks, drainEvictionsPort{w, id}
 	ports.Emit = func(event rollout.Event) {
 		if event.Type == rollout.EventNote {
-			w.Log.InfoContext(ctx, event.Message, "replica", eviction.Replica.String())
+			w.Log.InfoContext(ctx, event.Message, "replica", id.String())
 		}
 	}
-	return rollout.Evict(ctx, ports, rollout.RunConfig{
-		Run: id, Topology: w.Topology, TopologyText: text, Profile: in.EffectiveProfile(), Desired: w.Desired, Term: in.LockTerm(),
-	}, planner.BuildEviction(in, eviction.Replica), eviction)
-}
-
-// SelfTest reads the clusters as an attempt does, and runs no command.
-func (e *Evictor) SelfTest(ctx context.Context) error {
-	w, observed, _, err := e.observeRecordedTopology(ctx)
-	if err != nil {
-		return err
-	}
-	if clusters := w.ClustersWithoutProfileApproval(observed); len(clusters) > 0 {
-		return errors.New("its copy of the profile is not approved in " + strings.Join(clusters, ", "))
-	}
-	return UnreachableError(observed)
-}
-
-type discardedJournal struct{ io.Writer }
-
-func (discardedJournal) Sync() error { return nil }
-
-// isBeingRemoved reports whether the topology has no webhook any more, or a removal of this cluster has finished in all the others.
-func (e *Evictor) isBeingRemoved(w *Clusters, observed []planner.Observation) bool {
-	return w.Topology.Spec.EvictionWebhook == nil || !slices.ContainsFunc(planner.ReachableStates(observed),
-		func(state regions.ClusterState) bool { return state.Record.Clusters[e.Local.Name()] != "" })
-}
-
-// observeRecordedTopology starts from this cluster's record, which is outdated if the cluster has missed a run.
-func (e *Evictor) observeRecordedTopology(ctx context.Context) (_ *Clusters, _ []planner.Observation, text string, _ error) {
-	record, err := e.Local.ReadState(ctx, e.Scope.Namespace, e.Scope.Deployment)
-	if err != nil {
-		return nil, nil, "", err
-	}
-	text = append(record.Topologies.Texts(), "")[0]
-	for attempt := 0; text != "" && attempt < 3; attempt++ {
-		w, err := e.openClusters(text)
-		if err != nil {
-			return nil, nil, "", err
-		}
-		if attempt == 0 {
-			e.recorded.Store(w)
-		}
-		observed, err := w.Observe(ctx, false)
-		if err != nil {
-			return nil, nil, "", err
-		}
-		agreed := regions.NewStateQuorum(w.Topology, nil).NewestTopologyText(planner.ReachableStates(observed))
-		if agreed == text {
-			w.Desired = drains.LiveOverlays(planner.ReachableStates(observed))
-			return w, observed, text, nil
-		}
-		if err := UnreachableError(observed); agreed == "" && err != nil {
-			return nil, nil, "", fmt.Errorf("no majority of the clusters confirms the topology: %w", err)
-		}
-		text = agreed
-	}
-	return nil, nil, "", errors.New("no majority of the clusters has recorded the same topology. Run `quorate apply`")
+	return ports
 }
 
 func (e *Evictor) openClusters(text string) (*Clusters, error) {

@@ -10,7 +10,6 @@ import (
 
 	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/evictions"
-	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -83,14 +82,11 @@ func (e *Evictor) CheckBlock(ctx context.Context) error {
 }
 
 func (b *webhookBudget) assess(ctx context.Context) (map[regions.ReplicaID]string, error) {
-	w, observed, _, err := b.observeRecordedTopology(ctx)
+	denials, err := b.Judge().Assess(ctx)
 	if recorded := b.recorded.Load(); recorded != nil {
 		b.updateWatches(ctx, recorded)
 	}
-	if err != nil || b.isBeingRemoved(w, observed) {
-		return nil, err
-	}
-	return planner.EvictionDenials(w.PlanInput(observed), b.Local.Name()), nil
+	return denials, err
 }
 
 // updateWatches also restarts a watch that is failing, because its client may lack the current token.

@@ -154,21 +154,19 @@ func (s membersSection) replacementReason(state regions.ClusterState, id regions
 	if !s.topology.HasDynamicMembership() || state.IsReadReplica(id) || sts == nil || state.MemberList.IsMissing() {
 		return "", "" // `quorate apply` must run first
 	}
-	return joinFailureReason(state, id, *sts, pod)
+	return joinFailureReason(state, id, s.Time)
 }
 
 // joinFailureReason explains why a replica cannot join a database that has a member list, if that is known.
-func joinFailureReason(state regions.ClusterState, id regions.ReplicaID, sts regions.StatefulSetState, pod *regions.PodState) (reason,
-	why string,
-) {
-	members := state.Members.ForReplica(id)
+func joinFailureReason(state regions.ClusterState, id regions.ReplicaID, now time.Time) (reason, why string) {
+	r, members := replicas.Of(state, id), state.Members.ForReplica(id)
 	counted := len(members) > 0 || state.Members == nil && id.Ordinal < state.Record.Returning[id.Pool]
 	switch {
 	case len(members.UnstartedVoters()) > 0:
 		return reasonNeverStarted, "it has not started since the installation"
-	case counted && pod == nil && id.Ordinal >= sts.Replicas && len(regions.VolumesToRetain(state, id, time.Time{})) == 0:
+	case counted && r.Pod == nil && id.Ordinal >= r.Set.Replicas && len(regions.VolumesToRetain(state, id, time.Time{})) == 0:
 		return reasonNoDisk, "it is still a database member, but its PVC no longer exists"
-	case pod != nil && pod.IsCrashLooping() && pod.Revision == sts.CurrentRevision: // the template is known to work
+	case r.IsExiting(now) && r.Pod.Revision == r.Set.CurrentRevision: // the template is known to work
 		return reasonCrashLooping, "its pod is crash-looping, possibly because its volume is empty or corrupt"
 	}
 	return "", ""

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -246,7 +247,8 @@ func (p statusPage) replicaState(m ReplicaStatus) (code, word string) {
 func (p statusPage) isStarting(m ReplicaStatus) bool {
 	pod := p.findPod(m.ID)
 	return p.activity == condition.Installing && !m.Ready &&
-		(pod == nil || !pod.IsCrashLooping() && slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, pod.Waiting))
+		(pod == nil || !replicas.Of(regions.ClusterState{Pods: []regions.PodState{*pod}}, m.ID).IsCrashing(p.Time) &&
+			slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, pod.Waiting))
 }
 
 // awaitsDNS reports whether a replica is not expected to have a correct DNS record at the moment.
