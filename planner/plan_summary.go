@@ -43,7 +43,9 @@ func summarisePlan(ps *planState, b *planBuilder) {
 	if len(b.plan.Steps) > 0 {
 		b.plan.Preamble = ps.describeLockAcquisition()
 	}
-	b.plan.Digest = planDigest(ps.Input, b.plan)
+	if _, isEviction := b.plan.Request.(evictionRequest); !isEviction { // never approved or recorded
+		b.plan.Digest = planDigest(ps.Input, b.plan)
+	}
 }
 
 // describeLockAcquisition returns the plan's preamble: what a run does before its first step.

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"fmt"
+	"hash/maphash"
 	"io/fs"
 	"maps"
 	"slices"
@@ -179,8 +180,8 @@ spec:
 	return text
 }
 
-// builtOverlayCache holds the YAML of each built overlay, keyed by its files. A build takes longer than most simulated runs.
-var builtOverlayCache sync.Map
+// builtOverlayCache holds the objects of each built overlay, by a hash of its files. A build takes longer than most simulated runs.
+var builtOverlayCache, overlayHashSeed = sync.Map{}, maphash.MakeSeed()
 
 // renderAndBuildOverlays returns the objects of each cluster. A base whose name ends in /SIZE has volumes of that size.
 func renderAndBuildOverlays(topology *regions.Topology, opts simulatorOptions) map[string][]map[string]any {
@@ -197,14 +198,20 @@ func renderAndBuildOverlays(topology *regions.Topology, opts simulatorOptions) m
 		}
 	}
 	r := mustValue(kustomize.Render(topology, cachedProfile(topology), userBase))
-	out, files := map[string][]map[string]any{}, fmt.Sprintf("%s", r.Files)
+	out, files := map[string][]map[string]any{}, uint64(0)
+	for name, content := range r.Files {
+		files += maphash.String(overlayHashSeed, fmt.Sprint(name, "/", maphash.Bytes(overlayHashSeed, content)))
+	}
 	for _, overlay := range r.Overlays {
-		text, found := builtOverlayCache.Load(overlay.Dir + files)
+		key := fmt.Sprint(overlay.Dir, "/", files)
+		objects, found := builtOverlayCache.Load(key)
 		if !found {
-			text = mustValue(build.Build(r.Files, overlay.Dir))
-			builtOverlayCache.Store(overlay.Dir+files, text)
+			objects = mustValue(build.Objects(mustValue(build.Build(r.Files, overlay.Dir))))
+			builtOverlayCache.Store(key, objects)
 		}
-		out[overlay.Cluster] = mustValue(build.Objects(text.([]byte)))
+		for _, object := range objects.([]map[string]any) {
+			out[overlay.Cluster] = append(out[overlay.Cluster], deepCopy(object).(map[string]any))
+		}
 	}
 	return out
 }

@@ -30,6 +30,8 @@ func simulatedScripts(declared *hooks.Scripts) *hooks.Scripts {
 // mountedScripts is a pod's copy of the ConfigMap.
 type mountedScripts struct {
 	files scripts.Files
+	// checksums is the output for files, or empty before the first command.
+	checksums string
 	// outdatedSince is zero unless the ConfigMap was seen to differ.
 	outdatedSince time.Time
 }
@@ -43,17 +45,22 @@ func (d *fakeDeclared) listChecksums(p *fakePod) rollout.ExecResult {
 		}
 	}
 	switch m := &p.scripts; {
-	case m.files == nil, maps.Equal(m.files, current):
+	case m.files == nil:
 		*m = mountedScripts{files: current}
+	case maps.Equal(m.files, current):
+		m.outdatedSince = time.Time{}
 	case m.outdatedSince.IsZero():
 		m.outdatedSince = d.sim.now()
 	case d.sim.since(m.outdatedSince) >= configMapSyncDelay:
 		*m = mountedScripts{files: current}
 		p.diagnose()
 	}
-	var out strings.Builder
-	for name, content := range p.scripts.files {
-		out.WriteString(scripts.Checksum(content) + "  " + name + "\n")
+	if p.scripts.checksums == "" {
+		var out strings.Builder
+		for name, content := range p.scripts.files {
+			out.WriteString(scripts.Checksum(content) + "  " + name + "\n")
+		}
+		p.scripts.checksums = out.String()
 	}
-	return rollout.ExecResult{Stdout: out.String()}
+	return rollout.ExecResult{Stdout: p.scripts.checksums}
 }
