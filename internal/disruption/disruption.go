@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/lifecycle"
 )
 
-// Facts describe an action and its targets. A plan has them as they were when it was built, and the guard observes them on every read.
+// Facts describe an action and its targets. A plan holds a snapshot, and the guard observes them again on every read.
 type Facts struct {
 	Stage lifecycle.Stage
 	// ReadReplica is set if the action affects only read replicas.
@@ -19,11 +19,11 @@ type Facts struct {
 	AcceptsOutage bool
 	// Harmless is set if the action stops no process that may be running.
 	Harmless bool
-	// Recovers is set if the database may need the action in order to become healthy: it finishes a change, or starts a replica.
+	// Recovers is set if the action may restore health, by finishing an interrupted change or starting a replica.
 	Recovers bool
 	// Sick is set if the action is to repair targets that are unready or fail the health check.
 	Sick bool
-	// Down is set if no target is up or about to be. PartlyDown is set if a planned outage has stopped some of them.
+	// Down is set if no target is up or starting. PartlyDown is set if a planned outage has stopped some of them.
 	Down, PartlyDown bool
 	// OthersStayDown is set if the other members that are down will not recover before the targets are repaired.
 	OthersStayDown bool
@@ -35,16 +35,16 @@ type Class uint8
 // The values of Class.
 const (
 	Normal          Class = iota
-	Installation          // the database cannot be serving, or the user accepts that it stops
+	Installation          // it is unfinished, and cannot be serving, stays running, or the user accepts an outage
 	ReadReplica           // the database does not depend on the targets
-	DownReadReplica       // and they serve no clients
+	DownReadReplica       // the same, for targets that are down or sick
 	Recovery              // see Facts.Recovers
-	SickRepair            // the targets may still serve, so the check needed-replica decides
+	SickRepair            // the targets may still serve, so NeededReplica decides
 	DownRepair            // the targets are down already
-	JointRepair           // so are other members, and waiting for them would never end
+	JointRepair           // other members are down too, and waiting for them would deadlock
 	PlannedOutage         // a drill or an evacuation, which needs a healthy database
-	ResumedOutage         // an interrupted one, which may have caused the outage that the user accepted
-	FinishedOutage        // one that has stopped all its targets
+	ResumedOutage         // a partly completed planned outage, resumed with --expect-unavailable
+	FinishedOutage        // a planned outage whose targets are all down
 )
 
 // Class classifies the action.
@@ -103,7 +103,7 @@ const (
 	AwaitControllers  Check = "await-controllers"  // every StatefulSet exists, and its controller has observed it
 	AwaitReplicas     Check = "await-replicas"     // the other members are up, within maxUnavailable
 	AwaitHealth       Check = "await-health"       // the database passes its health check
-	AwaitTolerance    Check = "await-tolerance"    // the targets count as lost for the survival goal, and failed queries block
+	AwaitTolerance    Check = "await-tolerance"    // the survival goal holds without the targets, and no query fails
 	AwaitNodes        Check = "await-nodes"        // the targets' pods can be scheduled again
 	AwaitReachability Check = "await-reachability" // the other members are reachable through their load balancers
 	AwaitApproval     Check = "await-approval"     // rollout.approve and rollout.windows
@@ -117,12 +117,12 @@ var (
 		Quorum, Health, NeededReplica, LastCopy, RemovalDryRun, Slots,
 		AwaitReplicas, AwaitHealth, AwaitTolerance, AwaitReachability, BlockEvictions, MoveLeader,
 	}
-	// The database may need a repair in order to pass these.
+	// These could block a repair that the database needs in order to pass them.
 	blocksRepairs = []Check{Backup, Slots, AwaitHealth, AwaitTolerance}
-	// The user starts an outage by hand, and the check quorum shows whether the database tolerates it.
+	// The user starts an outage by hand, and Quorum shows whether the database tolerates it.
 	unneededByOutages = []Check{NeededReplica, AwaitApproval}
 
-	// skipped has the checks that each class skips. No repair of a member skips NeededReplica or LastCopy.
+	// skipped has the checks that each class skips. Only read replicas skip LastCopy.
 	skipped = [...][]Check{
 		Normal: nil,
 		Installation: {
@@ -144,7 +144,7 @@ var (
 // Skips reports whether the class is exempt from a check.
 func (c Class) Skips(check Check) bool { return slices.Contains(skipped[c], check) }
 
-// IsRepair reports whether the action makes nothing worse: its targets are down or sick, or the database may need it.
+// IsRepair reports whether the targets are down or sick, or the database may need the action.
 func (c Class) IsRepair() bool {
 	return slices.Contains([]Class{DownReadReplica, Recovery, SickRepair, DownRepair, JointRepair, FinishedOutage}, c)
 }

@@ -1,7 +1,7 @@
 // Package lifecycle answers whether a database may be serving. Start with [Evidence.Stage].
 package lifecycle
 
-// Stage is how far a database is known to have come. The zero value is the cautious one.
+// Stage is the state of a database's installation. The zero value skips no check.
 type Stage uint8
 
 // The values of Stage.
@@ -19,14 +19,14 @@ const (
 // IsInstalled reports whether the database is known to have data. False does not mean that it has none: see IsNew.
 func (s Stage) IsInstalled() bool { return s == Installed }
 
-// IsNew reports whether every cluster was read, and none shows an installed database. Only then does the survival goal not apply.
+// IsNew reports whether every cluster was read, and none shows an installed database. Otherwise the survival goal applies.
 func (s Stage) IsNew() bool { return s == MayServe || s == CannotServe }
 
-// Evidence is what the clusters and the database show. A field that is not set never makes the stage less cautious.
+// Evidence is what the clusters and the database show. The zero value gives Unknown.
 type Evidence struct {
 	// IsRecorded is set if a state ConfigMap has the database's ID or a finished installation.
 	IsRecorded bool
-	// Ready counts the ready members. It takes more than ReadyBeforeBootstrap of them to show that the database has data.
+	// Ready counts the ready members. At most ReadyBeforeBootstrap can be ready before the database has bootstrapped.
 	Ready, ReadyBeforeBootstrap int
 	// IsComplete is set if every cluster was read.
 	IsComplete bool
