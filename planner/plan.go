@@ -92,7 +92,7 @@ func (p *Plan) Empty() bool { return len(p.Steps) == 0 && len(p.Refusals) == 0 }
 type SurvivalGoal struct {
 	Failure       regions.Failure        `json:"failure"`
 	WhileUpdating regions.Failure        `json:"while_updating"`
-	InForce       bool                   `json:"in_force"` // for display: false if Plan.Lifecycle is new
+	InForce       bool                   `json:"in_force"` // false before the installation; see Plan.Lifecycle
 	Basis         string                 `json:"basis"`    // declared | live: the source of the zones and nodes
 	AtRest        regions.FaultTolerance `json:"at_rest"`  // with every replica ready
 	Now           regions.FaultTolerance `json:"now"`      // without the replicas that are down or unreachable

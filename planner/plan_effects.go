@@ -8,7 +8,7 @@ import (
 
 // InstallsDatabase reports whether the plan installs a new database.
 func (p *Plan) InstallsDatabase() bool {
-	return !p.Promise.InForce && !p.Destroys && slices.ContainsFunc(p.Steps, func(s Step) bool { return s.ID == "ready" })
+	return p.Lifecycle().IsNew() && !p.Destroys && slices.ContainsFunc(p.Steps, func(s Step) bool { return s.ID == "ready" })
 }
 
 // HasStep reports whether the traits of any step match.

@@ -48,13 +48,17 @@ func (ps *planState) isMajorityRunning() bool {
 	return 2*len(lists.Filter(members, func(m regions.Member) bool { return !ps.isStopped(m.ID) })) > len(members)
 }
 
-// Lifecycle returns the database's stage when the plan was built. A decoded plan shows only whether its survival goal applies; if it does
-// not, its steps are those that the planner has found safe.
+// Lifecycle returns the database's stage when the plan was built. Promise.InForce takes precedence, because a Go program may set it.
 func (p *Plan) Lifecycle() lifecycle.Stage {
-	if p.Stage == lifecycle.Unknown && !p.Promise.InForce && p.Promise.Basis != "" {
+	switch {
+	case p.Promise.InForce != p.Stage.IsNew():
+		return p.Stage
+	case p.Promise.InForce:
+		return lifecycle.Unknown
+	case p.Promise.Basis != "": // decoded: the planner has found its steps safe
 		return lifecycle.CannotServe
 	}
-	return p.Stage
+	return lifecycle.MayServe
 }
 
 // DisruptionOf returns the facts about a step as they were when the plan was built.

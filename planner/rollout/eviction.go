@@ -55,7 +55,7 @@ type drainTurn struct {
 func Evict(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan, requests EvictionRequests) error {
 	if plan.EvictsWithoutChecks() {
 		var err error
-		if plan, err = admitDuringInstallation(ctx, ports, plan, requests); plan == nil {
+		if plan, err = admitDuringInstallation(ctx, ports, plan, requests); err != nil || plan == nil {
 			return err
 		}
 	}
@@ -86,21 +86,19 @@ func Evict(ctx context.Context, ports Ports, config RunConfig, plan *planner.Pla
 // admitDuringInstallation waits for a request first, and then reads the clusters and queries the database, which may have begun to serve.
 // In that case it admits nothing, and returns the new plan.
 func admitDuringInstallation(ctx context.Context, ports Ports, plan *planner.Plan, requests EvictionRequests) (*planner.Plan, error) {
-	for isOpen := false; !isOpen; {
-		var err error
-		if isOpen, err = requests.Await(ctx); err != nil || ctx.Err() != nil {
+	for {
+		if isOpen, err := requests.Await(ctx); err != nil || ctx.Err() != nil {
 			return nil, cmp.Or(err, context.Cause(ctx))
+		} else if !isOpen {
+			continue
+		}
+		if fresh, err := ports.Planner.Replan(ctx, plan); err != nil || !fresh.EvictsWithoutChecks() {
+			return fresh, err
+		}
+		if requests.Admit(func() bool { return true }) {
+			return nil, nil //nolint:nilnil // admitted
 		}
 	}
-	switch fresh, err := ports.Planner.Replan(ctx, plan); {
-	case err != nil:
-		return nil, err
-	case !fresh.EvictsWithoutChecks():
-		return fresh, nil
-	case !requests.Admit(func() bool { return true }):
-		return nil, errNoOpenRequest
-	}
-	return nil, nil //nolint:nilnil // admitted
 }
 
 func (x *planExecution) admitUnderLock(parent context.Context, requests EvictionRequests) error {
