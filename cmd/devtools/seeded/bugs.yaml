@@ -108,8 +108,8 @@
   tests: [planner/fleet]
 - bug: a replica that is about to be replaced counts as up
   file: planner/rollout/guard_unhealthy_replicas.go
-  was: "\t\tif out[id] == \"\" {"
-  is: "\t\tif out[id] == \"-\" {"
+  was: "range replicasPendingUpdate(v) {"
+  is: "range replicasPendingUpdate(v)[:0] {"
   tests: [planner/fleet]
 - bug: the partition is written without a resourceVersion precondition
   file: planner/rollout/sts_client.go
