@@ -3,6 +3,7 @@ package planner
 import (
 	"testing"
 
+	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
@@ -36,7 +37,8 @@ func TestTLSToggleRefusals(t *testing.T) {
 		"optional to disabled":      {tlsOptional, tlsDisabled, true, false},
 	} {
 		topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}}
-		pic := &planState{initialised: test.initialised, Input: Input{
+		stage := map[bool]lifecycle.Stage{true: lifecycle.Installed, false: lifecycle.CannotServe}[test.initialised]
+		pic := &planState{stage: stage, Input: Input{
 			Topology: topology, Profile: kustomize.Profile{Certificates: profiles.Certificates{Trusted: "ca.crt"}},
 		}}
 		s := &targetCluster{name: "use1", desired: []map[string]any{{
@@ -77,7 +79,7 @@ func TestTLSModeChangeRefusals(t *testing.T) {
 			}}}}
 			topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{TLS: regions.TLS{Mode: wanted}}}
 			d := &planBuilder{plan: &Plan{Deployment: "bank"}}
-			refuseTLSModeChange(&planState{initialised: true, Input: Input{Topology: topology}}, d, s)
+			refuseTLSModeChange(&planState{stage: lifecycle.Installed, Input: Input{Topology: topology}}, d, s)
 			refused := len(d.plan.Refusals) == 1 && d.plan.Refusals[0].Code == "issuer-changed"
 			if want := running != none && wanted != none && wanted != regions.TLSSecret && running != wanted; refused != want {
 				t.Errorf("from %s to %s: %+v", running, wanted, d.plan.Refusals)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
 
@@ -190,7 +191,7 @@ func TestStatusListsReplicasToReplace(t *testing.T) {
 	all["between two starts"] = statusCase{edit: func(s *statusFixture) {
 		s.addCrashLoopingReplica()
 		pod := &s.observationOf("usw1").State.Pods[2]
-		pod.Waiting, pod.Restarts = "", 3
+		pod.Waiting, pod.Restarts, pod.CrashExpectedBy = "", 3, s.buildStatus().Time.Add(time.Minute)
 	}}
 	want := map[string]string{
 		"between two starts": reasonCrashLooping,

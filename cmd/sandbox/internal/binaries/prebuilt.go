@@ -50,11 +50,9 @@ func (s Selector) Select(ctx context.Context) (Prebuilt, error) {
 			return found, ctx.Err()
 		}
 	}
-	for _, recipe := range []buildRecipe{controlPlaneRecipe(), lightControlPlaneRecipe()} {
-		if set, err := recipe.locateInCache(s.Cache, s.Sources); err == nil && set.isBuilt() {
-			fmt.Fprintf(s.Progress, "sandbox: using Kubernetes %s from the cached source build\n", KubernetesVersion)
-			return Prebuilt{}, nil
-		}
+	if set, err := controlPlaneRecipe().locateInCache(s.Cache, s.Sources); err == nil && set.isBuilt() {
+		fmt.Fprintf(s.Progress, "sandbox: using Kubernetes %s from the cached source build\n", KubernetesVersion)
+		return Prebuilt{}, nil
 	}
 	return s.selectDownload(ctx)
 }
