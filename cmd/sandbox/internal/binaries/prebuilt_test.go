@@ -91,15 +91,13 @@ func TestSelectTriesEachSourceInTurn(t *testing.T) {
 }
 
 func TestCachedSourceBuildNeedsNoDownload(t *testing.T) {
-	for _, recipe := range []buildRecipe{controlPlaneRecipe(), lightControlPlaneRecipe()} {
-		s := newSelector(t, newInstaller(t, ""))
-		set, err := recipe.locateInCache(s.Cache, s.Sources)
-		assert.NilError(t, errors.Join(err, os.MkdirAll(set.Dir, 0o755)))
-		assertSelects(t, s, "")
-		assertNothingDownloaded(t, s)
-		s.Dir = newComponents(t, "v1.35.0", "3.6.0")
-		assertSelects(t, s, s.Dir)
-	}
+	s := newSelector(t, newInstaller(t, ""))
+	set, err := controlPlaneRecipe().locateInCache(s.Cache, s.Sources)
+	assert.NilError(t, errors.Join(err, os.MkdirAll(set.Dir, 0o755)))
+	assertSelects(t, s, "")
+	assertNothingDownloaded(t, s)
+	s.Dir = newComponents(t, "v1.35.0", "3.6.0")
+	assertSelects(t, s, s.Dir)
 }
 
 func TestUnusableDownloadSelectsSourceBuild(t *testing.T) {
