@@ -81,6 +81,9 @@ func validateSteps(steps []Step) error {
 
 // planDigest covers what a reviewer approved. It excludes health, versions and addresses, which may change between plan and apply.
 func planDigest(in Input, p *Plan) string {
+	if isRequest[evictionRequest](p) { // it is neither approved nor recorded
+		return ""
+	}
 	desired := map[string][]map[string]any{}
 	for cluster, objects := range in.Desired {
 		for _, o := range objects {

@@ -43,9 +43,7 @@ func summarisePlan(ps *planState, b *planBuilder) {
 	if len(b.plan.Steps) > 0 {
 		b.plan.Preamble = ps.describeLockAcquisition()
 	}
-	if _, isEviction := b.plan.Request.(evictionRequest); !isEviction { // never approved or recorded
-		b.plan.Digest = planDigest(ps.Input, b.plan)
-	}
+	b.plan.Digest = planDigest(ps.Input, b.plan)
 }
 
 // describeLockAcquisition returns the plan's preamble: what a run does before its first step.

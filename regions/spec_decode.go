@@ -197,11 +197,12 @@ func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 		hint = "write `patch: |-` and indent the patch below it, because kustomize expects the patch as a string"
 	case holdsDatabaseText(parentPath(path)):
 		hint = "write the value as one string, and " + quoteValueHint
-	case n.Kind == yaml.ScalarNode && isDurationField(path):
+	case n.Kind != yaml.ScalarNode:
+	case isDurationField(path):
 		hint = DurationHint(n.Value)
-	case n.Kind == yaml.ScalarNode && want == "a string" && unquotedNumberType(path) == "number":
+	case want == "a string" && unquotedNumberType(path) == "number":
 		hint = "use a plain decimal number, such as 2 or 0.5, or add a unit, such as 500m or 16Gi"
-	case n.Kind == yaml.ScalarNode && want == "a string":
+	case want == "a string":
 		hint = "quote it: " + strconv.Quote(n.Value)
 	}
 	where := sourcePosition{line: n.Line, column: n.Column}

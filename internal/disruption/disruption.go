@@ -112,6 +112,7 @@ const (
 	KeepVolumes       Check = "keep-volumes"       // no target's PVC is being deleted
 )
 
+//nolint:gochecknoglobals // a constant table, which the planner reads for every step and check
 var (
 	unneededByReaders = []Check{
 		Quorum, Health, NeededReplica, LastCopy, RemovalDryRun, Slots,

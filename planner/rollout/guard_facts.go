@@ -78,15 +78,18 @@ func (g disruptionGuard) doOthersStayDown(v clusterSnapshot, others map[regions.
 	areAllOthers := func(matches func(replicas.Replica) bool) bool {
 		return len(others) == 0 || v.areAll(slices.Collect(maps.Keys(others)), matches)
 	}
-	// Each hung replica that the user named may need its own restart, unless OrderedReady would not recreate it.
-	areHung := g.step.Traits().Named && g.step.Payload.Condition == planner.ConditionRunning &&
-		v.areAll(targets, func(r replicas.Replica) bool { return r.Set != nil && !awaitsLowerOrdinal(v, r.ID) })
-	return areHung || v.areAll(targets, replicas.Replica.IsFailing) && areAllOthers(func(r replicas.Replica) bool {
+	return g.areTargetsHung(v, targets) || v.areAll(targets, replicas.Replica.IsFailing) && areAllOthers(func(r replicas.Replica) bool {
 		return r.IsFailing() || r.Process == replicas.Unready && !members.FaultTolerance().HasQuorum()
 	}) || g.updatesCrashingReplica(v, targets) && areAllOthers(func(r replicas.Replica) bool {
 		return r.IsFailing() || r.IsCrashing(g.run.Now()) || r.IsRunning() && !planner.HasQuorum(members) ||
 			r.Process == replicas.Absent && awaitsLowerOrdinal(v, r.ID)
 	})
+}
+
+// areTargetsHung reports whether each replica that the user named may need its own restart, and OrderedReady would recreate it.
+func (g disruptionGuard) areTargetsHung(v clusterSnapshot, targets []regions.ReplicaID) bool {
+	return g.step.Traits().Named && g.step.Payload.Condition == planner.ConditionRunning &&
+		v.areAll(targets, func(r replicas.Replica) bool { return r.Set != nil && !awaitsLowerOrdinal(v, r.ID) })
 }
 
 // awaitsLowerOrdinal reports whether OrderedReady keeps the controller from creating the replica's pod.

@@ -98,7 +98,8 @@ func TestScheduleRefusesWhatItsJobCannotHave(t *testing.T) {
 		}},
 		"deleted Secret": {
 			scheduleCerts, withPart + "  patches: [{patch: '{$patch: delete, apiVersion: v1, kind: Secret, metadata: {name: s}}'}]\n",
-			"part/s.yaml", []string{kustomization, scheduledComponent + "resources: [s.yaml]", "part/s.yaml", secretObject},
+			"part/s.yaml",
+			[]string{kustomization, scheduledComponent + "resources: [s.yaml]", "part/s.yaml", secretObject},
 		},
 		"patched Secret": {
 			scheduleCerts, withPart + "  patches: [{path: p.yaml, target: {name: filled}}]\n", "filled", []string{
@@ -112,7 +113,8 @@ func TestScheduleRefusesWhatItsJobCannotHave(t *testing.T) {
 		"too large for client-side apply": {scheduleCerts, withPart, "--topology-in-image", []string{
 			kustomization, generate("a"), "part/a", strings.Repeat("<", 50_000), // < takes six bytes in JSON
 		}},
-		"literal password": {scheduleCerts, scheduledTopology + "  patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n", "PGPASSWORD",
+		"literal password": {
+			scheduleCerts, scheduledTopology + "  patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n", "PGPASSWORD",
 			[]string{"p.yaml", "- op: add\n  path: /spec/template/spec/containers/0/env/-\n" +
 				"  value: {name: PGPASSWORD, value: " + secret + "}"},
 		},

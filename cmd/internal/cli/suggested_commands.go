@@ -27,10 +27,7 @@ func (a *app) completeSuggestions(cmd *cobra.Command) {
 		name := strings.TrimPrefix(names[len(names)-1], "--")
 		value := a.settings.GetString(name)
 		isGiven := cmd.Flags().Changed(name) || a.env("QUORATE_"+strings.ToUpper(name)) != "" || name == "file" && a.hasTopologyArg
-		if isDoubtfulValue(expandHomeDir(value, a.env)) || strings.ContainsAny(value, "\n{") && !fileExists(value) {
-			continue
-		}
-		if isGiven && value != "" && (value != defaultTopologyFile || a.settings.InConfig(name) || a.env("QUORATE_FILE") != "") {
+		if isGiven && a.isPrintablePath(value) && (value != defaultTopologyFile || a.settings.InConfig(name) || a.env("QUORATE_FILE") != "") {
 			quoted := regions.SafeLine(planner.ShellQuote(expandHomeDir(value, a.env)))
 			c.Flags = append(c.Flags, suggest.Flag{Names: names, Value: quoted})
 		}
@@ -39,6 +36,11 @@ func (a *app) completeSuggestions(cmd *cobra.Command) {
 	printsDocument := slices.Contains([]string{"completion", "profile show", "schema", "terraform external"},
 		strings.TrimPrefix(cmd.CommandPath(), "quorate "))
 	a.completesOutput = !a.wantsJSON() && !printsDocument
+}
+
+// isPrintablePath is false for a value that may be a file's content, or a credential.
+func (a *app) isPrintablePath(value string) bool {
+	return value != "" && !isDoubtfulValue(expandHomeDir(value, a.env)) && (!strings.ContainsAny(value, "\n{") || fileExists(value))
 }
 
 func flagsWithValues(cmd *cobra.Command) []string {

@@ -36,7 +36,7 @@ spec: {<spec>
 
 func placedTopology(place, field string) string {
 	text := strings.Replace(placedTopologyYAML, "<"+place+">", field+",", 1)
-	for _, other := range strings.Fields("spec sidecars etcd endpoints webhook readers dns region cluster") {
+	for other := range strings.FieldsSeq("spec sidecars etcd endpoints webhook readers dns region cluster") {
 		text = strings.Replace(text, "<"+other+">", "", 1)
 	}
 	return text
