@@ -59,7 +59,7 @@ func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 			addArgPatch("--wal-dir=/var/lib/etcd/wal"):             {codeDataMoved},
 			jsonPatchAdd(mount+"/mountPath", "/var/lib/etcd/data"): {codeDataMoved},
 			jsonPatchAdd(firstContainerPath+"/volumeMounts/-", "{name: datadir, mountPath: /var/lib/etcd/data/member/wal, subPath: "+
-				"wal}"): {codeDataMoved},
+				"wal}"): {codeDataMoved, regions.CodeMountInDataDirectory},
 			jsonPatchAdd(mount+"/mountPath", "/var/lib/etcd/data") + jsonPatchAdd(mount+"/subPath",
 				"data"): nil,
 		},
