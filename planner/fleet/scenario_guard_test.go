@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"gotest.tools/v3/assert"
+
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/rollout"
@@ -240,5 +242,28 @@ func TestMisroutedWatchOnlyDelaysRun(t *testing.T) {
 			t.Errorf("the run took %s longer than usual", late)
 		}
 		f.assertConverged(misrouted)
+	})
+}
+
+// Until a controller has observed its StatefulSet, the pods do not show whether it is about to restart one.
+func TestUpdateWaitsForAnotherClustersController(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		c := f.prepareApply(cockroachTopology(imageV2), "update")
+		var before, meanwhile int
+		c.onEvent = func(e rollout.Event) {
+			if e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-2/soak" {
+				s := f.clusters["north"].statefulSets["bank"]
+				s.spec.generation++
+				s.version, before = s.recordChange(), len(f.disruptionOrder)
+				s.runAfter(2*time.Minute, func() {
+					s.observedSpec, meanwhile = s.spec, len(f.disruptionOrder)
+					s.syncStatefulSet()
+				})
+			}
+		}
+		f.mustRun(c)
+		assert.Assert(f.t, before > 0 && meanwhile == before, "%d restarts before, and %d when it was observed", before, meanwhile)
 	})
 }
