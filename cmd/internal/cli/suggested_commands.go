@@ -27,7 +27,8 @@ func (a *app) completeSuggestions(cmd *cobra.Command) {
 		name := strings.TrimPrefix(names[len(names)-1], "--")
 		value := a.settings.GetString(name)
 		isGiven := cmd.Flags().Changed(name) || a.env("QUORATE_"+strings.ToUpper(name)) != "" || name == "file" && a.hasTopologyArg
-		if isGiven && a.isPrintablePath(value) && (value != defaultTopologyFile || a.settings.InConfig(name) || a.env("QUORATE_FILE") != "") {
+		needsFlag := value != defaultTopologyFile || a.settings.InConfig(name) || a.env("QUORATE_FILE") != ""
+		if isGiven && needsFlag && a.isPrintablePath(value) {
 			quoted := regions.SafeLine(planner.ShellQuote(expandHomeDir(value, a.env)))
 			c.Flags = append(c.Flags, suggest.Flag{Names: names, Value: quoted})
 		}
