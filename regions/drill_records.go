@@ -84,3 +84,6 @@ func FindDrillNote(states []ClusterState, run string) DrillNote {
 	}
 	return DrillNote{}
 }
+
+// DrillProbeName starts the names of the NetworkPolicies that admit a drill's probe to the proxies.
+func DrillProbeName(deployment string) string { return DrillObjectName(deployment) + "-probe" }

@@ -62,7 +62,7 @@ func KnownRuns(states []ClusterState, now time.Time) ([]KnownRun, error) {
 
 // isHeldBy reports whether the run holds the Lease and it has not expired.
 func (l *LeaseState) isHeldBy(run string, now time.Time) bool {
-	return l != nil && l.Holder == run && now.Before(l.Expires())
+	return l != nil && l.Holder == run && !l.IsExpired(now)
 }
 
 // State returns the run's outcome, "running" or "dead".

@@ -245,6 +245,16 @@ type LeaseState struct {
 	Transitions     int
 	ResourceVersion string
 	Term            *Term // nil if no run has set it
+	// ReadAt is when it was read, by this machine's clock; zero if unknown.
+	ReadAt time.Time
+}
+
+// IsExpired reports whether the Lease had expired when it was read. Its holder may have renewed it since, however late now is.
+func (l LeaseState) IsExpired(now time.Time) bool {
+	if !l.ReadAt.IsZero() && l.ReadAt.Before(now) {
+		now = l.ReadAt
+	}
+	return !now.Before(l.Expires())
 }
 
 // Expires returns when another run may acquire the Lease unless it is renewed, by the holder's clock.
@@ -280,6 +290,8 @@ type StateConfigMap struct {
 	Drills []DrillRecord
 	// DrillNotes has further details of those drills.
 	DrillNotes []DrillNote
+	// RestoreDrills are the latest restore drills.
+	RestoreDrills RestoreDrills
 	// Backups are the latest snapshots that `quorate backup create` has saved.
 	Backups BackupRecords
 	// Epoch is that of the last run that wrote (see Term); 0 if it had none.

@@ -34,6 +34,8 @@ type Report struct {
 	// WaitingBytes is the log that is not archived yet, and FreeBytes the space that is left for it.
 	WaitingBytes int64 `json:"waiting_bytes,omitempty"`
 	FreeBytes    int64 `json:"free_bytes,omitempty"`
+	// Lag answers Request.Restored. It is nil if the command does not support that.
+	Lag *Lag `json:"lag,omitempty"`
 
 	// These are the results of Inspect. Archive is nil if it is empty or was not read.
 	Position *Position `json:"position,omitempty"`
@@ -43,6 +45,15 @@ type Report struct {
 	Restorable bool `json:"restorable,omitempty"`
 	// FailsOver is set if the database can promote the replica by itself.
 	FailsOver bool `json:"fails_over,omitempty"`
+}
+
+// Lag is how far a restored copy is behind the primary.
+type Lag struct {
+	// Seconds is the age of the oldest commit that the copy lacks, or 0. With UpperBound, it is the age of the copy's last commit instead.
+	Seconds    float64 `json:"seconds"`
+	UpperBound bool    `json:"upper_bound,omitempty"`
+	// ArchivedSecondsAgo is 0 unless the primary has archived that commit.
+	ArchivedSecondsAgo float64 `json:"archived_seconds_ago,omitempty"`
 }
 
 // SingleCopy is the state of a recovered database that has had no standby yet.
@@ -95,6 +106,10 @@ type Point struct {
 	Disabled []string `json:"disabled,omitempty"`
 	// Request is what the user asked to restore.
 	Request *Source `json:"request,omitempty"`
+	// Kept is set if the copy awaits CheckCopy, which returns the number of Pages with a valid checksum, and the query's first row.
+	Kept        bool   `json:"kept,omitempty"`
+	Pages       int64  `json:"pages,omitempty"`
+	QueryResult string `json:"query_result,omitempty"`
 }
 
 // String describes a restored state, and is safe to print.
@@ -104,6 +119,15 @@ func (p Point) String() string {
 		text += ", with the commits until " + p.Time.UTC().Format(time.RFC3339Nano)
 	}
 	return text
+}
+
+// Printable returns the point with all its text made safe.
+func (p Point) Printable() Point {
+	for _, text := range []*string{&p.Generation, &p.Backup, &p.Type, &p.LSN} {
+		*text = regions.SafeLine(*text)
+	}
+	p.Disabled = lists.Map(p.Disabled, regions.SafeLine)
+	return p
 }
 
 // Remarks returns what the user must know about a restored state.
@@ -139,12 +163,17 @@ type Job struct {
 // Hint returns the next step for a job's failure code, or "" if the code is unknown.
 func Hint(code string) string {
 	return map[string]string{
-		"no-backup":            "check spec.archive.repository and --generation",
-		"ambiguous-generation": "re-run the command with --generation NAME",
-		"unrecoverable-time":   "re-run the command with a --time in one of these ranges",
-		"target-not-reached":   "re-run the command with an earlier --time. Without it, every archived commit is restored, even a mistake",
-		"has-data":             "restore into a deployment with another name and DNS zone",
-		"diverged":             "re-run the command with --prefer survivor or --prefer archive. The other side's later commits are lost",
+		"no-backup":             "check spec.archive.repository and --generation",
+		"ambiguous-generation":  "re-run the command with --generation NAME",
+		"unrecoverable-time":    "re-run the command with a --time in one of these ranges",
+		"target-not-reached":    "re-run the command with an earlier --time. Without it, every archived commit is restored, even a mistake",
+		"has-data":              "restore into a deployment with another name and DNS zone",
+		"diverged":              "re-run the command with --prefer survivor or --prefer archive. The other side's later commits are lost",
+		"unreadable-repository": "check spec.archive.repository, and the credentials and cipher-pass in its Secret",
+		"unreadable-backup":     "if the backup is damaged, take another with `quorate backup create`, or restore a --time before it",
+		"wal-missing":           "take a new backup with `quorate backup create`, and find out what has deleted files from the repository",
+		"damaged-pages":         "run `quorate status` to check the primary for corrupt pages, or restore a --time before the backup",
+		"query-failed":          "check --query and --query-database against the live database",
 	}[code]
 }
 

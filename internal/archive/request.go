@@ -29,6 +29,7 @@ const (
 	Restore    Operation = "restore" // initialises the database from the archive
 	Recover    Operation = "recover" // initialises the database from the copy of a survivor's volume
 	Verify     Operation = "verify"  // restores onto a scratch volume
+	CheckCopy  Operation = "check"   // checks and deletes the copy that Verify has kept
 	CheckEmpty Operation = "check-empty"
 )
 
@@ -81,6 +82,14 @@ type Request struct {
 	// WaitSeconds is how long a status waits for the repository.
 	WaitSeconds int `json:"wait_seconds,omitempty"`
 	RecoveryOptions
+	// Restored asks a status for the primary's Lag.
+	Restored *Point `json:"restored,omitempty"`
+	// Random makes Verify restore the time at this fraction of the recoverable ranges. Keep asks it to keep the copy.
+	Random *float64 `json:"random,omitempty"`
+	Keep   bool     `json:"keep,omitempty"`
+	// Query is a statement that CheckCopy runs in Database.
+	Query    string `json:"query,omitempty"`
+	Database string `json:"database,omitempty"`
 }
 
 // Hook returns the command that sends the request, together with the topology's configuration.

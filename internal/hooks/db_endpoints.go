@@ -16,6 +16,8 @@ type Endpoints struct {
 	Configuration string `yaml:"configuration"`
 	// Status runs in a proxy, and prints what it has loaded and where it sends writes.
 	Status Hook `yaml:"status"`
+	// Probe runs in a replica during a drill, and connects through the Service that {request} names. It exits with 127 if it cannot.
+	Probe *Hook `yaml:"probe" json:",omitempty"`
 	// ConnectionString is what applications connect with. {endpoints} is the Service's host:port.
 	ConnectionString string `yaml:"connectionString"`
 	// ClientAuthentication has further rules for spec.clientAuthentication, which apply only with spec.endpoints.
@@ -33,6 +35,9 @@ func (e *Endpoints) validate(fieldPath string, port int) []error {
 	}
 	errs := slices.Concat(e.Status.validate(fieldPath+".status", port), validateValueRules(fieldPath+".images", e.Images),
 		validateValueRules(fieldPath+".clientAuthentication", e.ClientAuthentication))
+	if e.Probe != nil {
+		errs = append(errs, e.Probe.WithPlaceholders(PlaceholderRequest, "").validate(fieldPath+".probe", port)...)
+	}
 	if e.Port < 1 || e.Configuration == "" {
 		errs = append(errs, errors.New(fieldPath+`: the fields "port" and "configuration" are required`))
 	}

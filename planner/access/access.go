@@ -29,7 +29,7 @@ const (
 	DNSStub     Mode = "dns-stub"   // dns stub, which edits the cluster DNS configuration
 	SQL         Mode = "sql"        // sql, which only runs the database client in a replica
 	// Volumes supplements Apply or DestroyData with retaining PVs and deleting retained PVCs. PVs are cluster-scoped, so only this mode,
-	// Restore, BackupVerify and ProfileTest may write them.
+	// Restore, BackupVerify, the restore drills and ProfileTest may write them.
 	Volumes Mode = "volumes"
 	// Resize supplements Apply with expanding PVCs and recreating StatefulSets without deleting their pods.
 	Resize Mode = "resize"
@@ -38,6 +38,10 @@ const (
 	// Backup runs a helper pod in the deployment's namespace. BackupVerify runs one in a new namespace, so it is cluster-wide.
 	Backup       Mode = "backup"
 	BackupVerify Mode = "backup-verify"
+	// RestoreDrill is like BackupVerify, but restricted to fixed names where RBAC allows that. It also queries the primary.
+	// RestoreDrillInNamespace needs no namespace of its own.
+	RestoreDrill            Mode = "restore-drill"
+	RestoreDrillInNamespace Mode = "restore-drill-in-namespace"
 	// ProfileTest installs a deployment in a new namespace, so it is cluster-wide.
 	ProfileTest Mode = "profile-test"
 	// Monitor reads no Secret and runs no command. MonitorExec supplements it with database queries.
@@ -53,7 +57,7 @@ const (
 func Modes() []Mode {
 	return []Mode{
 		ReadOnly, Plan, Apply, Drill, Destroy, DestroyData, Volumes, Resize, Preflight, Probe, DNSServe, DNSSync, DNSVerify, DNSStub, SQL,
-		Backup, BackupVerify, Restore, ProfileTest, Monitor, MonitorExec, Logs, Init,
+		Backup, BackupVerify, RestoreDrill, RestoreDrillInNamespace, Restore, ProfileTest, Monitor, MonitorExec, Logs, Init,
 	}
 }
 
@@ -138,7 +142,10 @@ func Requirements(mode Mode, s TargetCluster) []Requirement {
 		b.addClusterRemoval()
 		return b.sortedRequirements()
 	}
-	if add, found := map[Mode]func(){Backup: b.addBackup, BackupVerify: b.addBackupVerify}[mode]; found {
+	if add, found := map[Mode]func(){
+		Backup: b.addBackup, BackupVerify: b.addBackupVerify,
+		RestoreDrill: b.addRestoreDrillWithNamespace, RestoreDrillInNamespace: b.addRestoreDrillInNamespace,
+	}[mode]; found {
 		add()
 	}
 	switch mode {

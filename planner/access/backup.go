@@ -31,6 +31,10 @@ func (b *requirementsBuilder) addBackupVerify() {
 	b.addVerbs("to create the scratch PVC", false, coreGroup, "persistentvolumeclaims", "", "", "get", "create")
 	b.addVerbs("to delete the scratch PV even if its StorageClass retains volumes", false, coreGroup, "persistentvolumes", "", "",
 		"get", "patch")
+	b.addScratchCopies()
+}
+
+func (b *requirementsBuilder) addScratchCopies() {
 	if name := b.cluster.ArchiveSecret; name != "" {
 		const reason = "to copy the repository's Secret and the profile's scripts into the scratch namespace"
 		b.addNamespaced(reason, coreGroup, "secrets", name, "get")

@@ -9,6 +9,7 @@ func (b *requirementsBuilder) addDrill() {
 	b.addPVReads()
 	b.addEndpointSliceWatch()
 	b.addDisruptionPermissions()
+	b.addEndpointProbe()
 	for _, o := range b.cluster.Objects {
 		if p := apiResourceOf(objectRefOf(o)); p.kind == "ConfigMap" {
 			b.addVerbs("to check the database's configuration before a \"full-restart\" drill", true, p.group, p.resource, p.namespace,
@@ -41,4 +42,52 @@ func (b *requirementsBuilder) addDrill() {
 		appsGroup,
 		"statefulsets", "", "get",
 		"patch")
+}
+
+// EndpointProbe returns the optional permissions that a drill needs to probe an endpoint that a NetworkPolicy isolates.
+func EndpointProbe(s TargetCluster) []Requirement {
+	b := &requirementsBuilder{cluster: s}
+	b.addEndpointProbe()
+	return b.sortedRequirements()
+}
+
+func (b *requirementsBuilder) addEndpointProbe() {
+	for _, suffix := range []string{"-ingress", "-egress"} {
+		if b.cluster.Proxies {
+			b.addVerbs("to delete the NetworkPolicies that admit a drill's probe to the proxies", true, networkingGroup, "networkpolicies",
+				b.cluster.Namespace, regions.DrillProbeName(b.cluster.Deployment)+suffix, "delete")
+		}
+	}
+}
+
+func (b *requirementsBuilder) addRestoreDrillWithNamespace() {
+	b.addRestoreDrill("")
+	b.addVerbs("to create the drill's namespace", false, coreGroup, "namespaces", "", "", "create")
+	b.addVerbs("to delete the drill's namespace", false, coreGroup, "namespaces", "", regions.RestoreDrillName(b.cluster.Deployment),
+		"get", "delete")
+	b.addScratchCopies()
+}
+
+func (b *requirementsBuilder) addRestoreDrillInNamespace() {
+	b.addRestoreDrill(b.cluster.Namespace)
+	name := regions.RestoreDrillName(b.cluster.Deployment)
+	b.addNamespaced("to delete the drill's PVC", coreGroup, "persistentvolumeclaims", name, "delete")
+	b.addNamespaced("to delete the drill's pod", coreGroup, "pods", name, "delete")
+	b.addNamespaced("to give the drill's pod a copy of the profile's scripts", coreGroup, "configmaps", "", "create")
+}
+
+// addRestoreDrill adds what both modes need. The drill's pod runs in namespace, which is empty if it does not exist yet.
+func (b *requirementsBuilder) addRestoreDrill(namespace string) {
+	name := regions.RestoreDrillName(b.cluster.Deployment)
+	b.addSnapshotStateReads()
+	b.addNamespaced("to compare the copy with the primary", coreGroup, "pods/exec", "", "get", "create")
+	b.addNamespaced("to record the drill in the state ConfigMap", coreGroup, "configmaps", regions.StateConfigMapName(b.cluster.Deployment),
+		"update")
+	b.addVerbs("to run the drill's pod", false, coreGroup, "pods", namespace, "", "list", "create")
+	b.addVerbs("to restore in the drill's pod", false, coreGroup, "pods/exec", namespace, name, "get", "create")
+	b.addVerbs("to report why the drill's pod is pending", true, coreGroup, "events", namespace, "", "list")
+	b.addVerbs("to create the drill's PVC", false, coreGroup, "persistentvolumeclaims", namespace, "", "create")
+	b.addVerbs("to find the drill's PV", false, coreGroup, "persistentvolumeclaims", namespace, name, "get")
+	b.addVerbs("to delete the drill's PV even if its StorageClass retains volumes", false, coreGroup, "persistentvolumes", "", "",
+		"get", "patch")
 }

@@ -15,7 +15,9 @@ func TestOnlyModesThatMoveVolumesWritePVs(t *testing.T) {
 		writes := slices.ContainsFunc(Requirements(mode, newTestCluster()), func(n Requirement) bool {
 			return n.Resource == "persistentvolumes" && n.Verb != "get" && n.Verb != "list"
 		})
-		assert.Check(t, writes == (mode == Volumes || mode == Restore || mode == BackupVerify || mode == ProfileTest), mode)
+		assert.Check(t, writes == slices.Contains([]Mode{
+			Volumes, Restore, BackupVerify, RestoreDrill, RestoreDrillInNamespace, ProfileTest,
+		}, mode), mode)
 	}
 	assert.Equal(t, len(VolumeRequirements(newTestCluster(), false, false)), 0)
 	assert.DeepEqual(t, formatRequirements(VolumeRequirements(newTestCluster(), true, false)),

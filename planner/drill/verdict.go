@@ -64,14 +64,21 @@ type ProbeReport struct {
 	Outages  []Outage      `json:"outages,omitempty"`
 	Unseen   time.Duration `json:"unseen_ns"`          // resolution: a shorter outage may be undetected
 	Blind    time.Duration `json:"blind_ns,omitempty"` // time for which probes were skipped
+	// Stopped is the time after which the probe took no measurement, if that was before the end. Error is why it last could not run.
+	Stopped time.Time `json:"stopped,omitzero"`
+	Error   string    `json:"error,omitempty"`
 }
 
 // NewProbeReport builds the report from a Prober's samples.
 func NewProbeReport(probe, from string, interval time.Duration, samples []Sample) ProbeReport {
-	return ProbeReport{
+	report := ProbeReport{
 		Probe: probe, From: from, Interval: interval, Samples: len(samples),
 		Outages: FindOutages(samples), Unseen: MeasurementResolution(samples), Blind: SkippedProbeTime(samples, interval),
 	}
+	for i := len(samples) - 1; i >= 0 && samples[i].Blind; i-- {
+		report.Stopped, report.Error = samples[i].Sent, samples[i].Error
+	}
+	return report
 }
 
 // Timeline holds the timestamps of a drill's phases.
@@ -188,15 +195,18 @@ func (e *evaluator) checkProbeReport(a ProbeReport, at Timeline) {
 			e.addInconclusive("the probe of %s already failed for up to %s before the failure was injected: %s", a.displayName(),
 				roundDuration(o.maxObservedDuration()),
 				o.Error)
-		case at.startsAfterRevert(o) && open && o.MinDuration() > e.objectives.Recover:
-			e.addFailure("the probe of %s started failing after the failure was reverted, and did not recover: %s", a.displayName(),
-				o.Error)
+		case at.startsAfterRevert(o) && o.MinDuration() > e.objectives.Recover:
+			e.addFailure("the probe of %s failed for at least %s after the failure was reverted: %s", a.displayName(),
+				roundDuration(o.MinDuration()), o.Error)
 		case at.startsAfterRevert(o) && open:
 			e.addInconclusive("the probe of %s was failing when the drill finished: %s", a.displayName(), o.Error)
 		default:
 			continue
 		}
 		break
+	}
+	if !a.Stopped.IsZero() && !a.Stopped.After(at.Whole) {
+		e.addInconclusive("the probe of %s stopped taking measurements before the replicas had recovered: %s", a.displayName(), a.Error)
 	}
 	if a.Unseen > e.objectives.Recover {
 		e.addInconclusive("the probe of %s took no measurements for %s, so an outage in that period would have gone unnoticed",

@@ -196,6 +196,7 @@ func (x *planExecution) runPlan(parent context.Context) error {
 		err = x.verifyFinalState(ctx)
 	}
 	if err == nil {
+		x.awaitFinalReadiness(ctx)
 		err = x.verifyFinalQuorum(ctx)
 	}
 	x.history.setOutcome(parent, err)

@@ -10,7 +10,9 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
 )
 
@@ -48,6 +50,27 @@ func (x *planExecution) verifyFinalQuorum(ctx context.Context) error {
 		}
 		if !x.Clock.Wait(ctx, nil, guardPollInterval) {
 			return context.Cause(ctx)
+		}
+	}
+}
+
+// readinessGrace covers a readiness probe's delay after a leadership transfer.
+const readinessGrace = 30 * time.Second
+
+// awaitFinalReadiness lets the pods' readiness catch up with a health check that has passed, because the run's summary is based on it. A
+// replica that stays unready fails no run.
+func (x *planExecution) awaitFinalReadiness(ctx context.Context) {
+	if !x.plan.HasStep(func(t planner.Traits) bool { return t.MovesLeader || t.Calm }) {
+		return
+	}
+	ctx, cancel := x.Clock.WithTimeout(ctx, readinessGrace)
+	defer cancel()
+	for {
+		v, changed := x.watchCache.latestSnapshot()
+		if !slices.ContainsFunc(replicas.Members(v.reachableStates()...), func(r replicas.Replica) bool {
+			return r.Process == replicas.Unready && !slices.Contains(x.plan.Down, r.ID)
+		}) || !x.Clock.Wait(ctx, changed, clock.Forever) {
+			return
 		}
 	}
 }

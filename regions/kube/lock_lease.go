@@ -257,11 +257,13 @@ func (l leaseClient) getLease(ctx context.Context, namespace, name string) (*coo
 
 // readLeaseState returns nil if the Lease does not exist.
 func (l leaseClient) readLeaseState(ctx context.Context, namespace, name string) (*regions.LeaseState, error) {
+	asked := time.Now()
 	lease, err := l.getLease(ctx, namespace, name)
 	if err != nil || lease == nil {
 		return nil, err
 	}
 	state := toLeaseState(lease)
+	state.ReadAt = asked
 	return &state, nil
 }
 

@@ -25,57 +25,70 @@ func (h helperPodClient) AllowHelperTraffic(ctx context.Context, helper, replica
 		return err
 	}
 	for _, policy := range helperNetworkPolicies(existing, helper, replica, port) {
-		if err := h.doRequest(ctx, "create NetworkPolicy/"+policy.Namespace+"/"+policy.Name, func(ctx context.Context) error {
-			_, err := h.clientset.NetworkingV1().NetworkPolicies(policy.Namespace).Create(ctx, policy,
-				metav1.CreateOptions{FieldManager: ManagerQuorate})
-			return err
-		}); err != nil {
+		if err := h.createNetworkPolicy(ctx, policy); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// helperNetworkPolicies returns a policy for each direction in which a pod is already isolated. A policy blocks all other traffic of a pod
+func (h helperPodClient) createNetworkPolicy(ctx context.Context, policy *networkingv1.NetworkPolicy) error {
+	return h.doRequest(ctx, "create NetworkPolicy/"+policy.Namespace+"/"+policy.Name, func(ctx context.Context) error {
+		_, err := h.clientset.NetworkingV1().NetworkPolicies(policy.Namespace).Create(ctx, policy,
+			metav1.CreateOptions{FieldManager: ManagerQuorate})
+		return err
+	})
+}
+
+func helperNetworkPolicies(existing []networkingv1.NetworkPolicy, helper, replica *corev1.Pod, port int) []*networkingv1.NetworkPolicy {
+	return allowingPolicies(existing, metav1.ObjectMeta{Namespace: helper.Namespace, Name: helper.Name, Labels: helper.Labels},
+		podSet{helper.Labels, helper.Labels}, podSet{replica.Labels, map[string]string{appsv1.StatefulSetPodNameLabel: replica.Name}}, port)
+}
+
+// podSet has the labels of some pods, and those that select them.
+type podSet struct{ labels, selector map[string]string }
+
+// allowingPolicies returns a policy for each direction in which a pod is already isolated. A policy blocks all other traffic of a pod
 // that was not isolated, which would cut a replica off from its peers. Each one is therefore owned by a policy that isolates its pod, so
 // that a leftover is deleted together with that policy.
-func helperNetworkPolicies(existing []networkingv1.NetworkPolicy, helper, replica *corev1.Pod, port int) []*networkingv1.NetworkPolicy {
-	helperSelector := metav1.LabelSelector{MatchLabels: maps.Clone(helper.Labels)}
-	replicaSelector := metav1.LabelSelector{MatchLabels: map[string]string{appsv1.StatefulSetPodNameLabel: replica.Name}}
+func allowingPolicies(existing []networkingv1.NetworkPolicy, meta metav1.ObjectMeta, client, server podSet, port int,
+) []*networkingv1.NetworkPolicy {
+	clientSelector := metav1.LabelSelector{MatchLabels: maps.Clone(client.selector)}
+	serverSelector := metav1.LabelSelector{MatchLabels: maps.Clone(server.selector)}
 	ports := []networkingv1.NetworkPolicyPort{{Protocol: new(corev1.ProtocolTCP), Port: new(intstr.FromInt(port))}}
 	var out []*networkingv1.NetworkPolicy
-	add := func(suffix string, pod *corev1.Pod, direction networkingv1.PolicyType, spec networkingv1.NetworkPolicySpec) {
-		at := slices.IndexFunc(existing, func(p networkingv1.NetworkPolicy) bool { return isolatesPod(p, pod, direction) })
+	add := func(suffix string, pods podSet, direction networkingv1.PolicyType, spec networkingv1.NetworkPolicySpec) {
+		at := slices.IndexFunc(existing, func(p networkingv1.NetworkPolicy) bool { return isolatesPod(p, pods.labels, direction) })
 		if at < 0 {
 			return
 		}
 		spec.PolicyTypes = []networkingv1.PolicyType{direction}
 		out = append(out, &networkingv1.NetworkPolicy{Spec: spec, ObjectMeta: metav1.ObjectMeta{
-			Namespace: helper.Namespace, Name: helper.Name + suffix, Labels: maps.Clone(helper.Labels),
+			Namespace: meta.Namespace, Name: meta.Name + suffix, Labels: maps.Clone(meta.Labels),
 			OwnerReferences: []metav1.OwnerReference{{
 				APIVersion: networkingv1.SchemeGroupVersion.String(), Kind: "NetworkPolicy", Name: existing[at].Name, UID: existing[at].UID,
 			}},
 		}})
 	}
-	add("-ingress", replica, networkingv1.PolicyTypeIngress, networkingv1.NetworkPolicySpec{
-		PodSelector: replicaSelector,
+	add("-ingress", server, networkingv1.PolicyTypeIngress, networkingv1.NetworkPolicySpec{
+		PodSelector: serverSelector,
 		Ingress: []networkingv1.NetworkPolicyIngressRule{
-			{From: []networkingv1.NetworkPolicyPeer{{PodSelector: &helperSelector}}, Ports: ports},
+			{From: []networkingv1.NetworkPolicyPeer{{PodSelector: &clientSelector}}, Ports: ports},
 		},
 	})
-	add("-egress", helper, networkingv1.PolicyTypeEgress, networkingv1.NetworkPolicySpec{
-		PodSelector: helperSelector,
+	add("-egress", client, networkingv1.PolicyTypeEgress, networkingv1.NetworkPolicySpec{
+		PodSelector: clientSelector,
 		Egress: []networkingv1.NetworkPolicyEgressRule{
-			{To: []networkingv1.NetworkPolicyPeer{{PodSelector: &replicaSelector}}, Ports: ports},
+			{To: []networkingv1.NetworkPolicyPeer{{PodSelector: &serverSelector}}, Ports: ports},
 		},
 	})
 	return out
 }
 
 // isolatesPod ignores the policies of other helper pods, which are temporary.
-func isolatesPod(p networkingv1.NetworkPolicy, pod *corev1.Pod, direction networkingv1.PolicyType) bool {
+func isolatesPod(p networkingv1.NetworkPolicy, podLabels map[string]string, direction networkingv1.PolicyType) bool {
 	selector, err := metav1.LabelSelectorAsSelector(&p.Spec.PodSelector)
-	return err == nil && selector.Matches(labels.Set(pod.Labels)) && slices.Contains(p.Spec.PolicyTypes, direction) &&
+	return err == nil && selector.Matches(labels.Set(podLabels)) && slices.Contains(p.Spec.PolicyTypes, direction) &&
 		p.Labels[HelperNameLabel] == "" && p.DeletionTimestamp == nil
 }
 

@@ -1,8 +1,10 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -20,6 +22,8 @@ const annotationScratchToken = "quorate.dev/scratch-token" //nolint:gosec // not
 // Scratch is a temporary namespace with one PVC, which has the namespace's name.
 type Scratch struct {
 	Name string
+	// Namespace, if set, is an existing namespace that is used instead. The PVC then has the label and the token.
+	Namespace string
 	// Token is a random value that identifies the namespace even if the response to its creation is lost.
 	Token string
 	// WasEmpty must be set once the volume has been seen without data. Until then, a PV that is older than the PVC is never deleted.
@@ -34,34 +38,86 @@ type Scratch struct {
 	pvc *corev1.PersistentVolumeClaim // as last seen
 }
 
+// NamespaceName returns the namespace of the PVC.
+func (s *Scratch) NamespaceName() string { return cmp.Or(s.Namespace, s.Name) }
+
+// Owner returns the reference that makes an object go with the PVC. CreateScratch must have succeeded.
+func (s *Scratch) Owner() []metav1.OwnerReference {
+	return []metav1.OwnerReference{{APIVersion: "v1", Kind: "PersistentVolumeClaim", Name: s.Name, UID: s.pvc.UID, Controller: new(true)}}
+}
+
 // CreateScratch creates the namespace with the Pod Security labels of the deployment's namespace, copies the named Secrets that
 // exist, and creates the PVC from a volumeClaimTemplate. Call DeleteScratch even if it fails.
 func (h helperPodClient) CreateScratch(
 	ctx context.Context, scope Scope, s *Scratch, template corev1.PersistentVolumeClaim, secrets []corev1.LocalObjectReference,
 ) error {
-	if err := h.createScratchNamespace(ctx, scope, scratchLabel, s.Name, s.Token); err != nil {
-		return err
-	}
-	for _, ref := range secrets {
-		if err := h.copySecret(ctx, scope.Namespace, s.Name, ref.Name); err != nil {
+	if s.Namespace == "" {
+		if err := h.createScratchNamespace(ctx, scope, scratchLabel, s.Name, s.Token); err != nil {
 			return err
 		}
+		for _, ref := range secrets {
+			if err := h.copySecret(ctx, scope.Namespace, s.Name, ref.Name); err != nil {
+				return err
+			}
+		}
+	}
+	if err := h.createScratchPVC(ctx, scope, s, template); err != nil {
+		return err
 	}
 	for _, c := range s.ConfigMaps {
-		c.ObjectMeta = metav1.ObjectMeta{Namespace: s.Name, Name: c.Name}
-		err := h.doRequest(ctx, "create ConfigMap/"+s.Name+"/"+c.Name, func(ctx context.Context) error {
-			_, err := h.clientset.CoreV1().ConfigMaps(s.Name).Create(ctx, &c, metav1.CreateOptions{FieldManager: ManagerQuorate})
+		c.ObjectMeta = metav1.ObjectMeta{Namespace: s.NamespaceName(), Name: c.Name, OwnerReferences: s.Owner()}
+		err := h.doRequest(ctx, "create ConfigMap/"+c.Namespace+"/"+c.Name, func(ctx context.Context) error {
+			_, err := h.clientset.CoreV1().ConfigMaps(c.Namespace).Create(ctx, &c, metav1.CreateOptions{FieldManager: ManagerQuorate})
 			return err
 		})
 		if err != nil {
 			return err
 		}
 	}
-	pvc := &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Name, Name: s.Name, Annotations: template.Annotations}, Spec: template.Spec,
-	}
+	return nil
+}
+
+func (h helperPodClient) createScratchPVC(ctx context.Context, scope Scope, s *Scratch, template corev1.PersistentVolumeClaim) error {
+	pvc := &corev1.PersistentVolumeClaim{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{
+		Namespace: s.NamespaceName(), Name: s.Name, Labels: map[string]string{scratchLabel: scope.Deployment},
+		Annotations: map[string]string{annotationScratchToken: s.Token},
+	}}
+	maps.Copy(pvc.Annotations, template.Annotations)
 	pvc.Spec.VolumeName, pvc.Spec.DataSource, pvc.Spec.DataSourceRef = "", nil, nil // the volume must be a new, empty one
-	return volumeRetainer(h).createPVC(ctx, pvc)
+	return h.doRequest(ctx, "create "+pvcObjectRef(pvc.Namespace, pvc.Name).String(), func(ctx context.Context) error {
+		created, err := h.clientset.CoreV1().PersistentVolumeClaims(pvc.Namespace).Create(ctx, pvc,
+			metav1.CreateOptions{FieldManager: ManagerQuorate})
+		if err == nil {
+			s.pvc = created
+		}
+		return err
+	})
+}
+
+// scratchAnchor returns the namespace or the PVC whose deletion removes everything else, or nil.
+func (h helperPodClient) scratchAnchor(ctx context.Context, s *Scratch) (*metav1.ObjectMeta, error) {
+	if s.Namespace != "" {
+		pvc, err := volumeRetainer(h).getPVC(ctx, s.Namespace, s.Name)
+		if pvc == nil {
+			return nil, err
+		}
+		return &pvc.ObjectMeta, err
+	}
+	namespace, err := h.getNamespaceIfExists(ctx, s.Name)
+	if namespace == nil {
+		return nil, err
+	}
+	return &namespace.ObjectMeta, err
+}
+
+// AdoptScratch reports whether another process has created s for the deployment, and sets its Token so that DeleteScratch deletes it.
+func (h helperPodClient) AdoptScratch(ctx context.Context, scope Scope, s *Scratch) (bool, error) {
+	anchor, err := h.scratchAnchor(ctx, s)
+	if anchor == nil || anchor.Labels[scratchLabel] != scope.Deployment || anchor.Annotations[annotationScratchToken] == "" {
+		return false, err
+	}
+	s.Token = anchor.Annotations[annotationScratchToken]
+	return true, nil
 }
 
 // createScratchNamespace fails if the namespace exists. It copies the Pod Security labels of the deployment's namespace, and sets label to
@@ -112,7 +168,7 @@ func (h helperPodClient) copySecret(ctx context.Context, from, to, name string) 
 // data. It updates the fields of s, and reports whether the PV exists. It returns ErrObjectChanged if it must be repeated.
 func (h helperPodClient) SetScratchReclaimPolicy(ctx context.Context, s *Scratch) (exists bool, err error) {
 	volumes := volumeRetainer(h)
-	pvc, err := volumes.getPVC(ctx, s.Name, s.Name)
+	pvc, err := volumes.getPVC(ctx, s.NamespaceName(), s.Name)
 	if pvc != nil && (s.pvc == nil || s.pvc.UID == pvc.UID) {
 		s.pvc = pvc
 	}
@@ -150,11 +206,11 @@ func (s *Scratch) reclaimPolicyFor(pv *corev1.PersistentVolume) corev1.Persisten
 	return pv.Spec.PersistentVolumeReclaimPolicy
 }
 
-// DeleteScratch deletes the namespace, if CreateScratch created it, together with a PV that was provisioned for it. It returns the object
-// that still exists, or "". Repeat it until then.
+// DeleteScratch deletes the namespace or the PVC, if it has the token, together with a PV that was provisioned for it. It returns the
+// object that still exists, or "". Repeat it until then.
 func (h helperPodClient) DeleteScratch(ctx context.Context, s *Scratch) (remaining string, err error) {
-	namespace, err := h.getNamespaceIfExists(ctx, s.Name)
-	if err != nil || namespace != nil && namespace.Annotations[annotationScratchToken] != s.Token {
+	anchor, err := h.scratchAnchor(ctx, s)
+	if err != nil || anchor != nil && anchor.Annotations[annotationScratchToken] != s.Token {
 		return "", err
 	}
 	hasVolume, err := h.SetScratchReclaimPolicy(ctx, s)
@@ -163,14 +219,29 @@ func (h helperPodClient) DeleteScratch(ctx context.Context, s *Scratch) (remaini
 		return "PV " + s.Volume, nil
 	case err != nil:
 		return "", err
-	case namespace == nil && hasVolume && !s.Remains:
+	case anchor == nil && hasVolume && !s.Remains:
 		return "PV " + s.Volume, nil
-	case namespace == nil:
+	case anchor == nil:
 		return "", nil
-	case namespace.DeletionTimestamp == nil:
-		err = h.deleteNamespaceByUID(ctx, namespace)
+	case anchor.DeletionTimestamp != nil:
+	case s.Namespace == "":
+		err = h.deleteNamespaceByUID(ctx, &corev1.Namespace{ObjectMeta: *anchor})
+	default: // in the foreground, because the PVC outlives its pod
+		err = ignoreNotFound(h.doWithRetry(ctx, "delete "+s.String(), func(ctx context.Context) error {
+			return h.clientset.CoreV1().PersistentVolumeClaims(s.Namespace).Delete(ctx, s.Name, metav1.DeleteOptions{
+				Preconditions: metav1.NewUIDPreconditions(string(anchor.UID)), PropagationPolicy: new(metav1.DeletePropagationForeground),
+			})
+		}))
 	}
-	return "namespace " + s.Name, err
+	return s.String(), err
+}
+
+// String names the object to delete, as kubectl's arguments do.
+func (s *Scratch) String() string {
+	if s.Namespace != "" {
+		return "pvc " + s.Name + " --namespace " + s.Namespace
+	}
+	return "namespace " + s.Name
 }
 
 func (h helperPodClient) deleteNamespaceByUID(ctx context.Context, namespace *corev1.Namespace) error {

@@ -29,6 +29,7 @@ func stateKeys(r *regions.StateConfigMap) []stateKey {
 		{name: "evacuations.json", field: &r.Evacuations, deleteWhenEmpty: true},
 		{name: "drills.json", field: &r.Drills},
 		{name: "drill-notes.json", field: &r.DrillNotes},
+		{name: "restore-drills.json", field: &r.RestoreDrills},
 		{name: "backups.json", field: &r.Backups},
 		{name: "trust.json", field: &r.Trust},
 		{name: "rebuilt.json", field: &r.Rebuilt, deleteWhenEmpty: true},

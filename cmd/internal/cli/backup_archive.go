@@ -92,7 +92,7 @@ func (a backupCmd) createArchiveBackup(cmd *cobra.Command) error {
 	if err != nil {
 		return withFallbackHint(err, "run `quorate status`, fix the cause, then re-run the command")
 	}
-	return a.printArchiveResult(d, result)
+	return a.printArchiveResult(d, view.ArchiveReport{Point: result.Point, From: result.From}, result.Duration)
 }
 
 func (a backupCmd) verifyArchive(cmd *cobra.Command, cluster string, flags sourceFlags) error {
@@ -105,17 +105,17 @@ func (a backupCmd) verifyArchive(cmd *cobra.Command, cluster string, flags sourc
 		return err
 	}
 	result, err := a.session.VerifyArchive(cmd.Context(), d, cluster, source)
-	if result == nil {
+	if !a.recordVerification(result) {
 		return withFallbackHint(err, "fix the cause shown above, or choose another cluster with --cluster, and re-run the command")
 	}
-	return errors.Join(err, a.printArchiveResult(d, result))
+	return errors.Join(err, a.printArchiveResult(d, view.ArchiveReport{
+		Point: *result.Restored, Cluster: result.Cluster, Namespace: result.Namespace, Warnings: result.Warnings,
+	}, result.RecoveryTime))
 }
 
-func (a backupCmd) printArchiveResult(d *session.Deployment, r *session.ArchiveResult) error {
-	return a.printSnapshotReport(a.out, a.stdoutStyle(), view.ArchiveReport{
-		FormatVersion: planner.FormatVersion, Deployment: d.Topology.Metadata.Name, Point: r.Point, From: r.From, Cluster: r.Cluster,
-		Namespace: r.Namespace, DurationSeconds: float64(r.Duration.Milliseconds()) / 1000, Warnings: r.Warnings,
-	})
+func (a backupCmd) printArchiveResult(d *session.Deployment, r view.ArchiveReport, took time.Duration) error {
+	r.FormatVersion, r.Deployment, r.DurationSeconds = planner.FormatVersion, d.Topology.Metadata.Name, float64(took.Milliseconds())/1000
+	return a.printSnapshotReport(a.out, a.stdoutStyle(), r)
 }
 
 // restoreArchive is an installation that takes its data from the repository.

@@ -78,7 +78,7 @@ func (c *backupScheduleCmd) printSchedule(ctx context.Context) error {
 	}
 	var spec uploader.Spec
 	if t.Spec.Archive == nil {
-		if spec, err = c.readUploader(ctx); err != nil {
+		if spec, err = c.readUploader(ctx, c.uploaderFile, c.name, uploader.Snapshot); err != nil {
 			return err
 		}
 	}
@@ -172,18 +172,18 @@ func (c *backupScheduleCmd) completeOptions(t *regions.Topology) error {
 	return nil
 }
 
-func (c *backupScheduleCmd) readUploader(ctx context.Context) (spec uploader.Spec, err error) {
-	data, err := session.ReadFile(ctx, c.uploaderFile, c.session.AlsoRead...)
+func (a *app) readUploader(ctx context.Context, file, kubeconfigSecret string, what uploader.Content) (spec uploader.Spec, err error) {
+	data, err := session.ReadFile(ctx, file, a.session.AlsoRead...)
 	if data = regions.ToUTF8(data); err == nil {
-		if spec, err = uploader.Parse(data, c.name); err == nil {
-			warnInvisibleCharacter(c.err, c.uploaderFile, data)
+		if spec, err = uploader.Parse(data, kubeconfigSecret, what); err == nil {
+			warnInvisibleCharacter(a.err, file, data)
 			return spec, nil
 		}
 		if !hasErrorType[yamlalias.LimitError](err) {
 			err = explainYAMLError(err, data)
 		}
 	}
-	return spec, failure.WithHint(failure.InvalidInput(fmt.Errorf("--uploader %s: %w", c.uploaderFile, err)),
+	return spec, failure.WithHint(failure.InvalidInput(fmt.Errorf("--uploader %s: %w", file, err)),
 		"correct the file; see docs/guides/backups.md#schedule-backups")
 }
 

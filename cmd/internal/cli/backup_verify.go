@@ -7,8 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/planner"
 )
 
 func backupVerifyCommand(a *app) *cobra.Command {
@@ -26,8 +28,8 @@ func backupVerifyCommand(a *app) *cobra.Command {
 			"name. The running database is not contacted, and need not be installed.\n\n" +
 			"Afterwards the command deletes the namespace and its PV, also after a failure or Ctrl-C. It uses spec.helperImage or the " +
 			"in-cluster DNS server's image, and needs the permissions printed by `quorate rbac --mode backup-verify`.\n\n" +
-			"With spec.archive, pass no FILE: the scratch replica restores from the repository, and the command reports the point that " +
-			"it reached. By default, that is the latest state of the deployment's own generation.",
+			"With spec.archive, pass no FILE: the scratch replica restores from the repository, checks every page, and reports the point " +
+			"that it reached. By default, that is the latest state of the deployment's own generation.",
 		Example: "  # From a repository\n  quorate backup verify --time 2026-03-02T04:00:00Z\n\n" +
 			"  # From a snapshot\n  quorate backup verify ledger.db\n  quorate backup verify ledger.db --cluster use1 --output json",
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -46,6 +48,8 @@ func backupVerifyCommand(a *app) *cobra.Command {
 	cmd.Flags().StringVar(&cluster, "cluster", "", "restore the snapshot in this `cluster` (default: the first reachable one)")
 	addSnapshotFileFlags(cmd, &options)
 	source.addFlags(cmd)
+	addReportFlag(cmd)
+	cmd.Flags().Lookup("report").Usage = "write a report to `FILE`: .html, .json, or .xml for JUnit (repeatable)"
 	return cmd
 }
 
@@ -58,12 +62,24 @@ func addSnapshotFileFlags(cmd *cobra.Command, o *snapshotfile.Options) {
 
 func (a backupCmd) verifyBackup(ctx context.Context, file, cluster string, options snapshotfile.Options) error {
 	result, err := a.session.VerifyBackup(ctx, file, cluster, options)
-	if result == nil {
+	if !a.recordVerification(result) {
 		return withFallbackHint(err, "if the database rejected the snapshot, use another backup. Otherwise fix the cause shown above, or "+
 			"choose another cluster with --cluster, and re-run the command")
 	}
+	s := result.Snapshot
 	return errors.Join(err, a.printSnapshotReport(a.out, a.stdoutStyle(), view.VerifyReport{
-		SnapshotSummary: newSnapshotSummary(result.Deployment, file, result.Snapshot, result.Duration, result.Warnings),
-		Cluster:         result.Cluster, Namespace: result.Namespace,
+		Cluster: result.Cluster, Namespace: result.Namespace, SnapshotSummary: view.SnapshotSummary{
+			FormatVersion: planner.FormatVersion, Deployment: result.Deployment, File: file, SizeBytes: s.SizeBytes, Digest: s.Digest,
+			Revision: s.Revision, Keys: s.Keys, DurationSeconds: result.RecoveryTime.Seconds(), Warnings: result.Warnings,
+		},
 	}))
+}
+
+// recordVerification adds a result, which may be nil, to the report. It reports whether the restore has finished without an error.
+func (a backupCmd) recordVerification(result *session.Verified) bool {
+	if result == nil {
+		return false
+	}
+	a.reports.RecordRestore(result.Result, result.Observed)
+	return result.Completed
 }

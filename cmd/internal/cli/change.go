@@ -84,10 +84,18 @@ func (a *app) planAndRun(ctx context.Context, c changeRequest) error {
 	return err
 }
 
+// requireApprovalSource fails before any work if the prompt could not be answered.
+func (a *app) requireApprovalSource(c approvalOptions) error {
+	if c.autoApprove || c.dryRun || a.inTerminal {
+		return nil
+	}
+	return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s requires approval, but standard input is not a terminal",
+		strings.TrimPrefix(a.session.Command, "quorate "))), c.noTerminalHint)
+}
+
 func (a *app) showAndRunPlan(ctx context.Context, c changeRequest) error {
-	if !c.autoApprove && !c.dryRun && !a.inTerminal {
-		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s requires approval, but standard input is not a terminal",
-			strings.TrimPrefix(a.session.Command, "quorate "))), c.noTerminalHint)
+	if err := a.requireApprovalSource(c.approvalOptions); err != nil {
+		return err
 	}
 	a.session.PlanOptions.PromptsForRemoval = !c.autoApprove && !c.dryRun
 	p, err := c.buildPlan(ctx)

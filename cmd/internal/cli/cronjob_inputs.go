@@ -52,6 +52,9 @@ func (run *scheduledCommand) addTopology(declared session.TopologyFile, d *sessi
 
 // addTSIGKeys adds the variables with the keys of spec.dns.publish, because every run publishes the DNS records.
 func (run *scheduledCommand) addTSIGKeys(t *regions.Topology, s cronJobOptions) error {
+	if run.publishesNoDNS {
+		return nil
+	}
 	for _, p := range t.RFC2136Publishers() {
 		field, file := "key", p.KeyFile
 		if file == "" {

@@ -45,7 +45,10 @@ type scheduledCommand struct {
 	placement corev1.PodSpec
 	// openShift leaves the user and group to the namespace.
 	openShift bool
-	// deadline and labels are optional.
+	// publishesNoDNS is set if the command needs no TSIG key.
+	publishesNoDNS bool
+	// editPod, deadline and labels are optional.
+	editPod  func(map[string]any) (map[string]any, error)
 	deadline time.Duration
 	labels   map[string]any
 }
@@ -134,6 +137,9 @@ func (a *app) printCronJobManifests(run scheduledCommand, s cronJobOptions, head
 	out.WriteString("\n" + describePullSecrets(run, s.namespace))
 	fmt.Fprintf(&out, "# Applying this replaces an existing schedule with the same name; use --name to keep both.\n")
 	pod, err := cronJobPod(run, s)
+	if err == nil && run.editPod != nil {
+		pod, err = run.editPod(pod)
+	}
 	if err != nil {
 		return err
 	}

@@ -18,8 +18,8 @@ import (
 type drillCmd struct{ *app }
 
 func drillCommand(a *app) *cobra.Command {
-	return newGroupCommand("drill", "Inject a real failure and measure the downtime",
-		drillRunCommand(a), drillRevertCommand(a), drillListCommand(a), drillReportCommand(a), drillScheduleCommand(a))
+	return newGroupCommand("drill", "Inject a real failure or restore a backup, and measure the result",
+		drillRunCommand(a), drillRevertCommand(a), drillListCommand(a), drillReportCommand(a), drillScheduleCommand(a), drillExitCommand())
 }
 
 func drillRevertCommand(a *app) *cobra.Command {

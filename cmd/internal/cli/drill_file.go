@@ -47,6 +47,7 @@ func resolveDrillArg(cmd *cobra.Command, argument string) (string, error) {
 func flagsNotInDrillFile() []string {
 	return []string{
 		"auto-approve", "dry-run", "report", "notify-command", flagRunBackupCommand, flagSkipBackupCheck, assumeSafeFlag, "help",
+		flagDeferExitCode, "uploader",
 	}
 }
 

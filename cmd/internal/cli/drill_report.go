@@ -28,7 +28,7 @@ func drillReportCommand(a *app) *cobra.Command {
 				if len(known) > 0 {
 					sentence = drill.FormatSummary(known[0], regions.FindDrillNote(states, known[0].Run))
 				}
-				view.WriteDrillTrends(t, sentence, drill.Trends(known))
+				view.WriteDrillTrends(t, sentence, drill.Trends(known), regions.RecordedRestoreDrills(states)...)
 			})
 		},
 	}

@@ -29,6 +29,7 @@ type drillOptions struct {
 	expectUnavailable                  bool
 	skipBackupCheck                    bool
 	fromFile, fullRestart              bool
+	restore                            restoreDrillFlags
 	approvalOptions
 }
 
@@ -41,7 +42,7 @@ func (o drillOptions) settingName(flag string) string {
 }
 
 // resolveAndValidate reads the drill file, if the argument names one, and returns the drill type.
-func (o *drillOptions) resolveAndValidate(cmd *cobra.Command, argument string) (string, error) {
+func (o *drillOptions) resolveAndValidate(cmd *cobra.Command, argument string, now time.Time) (string, error) {
 	name, err := resolveDrillArg(cmd, argument)
 	if err != nil {
 		return "", err
@@ -51,7 +52,10 @@ func (o *drillOptions) resolveAndValidate(cmd *cobra.Command, argument string) (
 		err = o.validateFullRestart(cmd.Flags())
 		o.write, o.target = true, allReplicasTarget
 	}
-	return name, multierror.Append(err, o.validate()).ErrorOrNil()
+	if name == restoreDrill {
+		err = o.completeRestore(cmd.Flags(), now).ErrorOrNil()
+	}
+	return name, multierror.Append(err, o.validate(), o.rejectOtherTypesFlags(cmd.Flags(), name).ErrorOrNil()).ErrorOrNil()
 }
 
 func (o drillOptions) validate() error {
@@ -101,31 +105,37 @@ func drillRunCommand(a *app) *cobra.Command {
 			"    dns-loss           block a region's access to all DNS servers\n" +
 			"    api-loss           block a region's access to the Kubernetes API\n" +
 			"    failover-failback  evacuate a region gracefully, then restore it\n" +
-			"    full-restart       delete every database pod in all clusters at once\n\n" +
-			"A drill starts only if the deployment is healthy, and is refused if the database is not expected to stay available. During " +
+			"    full-restart       delete every database pod in all clusters at once\n" +
+			"    restore            restore a copy from spec.archive, check it, and delete it\n\n" +
+			"restore disturbs nothing and takes no lock. It reports the recovery time, and how far the copy is behind the live " +
+			"database.\n\nAny other drill starts only if the deployment is healthy, and is refused if the database is not expected to stay available. During " +
 			"region-loss and zone-loss, no pod can start in the deployment's namespaces in that region or zone. partition, dns-loss and " +
 			"api-loss use NetworkPolicies and leave the replicas running. failover-failback works like `quorate region evacuate`.\n\n" +
 			"full-restart causes an outage, so it requires --expect-unavailable and a recent backup. It always writes test data, as with " +
 			"--write, and passes only if every replica returns with the same volumes, the same database ID and every acknowledged " +
 			"write.\n\n" +
-			"During the drill, quorate probes the database from one replica in each unaffected region, and also probes each --probe " +
-			"address. It reports the downtime of each, and compares it with --max-recovery-time. With --write, it also writes to the " +
-			"database at most once per second, and counts the acknowledged writes that were lost.\n\n" +
+			"During the drill, quorate probes the database from each unaffected region, through its endpoint if it has one, and also " +
+			"probes each --probe address. It compares the downtime of each with --max-recovery-time. Without --write, it measures only " +
+			"reads. With --write, it also counts the acknowledged writes that were lost.\n\n" +
 			"Press Ctrl-C to end a drill early. If quorate is killed, injected failures expire after one minute; `quorate drill revert` " +
 			"removes them immediately. If failover-failback is killed, run `quorate region restore`. To simulate a failure without any " +
 			"risk, use `quorate rehearse --lose`.\n\nFILE defines a drill in YAML, and flags override its fields. The fields are drill " +
 			"(the type), lose, write, expect-nodes, expect-unavailable, ask (--probe), at-most (--max-replicas), lasts (--duration), " +
-			"recover (--max-recovery-time), watch (--observe) and writes-lost (--max-lost-writes).",
+			"recover (--max-recovery-time), watch (--observe) and writes-lost (--max-lost-writes). Those for restore have " +
+			"the names of their flags.",
 		Example: "  quorate drill run region-loss --lose eu --max-recovery-time 30s \\\n    --probe https://shop.example.com/healthz\n" +
 			"  quorate drill run replica-loss --lose use1/bank-0 --auto-approve\n" +
 			"  quorate drill run failover-failback --lose eu --write\n  quorate drill run full-restart --expect-unavailable\n" +
-			"  quorate drill run eu.drill.yaml --dry-run",
+			"  quorate drill run restore --query 'select count(*) > 0 from orders'\n  quorate drill run eu.drill.yaml --dry-run",
 		ValidArgsFunction: cobra.FixedCompletions(drillTypeNames(), cobra.ShellCompDirectiveDefault),
 		Args:              exactlyOneArg(drillArgUsage()),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name, err := o.resolveAndValidate(cmd, args[0])
+			name, err := o.resolveAndValidate(cmd, args[0], a.now())
 			if err != nil {
 				return failure.InvalidInput(err)
+			}
+			if name == restoreDrill {
+				return c.runRestoreDrill(cmd.Context(), o)
 			}
 			return c.runDrill(cmd.Context(), name, o)
 		},
@@ -135,18 +145,20 @@ func drillRunCommand(a *app) *cobra.Command {
 	setDryRunUsage(cmd, "show the plan and the expected outcome without changing anything")
 	addExpectNodesFlag(cmd, a)
 	addBackupCommandFlag(cmd)
+	addDeferExitCodeFlag(cmd, a.process)
 	return cmd
 }
 
 func (o *drillOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
+	o.restore.addFlags(flags)
 	flags.StringVar(&o.target, "lose", "", "`target` of the failure: a region, an availability zone, or a replica such as use1/bank-0 "+
-		"(required, except for full-restart)")
+		"(required, except for full-restart and restore)")
 	flags.DurationVar(&o.duration, "duration", 5*time.Minute, "how long the injected failure lasts; ignored for drill types "+
 		"\"replica-loss\" and \"full-restart\"")
 	flags.DurationVar(&o.observe, "observe", time.Minute, "how long to probe before the failure and after recovery")
 	flags.DurationVar(&o.maxRecoveryTime, "max-recovery-time", time.Minute, "recovery time objective (RTO): maximum time from "+
-		"the start of the failure until all probes succeed again")
+		"the start of the failure until all probes succeed again. A restore drill has no default")
 	flags.StringArrayVar(&o.probes, "probe", nil, "additional `address` to probe (repeatable). From this machine: "+
 		"http://…, https://…, tcp://host:port, dns://server/name and exec:command. From a pod: pod:command, which runs in one replica of "+
 		"each unaffected region")
@@ -183,6 +195,8 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 				return p, failure.InvalidInput(err)
 			}
 			result.Auditor = newWriteAuditor(p.clusters, loss, o)
+			p.clusters.ProbeThroughEndpoints(ctx, &result, p.observed,
+				session.EndpointProbeOptions{Lost: loss.Replicas, Write: o.write, DeletesAll: o.fullRestart})
 			spec, err := p.clusters.PrepareDrill(ctx, newDrillSpec(drillTypes()[name], loss, o), p.observed)
 			if err != nil {
 				return p, err
@@ -195,7 +209,11 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 			expected = a.predictOutcome(ctx, p.clusters, drillTypes()[name].fault, loss, o)
 			return nil
 		},
+		afterApproval: func() error { return p.clusters.PrepareEndpointProbes(ctx, &result) },
 	})
+	if result.HeldLock { // otherwise another drill may be using them
+		p.clusters.DeleteProbePolicies(ctx, &result)
+	}
 	if result.Run == "" {
 		return err // the run never started
 	}
@@ -203,7 +221,7 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 	if result.Times.Struck.IsZero() {
 		return err // no failure was injected
 	}
-	return a.recordVerdict(ctx, p.clusters, name, expected, o, result, err)
+	return a.recordVerdict(ctx, p, name, expected, o, result, err)
 }
 
 // resolveTarget returns the failure to inject, and enforces --max-replicas.

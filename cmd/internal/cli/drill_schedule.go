@@ -17,15 +17,22 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/report"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/cmd/internal/uploader"
 	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/regions"
 )
 
+type drillScheduleOptions struct {
+	cronJobOptions
+	uploaderFile string
+}
+
 func drillScheduleCommand(a *app) *cobra.Command {
 	c := drillCmd{a}
 	var o drillOptions
-	var s cronJobOptions
+	var s drillScheduleOptions
 	cmd := &cobra.Command{
 		Use:   "schedule TYPE|FILE",
 		Short: "Print a CronJob that runs a drill on a schedule",
@@ -33,8 +40,10 @@ func drillScheduleCommand(a *app) *cobra.Command {
 			"cluster is contacted. For TYPE and FILE, see `quorate drill run --help`.\n\n" +
 			"Apply the output in a cluster that the drill does not affect. The pod has no " +
 			"ServiceAccount token and uses a kubeconfig from a Secret; the output shows how to create that Secret. The kubeconfig's " +
-			"users need the permissions printed by `quorate rbac --mode drill`, or by --mode apply for failover-failback.\n\n" +
-			"A drill that does not pass leaves a failed Job. `quorate drill list` shows the results of all drills." +
+			"users need the permissions printed by `quorate rbac --mode drill`, by --mode apply for failover-failback, or " +
+			"by --mode restore-drill.\n\nA drill that does not pass leaves a failed Job. `quorate drill list` shows the results of all " +
+			"drills.\n\nThe --uploader container runs after every drill, also one that failed. It gets a directory with the report as " +
+			"HTML, JSON and JUnit XML in QUORATE_REPORT_DIR and a unique name in QUORATE_REPORT_NAME, but no cluster credentials." +
 			cronJobPlacementHelp,
 		Example: "  quorate drill schedule region-loss --lose eu --cron @weekly \\\n    --image registry.example.com/quorate:1 | " +
 			"kubectl --context use1 apply -f -\n  quorate drill schedule eu.drill.yaml --cron @weekly \\\n    --image " +
@@ -42,7 +51,7 @@ func drillScheduleCommand(a *app) *cobra.Command {
 		ValidArgsFunction: cobra.FixedCompletions(drillTypeNames(), cobra.ShellCompDirectiveDefault),
 		Args:              exactlyOneArg(drillArgUsage()),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name, err := o.resolveAndValidate(cmd, args[0])
+			name, err := o.resolveAndValidate(cmd, args[0], a.now())
 			if name != "" {
 				err = multierror.Append(err, o.validateSchedule(), s.validate()).ErrorOrNil()
 			}
@@ -54,8 +63,9 @@ func drillScheduleCommand(a *app) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	addExpectNodesFlag(cmd, a) // passed on to the scheduled runs
-	s.addFlags(cmd, "quorate-drill-DEPLOYMENT", "quorate-drills")
+	s.addFlags(cmd, "quorate-drill-DEPLOYMENT, or quorate-drill-DEPLOYMENT-restore", "quorate-drills")
 	s.addClusterFlag(cmd)
+	cmd.Flags().StringVar(&s.uploaderFile, "uploader", "", "YAML `file` with a pod spec whose only container stores the drill's report")
 	for _, name := range []string{"auto-approve", "dry-run"} {
 		cmd.Flags().Bool(name, false, "ignored: scheduled drills never prompt")
 		_ = cmd.Flags().MarkHidden(name)
@@ -78,35 +88,66 @@ func drillFileFromFlags(flags *pflag.FlagSet, name string) map[string]any {
 	return out
 }
 
-func (a drillCmd) printDrillCronJob(ctx context.Context, name string, o drillOptions, drill map[string]any, s cronJobOptions) error {
+func (a drillCmd) printDrillCronJob(ctx context.Context, name string, o drillOptions, drill map[string]any, s drillScheduleOptions) error {
 	declared, err := a.session.ReadTopology(ctx)
 	if err != nil {
 		return err
 	}
-	loss, err := findDrillTarget(declared.Topology, name, o.target)
-	if err != nil {
-		return failure.InvalidInput(err)
-	}
-	drillText, err := yaml.Marshal(drill)
-	if err != nil {
-		return err
-	}
-	s.name = cmp.Or(s.name, defaultCronJobName(regions.DrillObjectName(declared.Topology.Metadata.Name)))
 	run := scheduledCommand{name: "drill", args: []any{"drill", "run", "/drill/drill.yaml", "--auto-approve"}}
-	if err := a.prepareScheduledRun(&run, declared, s); err != nil {
+	header, err := a.prepareScheduledDrill(&run, declared, name, o, &s.cronJobOptions)
+	if err != nil {
 		return err
 	}
-	if err := a.checkScheduledDrill(declared, o, s); err != nil {
+	if run.files["drill.yaml"], err = yaml.Marshal(drill); err != nil {
 		return err
 	}
-	run.files["drill.yaml"] = drillText
 	if o.skipBackupCheck {
 		run.args = append(run.args, "--"+flagSkipBackupCheck)
 	}
-	if o.fullRestart {
-		return a.printCronJobManifests(run, s, "Every run of this CronJob takes "+loss.Title()+" down until its replicas have restarted.")
+	if s.uploaderFile != "" {
+		spec, err := a.readUploader(ctx, s.uploaderFile, s.name, uploader.Report)
+		if err != nil {
+			return err
+		}
+		run.editPod = func(pod map[string]any) (map[string]any, error) {
+			args := []string{"--" + flagDeferExitCode}
+			for _, extension := range report.FileExtensions() {
+				args = append(args, "--report", uploader.ReportPath+extension)
+			}
+			return spec.BuildReportPod(pod, args, []string{"drill", "exit", uploader.ReportPath + ".json"})
+		}
 	}
-	return a.printCronJobManifests(run, s, "Apply these manifests in a cluster that is not affected by the loss of "+loss.Title()+".")
+	return a.printCronJobManifests(run, s.cronJobOptions, header)
+}
+
+// prepareScheduledDrill checks the drill, sets the default name, and returns the first line of the output.
+func (a drillCmd) prepareScheduledDrill(run *scheduledCommand, declared session.TopologyFile, name string, o drillOptions,
+	s *cronJobOptions,
+) (string, error) {
+	t := declared.Topology
+	loss, err := findDrillTarget(t, name, o.target)
+	if err != nil {
+		return "", failure.InvalidInput(err)
+	}
+	if name == restoreDrill {
+		s.name, run.publishesNoDNS = cmp.Or(s.name, defaultCronJobName(regions.RestoreDrillName(t.Metadata.Name))), true
+		if err := requireRestoreDrillSupport(t, o.restore.Cluster); err != nil {
+			return "", err
+		}
+		if literalPasswordPattern.MatchString(o.restore.Query) {
+			return "", failure.InvalidInput(errors.New("cannot store the query in the Job's ConfigMap, because it contains a password"))
+		}
+		return "Apply these manifests in one cluster only, because a restore drill aborts any other.", a.prepareScheduledRun(run, declared, *s)
+	}
+	s.name = cmp.Or(s.name, defaultCronJobName(regions.DrillObjectName(t.Metadata.Name)))
+	if err := a.prepareScheduledRun(run, declared, *s); err != nil {
+		return "", err
+	}
+	header := "Apply these manifests in a cluster that is not affected by the loss of " + loss.Title() + "."
+	if o.fullRestart {
+		header = "Every run of this CronJob takes " + loss.Title() + " down until its replicas have restarted."
+	}
+	return header, a.checkScheduledDrill(declared, o, *s)
 }
 
 // literalPasswordPattern matches password=VALUE and a bearer token, unless the value is a variable.

@@ -27,6 +27,7 @@ func drillTypes() map[string]drillType {
 		"replica-loss":      {fleet.DomainReplica, planner.FaultRestart},
 		"full-restart":      {domainDeployment, planner.FaultFullRestart},
 		"failover-failback": {fleet.DomainRegion, ""},
+		restoreDrill:        {domainDeployment, ""},
 	}
 }
 

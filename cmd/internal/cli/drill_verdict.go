@@ -3,11 +3,14 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/report"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/rollout"
@@ -16,7 +19,7 @@ import (
 
 // recordVerdict evaluates a drill against its objectives, prints the verdict and records it in the clusters.
 func (a drillCmd) recordVerdict(
-	ctx context.Context, w *session.Clusters, name, expected string, o drillOptions, result session.DrillMeasurement, runErr error,
+	ctx context.Context, p preparedPlan, name, expected string, o drillOptions, result session.DrillMeasurement, runErr error,
 ) error {
 	switch {
 	case errors.Is(runErr, rollout.ErrNotRecovered):
@@ -34,11 +37,11 @@ func (a drillCmd) recordVerdict(
 	a.reports.RecordDrill(report.DrillResult{
 		Summary: sentence, Drill: name, Run: result.Run, Who: note.Who, Lost: o.target, Verdict: verdict, Reasons: reasons,
 		Expected: expected, RecoveryTimeObjective: o.maxRecoveryTime, Times: result.Times, Accounts: result.Accounts,
-		Writes: result.Writes,
-	})
+		Writes: result.Writes, Failure: describeFailure(p.plan), MaxLostWrites: o.maxLostWrites, NotMeasured: listNotMeasured(o, result),
+	}, p.observed...)
 	view.WriteDrillResult(view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle()}, sentence, verdict, reasons,
 		result.Measurements)
-	w.RecordDrill(context.WithoutCancel(ctx), record, note)
+	p.clusters.RecordDrill(context.WithoutCancel(ctx), record, note)
 	if runErr != nil {
 		return runErr
 	}
@@ -51,6 +54,28 @@ func (a drillCmd) recordVerdict(
 			"replica layouts, use `quorate rehearse --lose`")
 	}
 	return nil
+}
+
+// describeFailure returns the summaries of the steps that take replicas down.
+func describeFailure(p *planner.Plan) string {
+	return strings.Join(lists.Map(lists.Filter(p.Steps, planner.Step.Disruptive), func(s planner.Step) string { return s.Summary }), "; ")
+}
+
+func listNotMeasured(o drillOptions, result session.DrillMeasurement) []string {
+	out := slices.Clone(result.NotMeasured)
+	switch {
+	case !o.write:
+		out = append(out, "writes, and whether any were lost: only reads were measured")
+	case !result.ProbesEndpoints():
+		out = append(out, "the downtime of test writes, which were only checked for loss")
+	}
+	if !o.fullRestart {
+		out = append(out, "clients next to the affected replicas")
+	}
+	if len(o.probes) == 0 {
+		out = append(out, "your applications, whose connection pools and retries can add downtime")
+	}
+	return out
 }
 
 func newDrillRecord(name string, verdict drill.Verdict, o drillOptions, result session.DrillMeasurement) regions.DrillRecord {

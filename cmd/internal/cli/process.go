@@ -56,6 +56,7 @@ type process struct {
 	env                  func(string) string
 	interrupts           *session.InterruptDispatcher
 	reports              reportFiles
+	defersExitCode       bool
 	now                  func() time.Time
 	random               io.Reader
 	// suggestions completes the commands on standard error, and also on standard output if completesOutput is set.
@@ -140,6 +141,11 @@ func (p *process) runCommandLine(ctx context.Context, args []string) int {
 	}
 	if reportErr := p.saveFinalReport(err); reportErr != nil {
 		return p.handleOutputError(reportErr, err)
+	} else if p.defersExitCode && p.reports.Recorder != nil {
+		return ExitOK
+	}
+	if deferred, ok := errors.AsType[deferredExitError](err); ok {
+		return deferred.code
 	}
 	if writeErr := out.writeError(); writeErr != nil {
 		return p.handleOutputError(writeErr, err)

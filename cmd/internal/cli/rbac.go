@@ -45,11 +45,13 @@ func rbacCommand(a *app) *cobra.Command {
 			"    monitor-exec  monitor --query-database, in addition to monitor\n" +
 			"    logs          logs, and the log lines of failed runs and bundles\n" +
 			"    backup        backup create\n    backup-verify backup verify (cluster-wide, because it creates a namespace)\n" +
+			"    restore-drill drill run restore (cluster-wide, because it creates a namespace)\n" +
+			"    restore-drill-in-namespace\n                  drill run restore --in-deployment-namespace\n" +
 			"    profile-test  profile test (cluster-wide, including all Secrets)\n" +
 			"    restore       backup restore, recover (includes the modes apply and volumes)\n\n" +
 			"Grant the mode volumes in addition to apply or destroy-data, to retain and delete the PVs of " +
-			"removed replicas. It allows changing every PersistentVolume in the cluster, so only restore, backup-verify and profile-test " +
-			"also allow that.\n\n" +
+			"removed replicas. It allows changing every PersistentVolume in the cluster, so only restore, backup-verify, profile-test " +
+			"and the restore drills also allow that.\n\n" +
 			"Grant the mode resize in addition to apply, to change the storage size or StorageClass. It allows expanding PVCs and " +
 			"recreating StatefulSets without deleting their pods.",
 		Example: "  quorate rbac --mode read-only --group watchers\n  quorate rbac --mode apply --service-account ci:deployer --cluster " +

@@ -48,6 +48,9 @@ type Probe struct {
 	Check             drill.ProbeFunc
 }
 
+// DatabaseName is the name of the default probes.
+const DatabaseName = "the database"
+
 // MinRecoveryTimeObjective is the shortest recovery time that a drill can measure reliably.
 const MinRecoveryTimeObjective = 2 * time.Second
 
@@ -72,7 +75,7 @@ func (d Database) DefaultProbes(lost []regions.ReplicaID, rto time.Duration) []P
 	if hook == nil {
 		return nil
 	}
-	probes := d.perRegionExecProbes(lost, rto, "the database", func(ctx context.Context, id regions.ReplicaID) []string {
+	probes := d.perRegionExecProbes(lost, rto, DatabaseName, func(ctx context.Context, id regions.ReplicaID) []string {
 		return hook.Command(d.advertisedHost(ctx, id), d.Profile.SeedPort)
 	})
 	for i := range probes {

@@ -26,6 +26,7 @@ type ScratchClient interface {
 		pullSecrets []corev1.LocalObjectReference) error
 	SetScratchReclaimPolicy(ctx context.Context, s *kube.Scratch) (exists bool, err error)
 	DeleteScratch(ctx context.Context, s *kube.Scratch) (remaining string, err error)
+	AdoptScratch(ctx context.Context, scope kube.Scope, s *kube.Scratch) (bool, error)
 }
 
 // Verification restores a snapshot in a scratch namespace, and reads it through a server that listens only on loopback.
@@ -45,19 +46,25 @@ type Verification struct {
 
 // NewVerification prepares a verification with the image and volumeClaimTemplate of a replica. It creates nothing.
 func (t *Template) NewVerification(client ScratchClient, scope kube.Scope, p kustomize.Profile) (*Verification, error) {
-	name := randomName("quorate-verify-")
-	pod, err := t.NewPod(client, Options{Name: name, Purpose: purposeVerify, Namespace: name, Claim: name, IdleTimeout: shortIdleTimeout})
+	return t.newVerification(client, scope, p, kube.Scratch{Name: randomName("quorate-verify-")})
+}
+
+func (t *Template) newVerification(client ScratchClient, scope kube.Scope, p kustomize.Profile, s kube.Scratch) (*Verification, error) {
+	s.Token = rand.Text()
+	pod, err := t.NewPod(client, Options{
+		Name: s.Name, Purpose: purposeVerify, Namespace: s.NamespaceName(), Claim: s.Name, IdleTimeout: shortIdleTimeout,
+	})
 	if err != nil {
 		return nil, err
 	}
 	spec := &pod.Object.Spec
 	spec.PriorityClassName = "" // a test must not preempt other pods
 	if spec.Affinity != nil {
-		spec.Affinity.PodAffinity = nil // the namespace has no other pods
+		spec.Affinity.PodAffinity = nil // it needs no other pod
 	}
 	claim, err := t.ClaimTemplate()
 	return &Verification{
-		Scratch: kube.Scratch{Name: name, Token: rand.Text()}, client: client, scope: scope, claim: claim,
+		Scratch: s, client: client, scope: scope, claim: claim,
 		snapshots: Snapshots{Pod: pod, Profile: p},
 		isEmpty: func(ctx context.Context) (bool, error) {
 			_, err := pod.Tool(ctx, "check-empty", pod.DataDir)
@@ -115,6 +122,7 @@ func (v *Verification) start(ctx context.Context, progress func(string)) error {
 	if err := v.client.CreateScratch(ctx, v.scope, &v.Scratch, v.claim, secrets); err != nil {
 		return err
 	}
+	pod.Object.OwnerReferences = v.Scratch.Owner() // kubectl drain refuses to evict a pod without a controller
 	err := poll(ctx, time.Minute, func() (string, error) {
 		err := pod.Create(ctx)
 		if isServiceAccountMissing(err, "default") {

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -27,22 +28,57 @@ type ArchiveVerification struct {
 	replica  dbclient.Pod
 }
 
+// ArchiveOptions are zero for `quorate backup verify`.
+type ArchiveOptions struct {
+	// IsDrill selects the fixed names of a restore drill, and lets the pod's node be consolidated.
+	IsDrill bool
+	// InNamespace runs the pod in the deployment's namespace, under the replicas' ServiceAccount.
+	InNamespace bool
+}
+
+func (o ArchiveOptions) scratch(scope kube.Scope) kube.Scratch {
+	s := kube.Scratch{Name: randomName("quorate-verify-")}
+	if o.IsDrill {
+		s.Name = regions.RestoreDrillName(scope.Deployment)
+	}
+	if o.InNamespace {
+		s.Namespace = scope.Namespace
+	}
+	return s
+}
+
+// FindRestoreDrill returns what another restore drill has created in a cluster, or nil. The result supports only CleanUp.
+func FindRestoreDrill(ctx context.Context, client ScratchClient, scope kube.Scope, inNamespace bool) (*Verification, error) {
+	v := &Verification{Scratch: ArchiveOptions{true, inNamespace}.scratch(scope), client: client, scope: scope}
+	if found, err := client.AdoptScratch(ctx, scope, &v.Scratch); !found {
+		return nil, err
+	}
+	return v, nil
+}
+
+// errPodLost means that the pod was evicted or deleted, which says nothing about the backup.
+var errPodLost = errors.New("a node drain or a later restore drill may have ended it")
+
 // NewArchiveVerification prepares a verification with the configuration of a replica. It creates nothing.
 func NewArchiveVerification(client ScratchClient, scope kube.Scope, t *regions.Topology, p kustomize.Profile, objects []map[string]any,
-	replica regions.ReplicaID,
+	replica regions.ReplicaID, o ArchiveOptions,
 ) (*ArchiveVerification, error) {
 	template, err := newTemplate(t, objects, replica)
 	if err != nil {
 		return nil, err
 	}
-	base, err := template.NewVerification(client, scope, p)
+	base, err := template.newVerification(client, scope, p, o.scratch(scope))
 	if err != nil {
 		return nil, err
 	}
 	v := &ArchiveVerification{Verification: base, replica: dbclient.Pod{ID: replica}}
 	v.database = dbclient.Client{Topology: t, Port: p.SeedPort, Exec: v.exec}
+	v.database.Forbidden = func(err error) bool { return errors.Is(err, errPodLost) }
 	v.secrets, v.isEmpty = []corev1.LocalObjectReference{{Name: t.Spec.Archive.Secret}}, v.checkEmpty
 
+	if o.IsDrill {
+		delete(v.snapshots.Pod.Object.Annotations, annotationDoNotDisrupt)
+	}
 	spec := &v.snapshots.Pod.Object.Spec
 	container := &spec.Containers[0]
 	spec.InitContainers, spec.Volumes, spec.DNSPolicy, spec.DNSConfig, container.VolumeMounts = nil, nil, "", nil, nil
@@ -51,8 +87,9 @@ func NewArchiveVerification(client ScratchClient, scope kube.Scope, t *regions.T
 	addMount(spec, template.data.Mount,
 		corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: v.Scratch.Name}})
 	for _, mount := range template.database.VolumeMounts {
-		for _, volume := range template.set.Spec.Template.Spec.Volumes {
+		for _, volume := range template.set.Spec.Template.Spec.DeepCopy().Volumes {
 			if volume.Name == mount.Name && (volume.EmptyDir != nil || v.addConfigMap(volume.ConfigMap, objects) ||
+				o.InNamespace && isTokenVolume(volume) ||
 				volume.Secret != nil && volume.Secret.SecretName == t.Spec.Archive.Secret) {
 				addMount(spec, mount, volume.VolumeSource)
 			}
@@ -61,26 +98,40 @@ func NewArchiveVerification(client ScratchClient, scope kube.Scope, t *regions.T
 	return v, nil
 }
 
-// addConfigMap reports whether the overlay has the ConfigMap of a volume, which is then created in the namespace.
-func (v *ArchiveVerification) addConfigMap(volume *corev1.ConfigMapVolumeSource, objects []map[string]any) bool {
-	if volume == nil {
-		return false
-	}
-	isWanted := func(c corev1.ConfigMap) bool { return c.Name == volume.Name }
-	for _, object := range objects {
-		var c corev1.ConfigMap
-		if object["kind"] == "ConfigMap" && runtime.DefaultUnstructuredConverter.FromUnstructured(object, &c) == nil && isWanted(c) {
-			v.Scratch.ConfigMaps = append(slices.DeleteFunc(v.Scratch.ConfigMaps, isWanted), c)
-			return true
-		}
-	}
-	return false
+// isTokenVolume recognises the volume that a patch adds for workload identity, where no admission webhook does.
+func isTokenVolume(v corev1.Volume) bool {
+	return v.Projected != nil && !slices.ContainsFunc(v.Projected.Sources, func(s corev1.VolumeProjection) bool {
+		return s.ServiceAccountToken == nil
+	})
 }
 
+// addConfigMap reports whether the overlay has the ConfigMap of a volume, and then makes the volume use a copy of it.
+func (v *ArchiveVerification) addConfigMap(volume *corev1.ConfigMapVolumeSource, objects []map[string]any) bool {
+	var c corev1.ConfigMap
+	if volume == nil || runtime.DefaultUnstructuredConverter.FromUnstructured(manifest.FindObject(objects, "ConfigMap", volume.Name),
+		&c) != nil || c.Name == "" {
+		return false
+	}
+	if v.Scratch.Namespace != "" { // an earlier drill's copy may not be deleted yet
+		c.Name = randomName(v.Scratch.Name + "-")
+	}
+	volume.Name = c.Name
+	v.Scratch.ConfigMaps = append(slices.DeleteFunc(v.Scratch.ConfigMaps, func(o corev1.ConfigMap) bool { return o.Name == c.Name }), c)
+	return true
+}
+
+// exec checks the pod first, because a later drill's has the same name.
 func (v *ArchiveVerification) exec(ctx context.Context, _ regions.ReplicaID, argv []string) (answers.Output, error) {
 	var stdout, stderr outputBuffer
-	pod := v.snapshots.Pod.Object
-	code, err := v.client.Attach(ctx, kube.ExecRequest{Namespace: pod.Namespace, Pod: pod.Name, Container: containerName, Argv: argv},
+	pod := v.snapshots.Pod
+	live, err := pod.find(ctx)
+	if err != nil {
+		return answers.Output{}, err
+	}
+	if err := pod.failure(live); err != nil {
+		return answers.Output{}, fmt.Errorf("%w (%w)", err, errPodLost)
+	}
+	code, err := v.client.Attach(ctx, kube.ExecRequest{Namespace: live.Namespace, Pod: live.Name, Container: containerName, Argv: argv},
 		kube.Streams{Out: &stdout, Err: &stderr})
 	return answers.Output{Stdout: stdout.String(), Stderr: stderr.String(), ExitCode: code}, err
 }
@@ -93,14 +144,16 @@ func (v *ArchiveVerification) checkEmpty(ctx context.Context) (bool, error) {
 	return true, err
 }
 
-// Run restores the source, and returns the point that it has reached. Call CleanUp even if it fails.
-func (v *ArchiveVerification) Run(ctx context.Context, source archive.Source, stall time.Duration, progress func(string)) (
+// Start returns once the pod runs on an empty volume. Call CleanUp even if it fails.
+func (v *ArchiveVerification) Start(ctx context.Context, progress func(string)) error {
+	progress("starting " + v.snapshots.Pod.String())
+	return v.start(ctx, progress)
+}
+
+// RunJob runs an operation in the pod, and returns its result.
+func (v *ArchiveVerification) RunJob(ctx context.Context, request archive.Request, stall time.Duration, progress func(string)) (
 	archive.Point, error,
 ) {
-	progress("starting " + v.snapshots.Pod.String())
-	if err := v.start(ctx, progress); err != nil {
-		return archive.Point{}, err
-	}
-	return v.database.AwaitJob(ctx, v.snapshots.Profile, v.replica,
-		archive.Request{Operation: archive.Verify, ID: v.Scratch.Name, Source: &source}, stall, progress)
+	request.ID = v.Scratch.Name
+	return v.database.AwaitJob(ctx, v.snapshots.Profile, v.replica, request, stall, progress)
 }

@@ -123,6 +123,7 @@ func deploymentMetrics(s Snapshot, check safety.SurvivalCheck) []*dto.MetricFami
 	m.addLastBackup(s)
 	m.addArchive(s.Status)
 	m.addLastDrill(s)
+	m.addRestoreDrills(s)
 	for _, kind := range s.Expected {
 		m.addAvailability(s, kind, check)
 	}

@@ -17,12 +17,14 @@ func renderDrillSection(r Report) safeHTML {
 	timeline := timeScale{d.Times.Begun, d.Times.Whole}
 	timeline.extendTo(r.Ended)
 	marks, legend := renderDrillEvents(d.Times, timeline)
+	allowedLoss := ""
+	if d.Writes != nil {
+		allowedLoss = fmt.Sprint(d.MaxLostWrites)
+	}
 	return htmlSection("drill", "Downtime",
 		renderDefinitionList(
-			labeledValue{"Drill", d.Drill}, labeledValue{"Target", d.Lost}, labeledValue{
-				"Recovery time objective",
-				d.RecoveryTimeObjective.String(),
-			},
+			labeledValue{"Drill", d.Drill}, labeledValue{"Target", d.Lost}, labeledValue{"Failure", d.Failure},
+			labeledValue{"Recovery time objective", d.RecoveryTimeObjective.String()}, labeledValue{"Lost writes allowed", allowedLoss},
 			labeledValue{"Measured recovery time", describeRecoveryTime(*d)}, labeledValue{"Writes", view.DescribeWriteLoss(d.Writes)},
 			labeledValue{"Predicted by simulation", d.Expected},
 		),

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"io"
@@ -37,11 +38,14 @@ func writeHTMLPage(w io.Writer, r Report) error {
 </body>
 </html>
 `, contentSecurityPolicy, escapeText(strings.TrimPrefix(r.deploymentName()+": "+headline, ": ")), stylesheet, concatHTML(renderHeader(r,
-		headline, style), renderDrillSection(r), renderAllPlans(r)))
+		headline, style), renderDrillSection(r), renderRestoreSection(r.Restore), renderEvidenceLimits(r), renderAllPlans(r)))
 	return err
 }
 
 func (r Report) deploymentName() string {
+	if r.Restore != nil {
+		return r.Restore.Deployment
+	}
 	if len(r.Parts) == 0 {
 		return ""
 	}
@@ -53,6 +57,8 @@ func renderHeader(r Report, headline string, style styleClass) safeHTML {
 	detail, sentence, duration, code := r.Error, "", "", ""
 	if r.Drill != nil {
 		detail, sentence = strings.Join(r.Drill.Reasons, "; "), r.Drill.Summary
+	} else if r.Restore != nil {
+		detail, sentence = cmp.Or(strings.Join(r.Restore.Reasons(), "; "), r.Error), r.Restore.Summary
 	}
 	if !r.Ended.IsZero() {
 		duration, code = view.FormatDuration(r.Ended.Sub(r.Began)), fmt.Sprint(r.Exit)
@@ -64,6 +70,9 @@ func renderHeader(r Report, headline string, style styleClass) safeHTML {
 		{"Started", r.Began.UTC().Format(time.DateTime + " UTC")},
 		{"Duration", duration},
 		{"Exit code", code},
+	}
+	if r.Restore != nil {
+		facts = append(facts, labeledValue{"Run ID", r.Restore.Run})
 	}
 	for _, p := range r.Parts {
 		if p.Run != nil {
@@ -89,6 +98,8 @@ func describeOutcome(r Report) (string, styleClass) {
 	switch {
 	case r.Drill != nil:
 		return "The drill " + r.Drill.Verdict.String(), drillVerdictStyle(r.Drill.Verdict)
+	case r.Restore != nil:
+		return restoreHeadline(*r.Restore), drillVerdictStyle(r.Restore.Verdict)
 	case last.Plan != nil && len(last.Plan.Refusals) > 0:
 		return "Plan refused", styleBad
 	case r.Ended.IsZero():

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 )
@@ -70,12 +71,15 @@ func buildJUnitSuites(r Report) junitTestSuites {
 	if r.Drill != nil {
 		out.Suites = append(out.Suites, buildDrillSuite(*r.Drill))
 	}
+	if r.Restore != nil {
+		out.Suites = append(out.Suites, buildRestoreSuite(*r.Restore))
+	}
 	s := junitTestSuite{Name: r.Command, At: formatJUnitTimestamp(r.Began), Time: formatJUnitSeconds(r.Ended.Sub(r.Began))}
 	commandCase := junitTestCase{Class: "quorate", Name: r.Command, Time: s.Time}
 	switch {
 	case r.Ended.IsZero():
 		commandCase.Time, commandCase.Error = "0", newJUnitProblem("the command is still running, or was killed")
-	case r.Error != "" && r.Drill == nil:
+	case r.Error != "" && r.Drill == nil && (r.Restore == nil || r.Restore.Verdict == drill.Passed):
 		commandCase.Failure = newJUnitProblem(fmt.Sprintf("exit code %d: %s", r.Exit, r.Error))
 	}
 	s.addTestCase(commandCase)
@@ -140,8 +144,17 @@ func buildDrillSuite(d DrillResult) junitTestSuite {
 		Class: "drill", Name: fmt.Sprintf("recovers within %s of the loss of %s", d.RecoveryTimeObjective, d.Lost),
 		Time: s.Time,
 	}
-	reasons := newJUnitProblem(strings.Join(d.Reasons, "; "))
-	switch d.Verdict {
+	return s.withVerdict(verdict, d.Verdict, d.Reasons)
+}
+
+func buildRestoreSuite(r restoredrill.Result) junitTestSuite {
+	s := junitTestSuite{Name: "restore: " + r.Deployment, At: formatJUnitTimestamp(r.Began()), Time: formatJUnitSeconds(r.RecoveryTime)}
+	return s.withVerdict(junitTestCase{Class: "restore", Name: "restores within its objectives", Time: s.Time}, r.Verdict, r.Reasons())
+}
+
+func (s *junitTestSuite) withVerdict(verdict junitTestCase, v drill.Verdict, why []string) junitTestSuite {
+	reasons := newJUnitProblem(strings.Join(why, "; "))
+	switch v {
 	case drill.Passed:
 	case drill.Failed:
 		verdict.Failure = reasons
@@ -151,7 +164,7 @@ func buildDrillSuite(d DrillResult) junitTestSuite {
 		verdict.Skipped = reasons
 	}
 	s.addTestCase(verdict)
-	return s
+	return *s
 }
 
 func formatJUnitTimestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05") }

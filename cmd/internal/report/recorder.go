@@ -9,8 +9,11 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
 )
 
 // Recorder records what a command does. A nil Recorder does nothing.
@@ -24,7 +27,7 @@ type Recorder struct {
 // NewRecorder returns a Recorder for a command that starts now.
 func NewRecorder(command, version string, now func() time.Time) *Recorder {
 	return &Recorder{now: now, report: Report{
-		FormatVersion: FormatVersion, Type: "report", Command: command, Version: version, Began: now().UTC(), Parts: []*PlanRecord{},
+		FormatVersion: FormatVersion, Type: Type, Command: command, Version: version, Began: now().UTC(), Parts: []*PlanRecord{},
 		author: (&session.Session{Env: os.Getenv}).CurrentUser(),
 	}}
 }
@@ -39,14 +42,27 @@ func (c *Recorder) RecordPlan(p *planner.Plan, initialHealth *rollout.Health) {
 	c.report.Parts = append(c.report.Parts, &PlanRecord{Plan: view.WithoutURLPasswords(p), InitialHealth: initialHealth})
 }
 
-// RecordDrill records a drill's measurements.
-func (c *Recorder) RecordDrill(d DrillResult) {
+// RecordDrill records a drill's measurements, and the versions in the clusters before it.
+func (c *Recorder) RecordDrill(d DrillResult, observed ...planner.Observation) {
+	c.recordWithVersions(observed, func(r *Report) { r.Drill = &d })
+}
+
+// RecordRestore is like RecordDrill for a trial restore.
+func (c *Recorder) RecordRestore(result restoredrill.Result, observed []planner.Observation) {
+	c.recordWithVersions(observed, func(r *Report) { r.Restore = &result })
+}
+
+func (c *Recorder) recordWithVersions(observed []planner.Observation, record func(*Report)) {
 	if c == nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.report.Drill = &d
+	record(&c.report)
+	c.report.Versions = lists.Map(planner.ReachableStates(observed), func(s regions.ClusterState) ClusterVersions {
+		images := lists.Map(s.AllPods(), func(p regions.PodState) string { return p.Image })
+		return ClusterVersions{s.Cluster, s.ServerVersion, lists.SortedUnique(images)}
+	})
 }
 
 // RecordEvent records an event of the latest plan's run.

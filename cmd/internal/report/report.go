@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/rollout"
@@ -31,8 +32,22 @@ type Report struct {
 	// Parts lists the command's plans in order. After the loss of a cluster, a run continues with a new plan.
 	Parts []*PlanRecord `json:"parts"`
 	Drill *DrillResult  `json:"drill,omitempty"`
+	// Restore is the result of a restore drill, or of `quorate backup verify`.
+	Restore *restoredrill.Result `json:"restore,omitempty"`
+	// Versions are those that ran when a drill or a restore began.
+	Versions []ClusterVersions `json:"versions,omitempty"`
 
 	author string // user@host; only the HTML page shows it
+}
+
+// Type is the value of Report.Type.
+const Type = "report"
+
+// ClusterVersions are one cluster's version of Kubernetes, and the images of its replicas.
+type ClusterVersions struct {
+	Cluster    string   `json:"cluster"`
+	Kubernetes string   `json:"kubernetes"`
+	Images     []string `json:"images,omitempty"`
 }
 
 // PlanRecord is a plan and, if it was executed, its run.
@@ -93,6 +108,10 @@ type DrillResult struct {
 	Times                 drill.Timeline      `json:"times"`
 	Accounts              []drill.ProbeReport `json:"accounts"`
 	Writes                *drill.WriteAudit   `json:"writes,omitempty"` // nil if writes were not audited
+	// Failure describes what was injected. MaxLostWrites is the objective for Writes.
+	Failure       string   `json:"failure,omitempty"`
+	MaxLostWrites int      `json:"max_lost_writes"`
+	NotMeasured   []string `json:"not_measured,omitempty"`
 }
 
 // FileExtensions returns the extensions of the supported report formats.

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
@@ -32,13 +33,11 @@ func RequireArchive(t *regions.Topology) error {
 		"add spec.archive; see `quorate explain spec.archive`")
 }
 
-// ArchiveResult describes a backup that was taken or verified.
+// ArchiveResult describes a backup that was taken.
 type ArchiveResult struct {
 	archive.Point
-	From               regions.ReplicaID
-	Cluster, Namespace string
-	Duration           time.Duration
-	Warnings           []string
+	From     regions.ReplicaID
+	Duration time.Duration
 }
 
 // archiveClient has the profile's timeouts, and does not compare response times, because only the primary reads the repository.
@@ -98,14 +97,22 @@ func (s *Session) jobProgress() func(string) {
 	}
 }
 
-// VerifyArchive restores from the repository in a scratch namespace, and then deletes that. If only the deletion fails, it returns both a
-// result and an error.
-func (s *Session) VerifyArchive(ctx context.Context, d *Deployment, cluster string, source archive.Source) (*ArchiveResult, error) {
+// Verified is the outcome of a trial restore, and the state of the clusters before it.
+type Verified struct {
+	restoredrill.Result
+	Observed []planner.Observation
+	// Completed is set if the restore and its checks have finished without an error.
+	Completed bool
+}
+
+// VerifyArchive restores from the repository in a scratch namespace, and then deletes that. Once it has begun, it returns a result even
+// with an error.
+func (s *Session) VerifyArchive(ctx context.Context, d *Deployment, cluster string, source archive.Source) (*Verified, error) {
 	w, observed, err := s.observeForBackups(ctx, d)
 	if err != nil {
 		return nil, err
 	}
-	replica, err := w.chooseVerifyReplica(ctx, observed, cluster)
+	replica, err := w.chooseVerifyReplica(ctx, access.BackupVerify, observed, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -113,23 +120,64 @@ func (s *Session) VerifyArchive(ctx context.Context, d *Deployment, cluster stri
 		source.Generation = cmp.Or(source.Generation, id)
 	}
 	client, scope := w.clientAndScope(replica.Cluster)
-	verification, err := helperpod.NewArchiveVerification(client, scope, w.Topology, w.Profile, w.Desired[replica.Cluster], replica)
+	verification, err := helperpod.NewArchiveVerification(client, scope, w.Topology, w.Profile, w.Desired[replica.Cluster], replica,
+		helperpod.ArchiveOptions{})
 	if err != nil {
 		return nil, failure.InvalidInput(err)
 	}
-	warnings, started := &warningList{out: s.Narration}, w.Now()
+	result, warnings := s.beginVerification(w, observed, replica.Cluster, verification.Verification), &warningList{out: s.Narration}
 	w.warnAboutScratchNamespaces(ctx, replica.Cluster, warnings)
-	result := &ArchiveResult{Cluster: replica.Cluster, Namespace: verification.Scratch.Name}
-	result.Point, err = verification.Run(ctx, source, jobStallTimeout, s.jobProgress())
-	result.Duration = w.Now().Sub(started)
-	cleanupErr := s.cleanUpVerification(ctx, w, replica.Cluster, verification.Verification, warnings)
-	if failed, is := errors.AsType[*dbclient.JobError](err); is && failed.Code != "" {
-		err = failure.WithHint(fmt.Errorf("%w [%s]", err, failed.Code), archive.Hint(failed.Code))
+	if err = s.restoreCopy(ctx, verification, archive.Request{Source: &source}, &result.Result); err == nil {
+		err = s.checkCopy(ctx, verification, archive.Request{}, &result.Result, s.jobProgress())
 	}
-	if result.Warnings = warnings.lines; err != nil {
-		return nil, errors.Join(fmt.Errorf("the backup was not verified: %w", err), cleanupErr)
+	code := restoredrill.CodeAborted
+	if failed, is := errors.AsType[*dbclient.JobError](err); is {
+		code = cmp.Or(failed.Code, restoredrill.CodeRestoreFailed)
 	}
-	return result, cleanupErr
+	if result.Completed = err == nil; err != nil {
+		result.AddProblem(code, "%v", err)
+		if hint := archive.Hint(code); hint != "" {
+			err = failure.WithHint(fmt.Errorf("%w [%s]", err, code), hint)
+		}
+		err = fmt.Errorf("the backup was not verified: %w", err)
+	}
+	return result, errors.Join(err, s.finishVerification(ctx, w, result, verification.Verification, warnings))
+}
+
+// restoreCopy starts the pod and restores, and adds what it has measured to the result.
+func (s *Session) restoreCopy(ctx context.Context, v *helperpod.ArchiveVerification, request archive.Request, r *restoredrill.Result) error {
+	started, progress := s.Now(), s.jobProgress()
+	if err := v.Start(ctx, progress); err != nil {
+		return err
+	}
+	r.AddEvent(s.Now(), "Pod started on an empty volume")
+	request.Operation, request.Keep = archive.Verify, true
+	point, err := v.RunJob(ctx, request, jobStallTimeout, progress)
+	if err != nil {
+		return err
+	}
+	if !request.Source.Time.IsZero() {
+		point.Request = request.Source
+	}
+	r.Restored, r.RecoveryTime = new(point.Printable()), s.Now().Sub(started).Round(time.Millisecond)
+	r.AddEvent(s.Now(), "Backup restored and WAL replayed")
+	return nil
+}
+
+// checkCopy checks the pages of a restored copy, and runs the request's query, if the profile can.
+func (s *Session) checkCopy(ctx context.Context, v *helperpod.ArchiveVerification, request archive.Request, r *restoredrill.Result,
+	progress func(string),
+) error {
+	if !r.Restored.Kept {
+		return nil
+	}
+	request.Operation, r.Restored.Kept = archive.CheckCopy, false
+	checked, err := v.RunJob(ctx, request, jobStallTimeout, progress)
+	if err == nil {
+		r.Restored.Pages, r.Restored.QueryResult = checked.Pages, regions.SafeLine(checked.QueryResult)
+		r.AddEvent(s.Now(), "Copy checked")
+	}
+	return err
 }
 
 // QueryOrigin asks the replicas from which point the database was restored or recovered. It returns nil if none responds.

@@ -21,7 +21,13 @@ type DrillMeasurement struct {
 	// Auditor checks for lost writes. It is nil if the drill does not write to the database.
 	Auditor *writeaudit.Auditor
 	Run     string
+	// HeldLock is set once the run has acquired the lock.
+	HeldLock bool
+	// NotMeasured names the endpoints that the probes bypass.
+	NotMeasured []string
 	drill.Measurements
+
+	endpoints []endpointProbe
 }
 
 // DrillDatabase returns what a drill needs to query the deployment's database.
@@ -44,6 +50,8 @@ func (d *DrillMeasurement) startProbes(ctx context.Context, plan *planner.Plan,
 	recorder := &drillTimeRecorder{plan: plan, locked: make(chan struct{})}
 	probers := make([]*drill.Prober, len(d.Probes))
 	var group sync.WaitGroup
+	d.Accounts = make([]drill.ProbeReport, len(d.endpoints))
+	d.startEndpointProbes(probeCtx, &group, d.Accounts)
 	for i, p := range d.Probes {
 		probers[i] = &drill.Prober{Interval: p.Interval, Timeout: p.Timeout, Ask: p.Check}
 		group.Go(func() { probers[i].Run(probeCtx) })
@@ -62,7 +70,7 @@ func (d *DrillMeasurement) startProbes(ctx context.Context, plan *planner.Plan,
 		for i, p := range d.Probes {
 			d.Accounts = append(d.Accounts, drill.NewProbeReport(p.Name, p.From, p.Interval, probers[i].Samples()))
 		}
-		d.Run, d.Times = recorder.run, recorder.times
+		d.Run, d.Times, d.HeldLock = recorder.run, recorder.times, recorder.started
 	}
 }
 

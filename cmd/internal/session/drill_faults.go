@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -131,7 +132,7 @@ func (w *Clusters) RevertDrillFaults(ctx context.Context, dryRun bool) (leftover
 			if c, f := (faultsPort{w: w}).baseFault(name); dryRun {
 				objects, err = c.RemainingFaultObjects(ctx, f)
 			} else {
-				err = c.EndFault(ctx, f)
+				err = errors.Join(c.EndFault(ctx, f), c.DeleteProbePolicies(ctx, w.Scopes[name]))
 			}
 			mu.Lock()
 			defer mu.Unlock()

@@ -1,5 +1,5 @@
-// Package uploader reads the user's uploader container for `quorate backup schedule`, and adds it to the Job's pod without giving it
-// access to quorate's credentials.
+// Package uploader reads the user's uploader container for `quorate backup schedule` or `drill schedule`, and adds it to the Job's pod
+// without giving it access to quorate's credentials.
 package uploader
 
 import (
@@ -19,18 +19,30 @@ import (
 	"quorate.dev/quorate/internal/yamlalias"
 )
 
+// Content is what is uploaded. It names the volume, which the user may define, and its mount path. The default is an emptyDir.
+type Content string
+
+// The values of Content.
 const (
-	// SnapshotPath is in the volume snapshotVolume, which the user may define. The default is an emptyDir.
-	SnapshotPath   = "/snapshot/snapshot.db"
-	snapshotVolume = "snapshot"
+	Snapshot Content = "snapshot"
+	Report   Content = "report"
+)
+
+// The paths in those volumes. ReportPath lacks the extension.
+const (
+	SnapshotPath = "/snapshot/snapshot.db"
+	ReportPath   = "/report/report"
 )
 
 // Spec is a pod spec with exactly one container, and only fields that keep it isolated.
-type Spec struct{ corev1.PodSpec }
+type Spec struct {
+	corev1.PodSpec
+	content Content
+}
 
 // Parse refuses every reference to the Secret with the kubeconfig.
-func Parse(data []byte, kubeconfigSecret string) (Spec, error) {
-	var s Spec
+func Parse(data []byte, kubeconfigSecret string, content Content) (Spec, error) {
+	s := Spec{content: content}
 	var fields map[string]any
 	if err := yamlalias.Check(data); err != nil {
 		return s, err
@@ -71,7 +83,7 @@ func (s Spec) checkVolumes() error {
 	}
 	for _, v := range s.Volumes {
 		switch {
-		case slices.Contains([]string{"kubeconfig", "state", "topology"}, v.Name):
+		case slices.Contains([]string{"kubeconfig", "state", map[Content]string{Snapshot: "topology", Report: "drill"}[s.content]}, v.Name):
 			return fmt.Errorf("the volume name %q is reserved for quorate's containers", v.Name)
 		case v.HostPath != nil:
 			return fmt.Errorf("volume %q is a hostPath, which could expose cluster credentials", v.Name)
@@ -83,8 +95,8 @@ func (s Spec) checkVolumes() error {
 		if !s.hasVolume(m.Name) {
 			return fmt.Errorf("volumeMounts names %q, which is not in volumes", m.Name)
 		}
-		if path.Clean(m.MountPath) == path.Dir(SnapshotPath) {
-			return fmt.Errorf("quorate mounts the snapshot at %s; remove that entry of volumeMounts", m.MountPath)
+		if path.Clean(m.MountPath) == "/"+string(s.content) {
+			return fmt.Errorf("quorate mounts the %s at %s; remove that entry of volumeMounts", s.content, m.MountPath)
 		}
 	}
 	return nil
@@ -101,6 +113,25 @@ func (s Spec) checkSecrets(kubeconfigSecret string) error {
 // BuildPod replaces the quorate container of a pod with three that run in sequence: create, the uploader and record. The kubelet starts
 // each one only if the previous one has succeeded. The arguments precede those of the original container.
 func (s Spec) BuildPod(pod map[string]any, cluster string, createArgs, recordArgs []string) (map[string]any, error) {
+	return s.insertInto(pod, func(create, record *corev1.Container) {
+		create.Name, create.Args = "create", slices.Concat(createArgs, create.Args)
+		record.Name, record.Args = "record", slices.Concat(recordArgs, record.Args)
+	}, corev1.EnvVar{Name: "QUORATE_BACKUP_FILE", Value: SnapshotPath},
+		corev1.EnvVar{Name: "QUORATE_BACKUP_NAME", Value: "$(QUORATE_POD_NAME)-" + cluster + ".db"})
+}
+
+// BuildReportPod is like BuildPod for a drill. drillArgs follow the original arguments, and resultArgs replace them.
+func (s Spec) BuildReportPod(pod map[string]any, drillArgs, resultArgs []string) (map[string]any, error) {
+	return s.insertInto(pod, func(drill, result *corev1.Container) {
+		drill.Name, drill.Args = "drill", slices.Concat(drill.Args, drillArgs)
+		result.Name, result.Args, result.Env = "result", resultArgs, nil
+		result.VolumeMounts = []corev1.VolumeMount{{Name: string(Report), MountPath: path.Dir(ReportPath), ReadOnly: true}}
+	}, corev1.EnvVar{Name: "QUORATE_REPORT_DIR", Value: path.Dir(ReportPath)},
+		corev1.EnvVar{Name: "QUORATE_REPORT_NAME", Value: "$(QUORATE_POD_NAME)"})
+}
+
+// insertInto puts the uploader between two copies of the pod's container, which edit adapts.
+func (s Spec) insertInto(pod map[string]any, edit func(before, after *corev1.Container), env ...corev1.EnvVar) (map[string]any, error) {
 	var base corev1.PodSpec
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(pod, &base); err != nil {
 		return nil, err
@@ -113,25 +144,22 @@ func (s Spec) BuildPod(pod map[string]any, cluster string, createArgs, recordArg
 		if !slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return path.Clean(m.MountPath) == "/"+name }) {
 			c.VolumeMounts = append(slices.Clone(c.VolumeMounts), corev1.VolumeMount{Name: name, MountPath: "/" + name, ReadOnly: readOnly})
 		}
-		if !(Spec{*out}).hasVolume(name) {
+		if !(Spec{PodSpec: *out}).hasVolume(name) {
 			out.Volumes = append(out.Volumes,
 				corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
 		}
 	}
 	create, upload, record := base.Containers[0], out.Containers[0], base.Containers[0]
-	create.Name, create.Args = "create", slices.Concat(createArgs, create.Args)
-	record.Name, record.Args = "record", slices.Concat(recordArgs, record.Args)
+	edit(&create, &record)
 	upload.Name, upload.SecurityContext = "upload", create.SecurityContext
-	upload.Env = append(lists.Filter([]corev1.EnvVar{
+	upload.Env = append(lists.Filter(append([]corev1.EnvVar{
 		{Name: "HOME", Value: "/tmp"},
 		{Name: "QUORATE_POD_NAME", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.name"}}},
-		{Name: "QUORATE_BACKUP_FILE", Value: SnapshotPath},
-		{Name: "QUORATE_BACKUP_NAME", Value: "$(QUORATE_POD_NAME)-" + cluster + ".db"},
-	}, func(e corev1.EnvVar) bool {
+	}, env...), func(e corev1.EnvVar) bool {
 		return !slices.ContainsFunc(upload.Env, func(own corev1.EnvVar) bool { return own.Name == e.Name })
 	}), upload.Env...)
-	mount(&create, snapshotVolume, false)
-	mount(&upload, snapshotVolume, true)
+	mount(&create, string(s.content), false)
+	mount(&upload, string(s.content), true)
 	mount(&upload, "tmp", false)
 	out.InitContainers, out.Containers = []corev1.Container{create, upload}, []corev1.Container{record}
 	return runtime.DefaultUnstructuredConverter.ToUnstructured(out)

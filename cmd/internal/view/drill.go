@@ -95,6 +95,9 @@ func DescribeWriteLoss(w *drill.WriteAudit) string {
 
 // DescribeNoDowntime formats the resolution of a probe that observed no outage.
 func DescribeNoDowntime(a drill.ProbeReport) string {
+	if a.Blind > 0 && (a.Samples == 0 || a.Unseen == 0) {
+		return "not measured"
+	}
 	return "none observed (resolution " + FormatUpperBound(a.Unseen) + ")"
 }
 

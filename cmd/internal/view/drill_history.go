@@ -10,7 +10,7 @@ import (
 )
 
 // WriteDrillHistory prints the recorded drills, newest first.
-func WriteDrillHistory(t OutputOptions, records []regions.DrillRecord) {
+func WriteDrillHistory(t OutputOptions, records []regions.DrillRecord, restores ...regions.RestoreDrillRecord) {
 	rows := [][]string{{"STARTED (UTC)", "DRILL", "TARGET", "RESULT", "RECOVERY TIME", "OBJECTIVE", "LOST WRITES", "RUN"}}
 	for _, d := range records {
 		lost := "not checked"
@@ -23,16 +23,20 @@ func WriteDrillHistory(t OutputOptions, records []regions.DrillRecord) {
 		})
 	}
 	t.writeDrillTable(struct {
-		FormatVersion string                `json:"format_version"`
-		Drills        []regions.DrillRecord `json:"drills"`
-	}{planner.FormatVersion, append([]regions.DrillRecord{}, records...)}, rows)
+		FormatVersion string                       `json:"format_version"`
+		Drills        []regions.DrillRecord        `json:"drills"`
+		RestoreDrills []regions.RestoreDrillRecord `json:"restore_drills,omitempty"`
+	}{planner.FormatVersion, append([]regions.DrillRecord{}, records...), restores}, rows, restores)
 }
 
-// writeDrillTable prints the rows, or the document in JSON mode.
-func (t OutputOptions) writeDrillTable(jsonDocument any, rows [][]string) {
+// writeDrillTable prints the rows and the restore drills, or the document in JSON mode.
+func (t OutputOptions) writeDrillTable(jsonDocument any, rows [][]string, restores []regions.RestoreDrillRecord) {
+	defer t.writeRestoreDrills(restores)
 	switch {
 	case t.JSON:
 		_ = writeJSONDocument(t.Out, jsonDocument) // write errors are reported when the command exits
+	case len(rows) == 1 && len(restores) > 0:
+		t.Style.writeWrapped(t.Out, "No failure drills recorded.", 0)
 	case len(rows) == 1:
 		t.Style.writeWrapped(t.Out, "No drills recorded.", 0)
 	default:
@@ -50,8 +54,9 @@ func describeRecoveryTime(d regions.DrillRecord) string {
 	return FormatLowerBound(d.Least) + " to " + FormatUpperBound(d.Most)
 }
 
-// WriteDrillTrends prints a summary of the latest drill, and one row for each kind of drill.
-func WriteDrillTrends(t OutputOptions, sentence string, trends []drill.Trend) {
+// WriteDrillTrends prints a summary of the latest drill, one row for each kind of drill, and the latest restore drill.
+func WriteDrillTrends(t OutputOptions, sentence string, trends []drill.Trend, restores ...regions.RestoreDrillRecord) {
+	restores = restores[:min(1, len(restores))]
 	rows := [][]string{{"DRILL", "TARGET", "PASSED", "LATEST (UTC)", "RECOVERY TIME", "EARLIER MEDIAN", "TREND"}}
 	for _, trend := range trends {
 		before := ""
@@ -69,10 +74,11 @@ func WriteDrillTrends(t OutputOptions, sentence string, trends []drill.Trend) {
 		fmt.Fprintln(t.Out)
 	}
 	t.writeDrillTable(struct {
-		FormatVersion string        `json:"format_version"`
-		Sentence      string        `json:"sentence,omitempty"` // the latest drill
-		Trends        []drill.Trend `json:"trends"`
-	}{planner.FormatVersion, sentence, append([]drill.Trend{}, trends...)}, rows)
+		FormatVersion string                       `json:"format_version"`
+		Sentence      string                       `json:"sentence,omitempty"` // the latest drill
+		Trends        []drill.Trend                `json:"trends"`
+		RestoreDrills []regions.RestoreDrillRecord `json:"restore_drills,omitempty"`
+	}{planner.FormatVersion, sentence, append([]drill.Trend{}, trends...), restores}, rows, restores)
 }
 
 // describeTrend ignores differences within the precision of the measurement, which is a second or two.

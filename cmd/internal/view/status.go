@@ -287,7 +287,7 @@ func newLeaseStatus(l *regions.LeaseState, now time.Time) *LeaseStatus {
 		return &LeaseStatus{}
 	}
 	return &LeaseStatus{
-		Held: true, Expired: now.After(l.Expires()), Holder: cmp.Or(l.HolderInfo, l.Holder), Renewed: l.RenewTime.UTC(), run: l.Holder,
+		Held: true, Expired: l.IsExpired(now), Holder: cmp.Or(l.HolderInfo, l.Holder), Renewed: l.RenewTime.UTC(), run: l.Holder,
 	}
 }
 

@@ -41,7 +41,7 @@ func (s *Status) isRunActive(r regions.KnownRun) bool {
 func (s *Status) unrecordedLockHolder(recorded []regions.KnownRun) string {
 	for _, state := range s.states {
 		l := state.Lease
-		if l == nil || l.Holder == "" || !s.Time.Before(l.Expires()) || s.HasRunExited != nil && s.HasRunExited(l.Holder) ||
+		if l == nil || l.Holder == "" || l.IsExpired(s.Time) || s.HasRunExited != nil && s.HasRunExited(l.Holder) ||
 			slices.ContainsFunc(recorded, func(r regions.KnownRun) bool { return r.ID == l.Holder }) {
 			continue
 		}

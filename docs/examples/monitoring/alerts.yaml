@@ -290,6 +290,23 @@ groups:
           summary: The latest drill of {{ $labels.quorate_deployment }} failed or was inconclusive.
           runbook_url: https://git.example.com/quorate/docs/reference/drills.md#verdicts
 
+      # Eight days suit a weekly restore drill.
+      - alert: QuorateRestoreDrillOverdue
+        expr: time() - max by (quorate_deployment) (quorate_last_passed_restore_drill_timestamp_seconds) > 8 * 86400
+        for: 1h
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: No restore drill of {{ $labels.quorate_deployment }} has passed in the last eight days.
+          runbook_url: https://git.example.com/quorate/docs/guides/drills.md#test-a-restore
+
+      - alert: QuorateRestoreDrillNotPassed
+        expr: max by (quorate_deployment) (quorate_last_restore_drill_passed) == 0
+        for: 15m
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: The latest restore drill of {{ $labels.quorate_deployment }} failed or was inconclusive.
+          runbook_url: https://git.example.com/quorate/docs/reference/drills.md#restore-drills
+
       # Raise the threshold if a soak period or a decommission takes longer than an hour.
       - alert: QuorateRunStuck
         expr: |

@@ -284,10 +284,20 @@ tests:
         values: -7689600x60
       - series: quorate_last_drill_passed{quorate_deployment="other"}
         values: 0x60
+      - series: quorate_last_passed_restore_drill_timestamp_seconds{quorate_deployment="bank"}
+        values: -604800x60
+      - series: quorate_last_restore_drill_passed{quorate_deployment="bank"}
+        values: 1x60
+      - series: quorate_last_passed_restore_drill_timestamp_seconds{quorate_deployment="other"}
+        values: -777600x60
+      - series: quorate_last_restore_drill_passed{quorate_deployment="other"}
+        values: 0x60
     promql_expr_test:
       - expr: *firing
         eval_time: 1h
         exp_samples:
+          - {value: 1, labels: '{alertname="QuorateRestoreDrillOverdue", deployment="other"}'}
+          - {value: 1, labels: '{alertname="QuorateRestoreDrillNotPassed", deployment="other"}'}
           - {value: 1, labels: '{alertname="QuorateBackupTooOld", deployment="bank"}'}
           - {value: 1, labels: '{alertname="QuorateDrillOverdue", deployment="bank"}'}
           - {value: 1, labels: '{alertname="QuorateDrillNotPassed", deployment="other"}'}

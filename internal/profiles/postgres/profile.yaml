@@ -120,6 +120,9 @@ endpoints:
   status:
     argv: [bash, /etc/proxy/run.sh, status]
     timeout: 10s
+  # Earlier scripts have no such command.
+  probe:
+    argv: [sh, -c, '[ -e /scripts/endpoint_probe.py ] || exit 127; exec python3 /scripts/admin.py probe-endpoint "$0"', "{request}"]
   connectionString: postgresql://{endpoints}/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5
   clientAuthentication:
     - refuse: ^

@@ -28,6 +28,7 @@ COMMANDS = {
     "quorum-read": ("health", 9),
     "no-quorum": ("health", 9),
     "database-id": ("health", 9),
+    "probe-endpoint": ("endpoint_probe", 0),
     "diagnose": ("diagnosis", 14),
     "archive": ("archive", 110),
     "check-repository": ("repository_check", 170),
@@ -42,7 +43,7 @@ COMMANDS = {
 # The modules of a read replica's commands. It runs no other command.
 READER_MODULES = {
     "start": "reader", **dict.fromkeys(("reload", "compare", "restart", "diagnose"), "reader_commands"),
-    **{name: COMMANDS[name][0] for name in ("identify", "progress", "database-id", "self-test")},
+    **{name: COMMANDS[name][0] for name in ("identify", "progress", "database-id", "probe-endpoint", "self-test")},
 }
 
 

@@ -20,12 +20,13 @@ if TYPE_CHECKING:
     from typing import Literal, Required, TypedDict
 
     from clients import Point, Side, SingleCopy, Source, StoredSettings
+    from recovery_point import Lag
 
     # The protocol with quorate. The package internal/archive has the Go types Request, Range and Report.
 
     class Request(TypedDict, total=False):
         format_version: Required[str]
-        operation: Required[Literal["status", "inspect", "backup", "restore", "recover", "verify", "check-empty"]]
+        operation: Required[Literal["status", "inspect", "backup", "restore", "recover", "verify", "check", "check-empty"]]
         configuration: Required[configuration.Desired]
         id: str
         source: Source
@@ -34,6 +35,11 @@ if TYPE_CHECKING:
         skip_archive: bool
         prefer: Side
         allow_single_copy: bool
+        restored: Point
+        random: float
+        keep: bool
+        query: str
+        database: str
 
     Range = TypedDict("Range", {"from": str, "to": str, "open": bool})
 
@@ -54,6 +60,7 @@ if TYPE_CHECKING:
         needs_backup: bool
         single_copy: SingleCopy
         problem: str
+        lag: Lag
 
     class CachedListing(TypedDict, total=False):
         """The file LISTING."""
@@ -144,6 +151,10 @@ def status(request: Request) -> Report:
     except Failure:
         return report  # the health check reports it
     report["primary"] = not is_standby
+    if "restored" in request and not is_standby:
+        import recovery_point
+
+        report["lag"] = recovery_point.measure(request["restored"])
     if repository and not is_standby:
         listing = read_listing(repository, request.get("wait_seconds", 0))
         report = {**report, **listing, **waiting_wal(has_failed)}

@@ -52,6 +52,9 @@ if TYPE_CHECKING:
         request: Source | None
         dropped: list[str]
         next_xid: str
+        kept: bool
+        pages: int
+        query_result: str
 
     class Identity(TypedDict, total=False):
         """The file IDENTITY, and the key /identity."""

@@ -36,13 +36,13 @@ from repository import SEGMENT_BITS, Repository, format_lsn, parse_lsn
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
     from typing import Protocol, TypedDict
 
     from archive import Request
     from clients import ArchiveSettings, Connection, Point, SingleCopy, Source
     from jobs import OnProgress
-    from repository import Backup, Range, TargetTimeline
+    from repository import Backup, Contents, Range, TargetTimeline
 
     class Comparison(TypedDict, total=False):
         """The file comparison.json. It has only the position if the archive was not read."""
@@ -91,15 +91,10 @@ def handle(request: Request) -> Mapping[str, object]:
     if operation == "check-empty":
         return {"state": "done" if set(os.listdir(VOLUME)) <= {"lost+found"} else "failed", "message": "the volume is not empty"}
     key = json.dumps({name: value for name, value in request.items() if name != "id"}, sort_keys=True)
-    work = {"restore": restore, "verify": verify, "recover": recover}[operation]
+    import verification  # it imports this module
+
+    work = {"restore": restore, "recover": recover, "verify": verification.verify, "check": verification.check}[operation]
     return jobs.poll(request["id"], key, lambda progress: work(request, progress))
-
-
-def verify(request: Request, progress: OnProgress) -> Point:
-    try:
-        return restore_backup(request, request["source"], progress)
-    finally:
-        discard(STAGED)
 
 
 def discard(directory: str) -> None:
@@ -163,6 +158,13 @@ def choose_backup(repository: Repository, ranges: list[Range], target: datetime.
     raise Refusal("unrecoverable-time", f"generation {repository.generation} cannot restore that time. It has {describe_ranges(ranges)}")
 
 
+def read_contents(repository: Repository) -> Contents:
+    try:
+        return repository.read()
+    except Failure as failure:
+        raise Refusal("unreadable-repository", str(failure)) from None
+
+
 def restore_backup(request: Request, source: Source, progress: OnProgress) -> Point:
     """Restores into STAGED, and returns the point that it reached."""
     settings = request["configuration"]["archive"]
@@ -170,8 +172,10 @@ def restore_backup(request: Request, source: Source, progress: OnProgress) -> Po
     repository = Repository(settings, source.get("generation") or choose_generation(settings),
                             request["configuration"].get("profileRevision", 1))
     target = datetime.datetime.fromisoformat(source["time"]) if source.get("time") else None
-    contents = repository.read()
-    backup, found = choose_backup(repository, contents.ranges(), target)
+    contents = read_contents(repository)
+    if not (ranges := contents.ranges()) and contents.backups:
+        raise Refusal("wal-missing", f"generation {repository.generation} has backups, but lacks the WAL that makes them consistent")
+    backup, found = choose_backup(repository, ranges, target)
 
     def on_line(line: str) -> None:
         percent = re.search(r"([\d.]+)%\)", line)
@@ -180,12 +184,15 @@ def restore_backup(request: Request, source: Source, progress: OnProgress) -> Po
     def restore_to(**parameters: str) -> Point:
         discard(STAGED)
         os.mkdir(STAGED, 0o700)
-        repository.run("restore", f"--pg1-path={STAGED}", f"--set={backup['label']}", on_line=on_line)
+        try:
+            repository.run("restore", f"--pg1-path={STAGED}", f"--set={backup['label']}", on_line=on_line)
+        except Failure as failure:
+            raise Refusal("unreadable-backup", f"cannot restore backup {backup['label']}: {failure}") from None
         return replay(STAGED, (repository, contents.target_timeline()), request, parameters, progress)
 
     point = restore_to_time(restore_to, target.isoformat(" ")) if target else restore_to()
     if not target and (shortfall := describe_shortfall(point, (found["last"] + 1) << SEGMENT_BITS)):
-        raise Failure(shortfall)
+        raise Refusal("wal-missing", shortfall)
     return {**point, "generation": repository.generation, "backup": backup["label"], "size_bytes": backup["info"]["size"],
             "time": point["time"] or rfc3339(backup["timestamp"]["stop"]), "stopped_at_gap": not target and not found["open"]}
 
@@ -211,8 +218,9 @@ def restore_to_time(restore_to: RestoreTo, target: str) -> Point:
 
 
 def replay(directory: str, source: tuple[Repository, TargetTimeline] | None, request: Request, target: dict[str, str],
-           progress: OnProgress) -> Point:
-    """Replays WAL up to the target or to its end, promotes the server, and stops it. source is a repository and a timeline, or None."""
+           progress: OnProgress, finish: Callable[[], Point] | None = None) -> Point:
+    """Replays WAL up to the target or to its end, promotes the server, and stops it. source is a repository and a timeline, or None.
+    finish replaces finish_copy."""
     repository, timeline = source or (None, "latest")
     for name in ("standby.signal", "postmaster.pid", "patroni.dynamic.json"):
         if os.path.exists(f"{directory}/{name}"):
@@ -243,7 +251,7 @@ def replay(directory: str, source: tuple[Repository, TargetTimeline] | None, req
     arguments = [scratch.NO_HUGE_PAGES, *(f"--{name}={value}" for name, value in parameters.items())]
     while True:
         try:
-            return run_server(directory, arguments, environment, progress)
+            return run_server(directory, arguments, environment, progress, finish or finish_copy)
         except Failure as failure:  # the WAL of CREATE TABLESPACE needs its directory
             missing = re.search(f'directory "({VOLUME}/[^"]+)" does not exist', str(failure))
             if not missing or os.path.exists(missing[1]):
@@ -251,12 +259,13 @@ def replay(directory: str, source: tuple[Repository, TargetTimeline] | None, req
             os.makedirs(missing[1], 0o700)
 
 
-def run_server(directory: str, arguments: list[str], environment: dict[str, str] | None, progress: OnProgress) -> Point:
+def run_server(directory: str, arguments: list[str], environment: dict[str, str] | None, progress: OnProgress,
+               finish: Callable[[], Point]) -> Point:
     with subprocess.Popen([f"{binary_directory()}/postgres", "-D", directory, *arguments], env=environment, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as server:
         try:
             next_xid = wait_for_promotion(server, progress)
-            return {**finish_copy(), "next_xid": next_xid}
+            return {**finish(), "next_xid": next_xid}
         finally:
             server.send_signal(signal.SIGINT)  # SIGTERM would wait for the connections that an error has left open
             server.communicate()

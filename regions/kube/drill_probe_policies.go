@@ -1,0 +1,47 @@
+package kube
+
+import (
+	"context"
+	"errors"
+
+	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/regions"
+)
+
+// ProbePolicies returns the NetworkPolicies that the pods with one set of labels need to reach a port of those with another. A drill
+// creates them for its endpoint probe.
+func (h helperPodClient) ProbePolicies(ctx context.Context, scope Scope, client, server map[string]string, port int) (
+	[]*networkingv1.NetworkPolicy, error,
+) {
+	existing, err := h.listNetworkPolicies(ctx, scope.Namespace)
+	name := regions.DrillProbeName(scope.Deployment)
+	meta := metav1.ObjectMeta{Namespace: scope.Namespace, Name: name, Labels: map[string]string{HelperNameLabel: name}}
+	return allowingPolicies(existing, meta, podSet{client, client}, podSet{server, server}, port), err
+}
+
+// CreateProbePolicies keeps those that an earlier drill has left.
+func (h helperPodClient) CreateProbePolicies(ctx context.Context, policies []*networkingv1.NetworkPolicy) error {
+	for _, policy := range policies {
+		if err := h.createNetworkPolicy(ctx, policy); err != nil && !apierrors.IsAlreadyExists(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// DeleteProbePolicies does nothing for a role that may not delete them, because it does not create them either.
+func (h helperPodClient) DeleteProbePolicies(ctx context.Context, scope Scope) (err error) {
+	for _, suffix := range []string{"-ingress", "-egress"} {
+		name := regions.DrillProbeName(scope.Deployment) + suffix
+		failed := h.doWithRetry(ctx, "delete NetworkPolicy/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
+			return h.clientset.NetworkingV1().NetworkPolicies(scope.Namespace).Delete(ctx, name, metav1.DeleteOptions{})
+		})
+		if !IsDenied(failed) {
+			err = errors.Join(err, ignoreNotFound(failed))
+		}
+	}
+	return err
+}
