@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 
@@ -79,4 +80,14 @@ func TestMostRecentSurvivorAndOnlyPrimary(t *testing.T) {
 	}
 	assert.Equal(t, reports.MostRecent("a").Position.Timeline, int64(2))
 	assert.Assert(t, reports.MostRecent("c") == nil && reports.Primary("a") == nil && reports.Primary("b") != nil)
+}
+
+func TestRestoreDrillRequestFormat(t *testing.T) {
+	t.Parallel()
+	text, err := json.Marshal(Request{
+		Operation: CheckCopy, Restored: &Point{LSN: "0/1"}, Random: new(0.0), Keep: true, Query: "select 1", Database: "shop",
+	})
+	assert.NilError(t, err)
+	assert.Equal(t, string(text), `{"operation":"check","restored":{"generation":"","lsn":"0/1"},"random":0,"keep":true,`+
+		`"query":"select 1","database":"shop"}`)
 }

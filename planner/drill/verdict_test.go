@@ -35,14 +35,18 @@ func TestEvaluateRecoveryTime(t *testing.T) {
 		aborted string
 		want    Verdict
 	}{
-		"no outage":                                 {reportsWith(), "", Passed},
-		"recovered in time":                         {reportsWith(out(60.5, 65)), "", Passed},
-		"recovered too late":                        {reportsWith(out(60.5, 75)), "", Failed},
-		"possibly recovered in time":                {reportsWith(out(60.5, 69.5)), "", Inconclusive},
-		"never recovered":                           {reportsWith(open(61, 90)), "", Failed},
-		"outage before the failure":                 {reportsWith(out(20, 40)), "", Inconclusive},
-		"brief outage before the failure":           {reportsWith(out(20, 21)), "", Passed},
-		"outage after the drill":                    {reportsWith(out(370, 390)), "", Passed},
+		"no outage":                       {reportsWith(), "", Passed},
+		"recovered in time":               {reportsWith(out(60.5, 65)), "", Passed},
+		"recovered too late":              {reportsWith(out(60.5, 75)), "", Failed},
+		"possibly recovered in time":      {reportsWith(out(60.5, 69.5)), "", Inconclusive},
+		"never recovered":                 {reportsWith(open(61, 90)), "", Failed},
+		"outage before the failure":       {reportsWith(out(20, 40)), "", Inconclusive},
+		"brief outage before the failure": {reportsWith(out(20, 21)), "", Passed},
+		"outage after the drill":          {reportsWith(out(370, 390)), "", Failed},
+		"brief outage after the drill":    {reportsWith(out(370, 375)), "", Passed},
+		"never ran": {
+			[]ProbeReport{NewProbeReport("a", "", time.Second, []Sample{{Sent: at(1), Error: "forbidden", Blind: true}})}, "", Inconclusive,
+		},
 		"unresolved outage after the drill":         {reportsWith(open(370, 390)), "", Failed},
 		"down at the last moment":                   {reportsWith(open(389, 390)), "", Inconclusive},
 		"down all the time":                         {reportsWith(neverSucceeded), "", Inconclusive},

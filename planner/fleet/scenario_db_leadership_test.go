@@ -3,9 +3,11 @@ package fleet
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -216,4 +218,32 @@ func TestSwitchoverDependsOnProfile(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A former leader's readiness probe can fail after the last health check.
+func TestSummaryWaitsForReadinessAfterALeadershipTransfer(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := withBuiltinTLS(fiveMemberStaticEtcd(etcdImageV1))
+		f.mustApply(w, "install")
+		f.forceLeader(replicaIn("east", 0))
+		setReady := func(ready bool) {
+			f.mutateLocked(func() {
+				f.clusters["east"].pods[replicaIn("east", 0).Pod()].ready = ready
+				f.clusters["east"].recordChange()
+				f.lastExternalChange = f.now()
+			})
+		}
+		run := f.prepareSwitchover(w, "r-north", "switchover")
+		run.onEvent = func(e rollout.Event) {
+			if e.Type == rollout.EventStepDone && e.Step == run.plan.Steps[len(run.plan.Steps)-1].ID {
+				setReady(false)
+				time.AfterFunc(10*time.Second, func() { setReady(true) })
+				time.Sleep(2 * time.Second)
+			}
+		}
+		f.mustRun(run)
+		health := lists.Filter(run.events, func(e rollout.Event) bool { return e.Type == rollout.EventHealth })
+		assert.Equal(f.t, health[len(health)-1].Health.Exposure.Slack, run.plan.Promise.AtRest.Slack)
+	})
 }

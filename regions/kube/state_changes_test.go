@@ -47,3 +47,30 @@ func TestStateRoundTripsDrillNotes(t *testing.T) {
 	assert.NilError(t, err)
 	assert.DeepEqual(t, same, written)
 }
+
+func TestStateRoundTripsRestoreDrills(t *testing.T) {
+	t.Parallel()
+	written := map[string]string{"inventory.json": "[]", "clusters.json": "{}", "database.json": "{}", "restore-drills.json": `{
+ "format_version": "1.0",
+ "drills": [
+  {
+   "run": "a",
+   "began": "2026-03-01T03:00:00Z",
+   "who": "ana@laptop",
+   "cluster": "use1",
+   "verdict": "failed",
+   "problems": [
+    "recovery-time"
+   ],
+   "recovery_time_ns": 1000000000,
+   "recovery_point_ns": 0
+  }
+ ]
+}`}
+	record, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: written})
+	assert.NilError(t, err)
+	record.RestoreDrills = regions.RestoreDrills{}.With(record.RestoreDrills.Drills[0])
+	same, err := encodeState(record, nil)
+	assert.NilError(t, err)
+	assert.DeepEqual(t, same, written)
+}

@@ -67,6 +67,12 @@ func newSampleState(t *testing.T, name string, others []string) regions.ClusterS
 				{At: now.Add(-time.Hour), DatabaseID: "7", Quorum: true},
 				{At: now.Add(-2 * time.Hour), DatabaseID: "7", Quorum: true, ToFile: true},
 			},
+			RestoreDrills: regions.RestoreDrills{Drills: []regions.RestoreDrillRecord{
+				{Run: "passed", Began: time.Unix(500, 0), Verdict: "passed"},
+				{Run: "failed", Began: time.Unix(600, 0), Verdict: "failed", RecoveryTime: time.Minute, RecoveryPoint: new(time.Hour)},
+				{Run: "aborted", Began: time.Unix(700, 0), Verdict: "aborted"},
+				{Run: "from the future", Began: sampleTime().Add(time.Hour), Verdict: "passed"},
+			}},
 			Drills: []regions.DrillRecord{
 				{Run: "1", Began: now.Add(-48 * time.Hour), Verdict: "passed"},
 				{Run: "2", Began: now.Add(-24 * time.Hour), Verdict: "aborted"},
@@ -95,6 +101,7 @@ spec:
 `), "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	names := regions.ClusterNames(topology)
+	topology.Spec.Archive = &regions.Archive{}
 	observed := lists.Map(names, func(name string) planner.Observation {
 		o := planner.Observation{Cluster: name, State: newSampleState(t, name, lists.Difference(names, []string{name}))}
 		edit(&o)
@@ -181,7 +188,8 @@ func TestAllMetrics(t *testing.T) {
 	text += formatMetrics(t, newStalledSnapshot(t))
 	assert.Assert(t, strings.Contains(text, `quorate_not_writable_info{deployment="db",cluster="a",replica="db-0",code="stalled"`))
 	// The samples omit no metric.
-	assert.DeepEqual(t, metricNamesIn(text), metricNamesIn(readFile(t, "metrics.go")+readFile(t, "metrics_drains.go")))
+	assert.DeepEqual(t, metricNamesIn(text), metricNamesIn(readFile(t, "metrics.go")+readFile(t, "metrics_drains.go")+
+		readFile(t, "metrics_restore_drills.go")))
 }
 
 func TestDocsAndRulesNameExportedMetrics(t *testing.T) {

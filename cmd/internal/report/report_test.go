@@ -17,6 +17,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/fleet"
@@ -57,8 +59,12 @@ func sampleReports(t *testing.T) map[string]Report {
 	drillReport.Ended = testStartTime.Add(3 * time.Minute)
 	drillReport.Command, drillReport.Exit, drillReport.Error, drillReport.Drill = "quorate drill run", 13, "the drill failed",
 		sampleDrillResult(drillReport)
+	restored := &Recorder{now: simulator.Now, report: drillReport}
+	restored.report.Parts, restored.report.Drill = nil, nil
+	restored.RecordRestore(sampleRestoreResult(), in.Observed)
+	drillReport.Versions = restored.report.Versions
 	return map[string]Report{
-		"plan": planned.report, "run": applied.report, "stopped": stopped, "drill": drillReport, "update": sampleUpdateReport(t,
+		"restore": restored.report, "plan": planned.report, "run": applied.report, "stopped": stopped, "drill": drillReport, "update": sampleUpdateReport(t,
 			simulator, s.File),
 	}
 }
@@ -86,6 +92,7 @@ func sampleDrillResult(r Report) *DrillResult {
 	at := func(seconds int) time.Time { return r.Began.Add(time.Duration(seconds) * time.Second) }
 	out := drill.Outage{After: at(60), Failed: at(61), Failing: at(95), Before: at(97), Samples: 70, Error: "503 " + maliciousText}
 	return &DrillResult{
+		Failure: "Take down region eu for 1m0s", NotMeasured: []string{"clients next to the affected replicas"},
 		Lost: "eu", Verdict: drill.Failed, Reasons: []string{"recovery took at least 35s, which exceeds the recovery time objective of " +
 			"30s"},
 		RecoveryTimeObjective: 30 * time.Second,
@@ -101,6 +108,22 @@ func sampleDrillResult(r Report) *DrillResult {
 			},
 		},
 	}
+}
+
+func sampleRestoreResult() restoredrill.Result {
+	r := restoredrill.Result{
+		Run: "20260301T030000Z-abc", Who: "ana@laptop", Deployment: "bank", Cluster: "use1", Namespace: regions.RestoreDrillName("bank"),
+		Objectives: restoredrill.Objectives{RecoveryPoint: time.Minute}, RecoveryTime: 95 * time.Second, Query: maliciousText,
+		Restored: &archive.Point{
+			Generation: "bank-20260201T000000Z-0123abcd", Backup: "20260228-030000F_20260301-020000D", SizeBytes: 5 << 30, LSN: "0/5000000",
+			Time: testStartTime, Pages: 655360, QueryResult: "true",
+		},
+	}
+	r.AddEvent(testStartTime, "Drill started")
+	r.AddEvent(testStartTime.Add(r.RecoveryTime), "Backup restored and WAL replayed")
+	r.CompareWithLive(&archive.Report{Lag: &archive.Lag{Seconds: 75}}, nil)
+	r.Judge()
+	return r
 }
 
 func mustWriteReport(t *testing.T, r Report, extension string) []byte {

@@ -30,7 +30,7 @@ func TestUploaderCannotReachCredentialsOrSkipTheUpload(t *testing.T) {
 		"containers: [{image: a}, {image: b}]":                                              false,
 		"":                                                                                  false,
 	} {
-		_, err := Parse([]byte(text), "kube")
+		_, err := Parse([]byte(text), "kube", Snapshot)
 		assert.Check(t, (err == nil) == allowed, "%s: %v", text, err)
 	}
 }

@@ -3,6 +3,7 @@ package view
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
 
@@ -199,5 +200,21 @@ func TestSurvivalCheckWithUnqueriedReplica(t *testing.T) {
 		unqueried := s.report("euw1", true)
 		*unqueried = regions.ReplicaReport{Replica: unqueried.Replica, Unqueried: true, Problem: "timed out"}
 		assert.Equal(t, summariseCheck(s), want)
+	}
+}
+
+// The queries of a status can take longer than a Lease lasts.
+func TestSlowStatusDoesNotCallARunCrashed(t *testing.T) {
+	t.Parallel()
+	for renewedBefore, isRunning := range map[time.Duration]bool{5 * time.Second: true, time.Minute: false} {
+		s := newStatusFixture(t)
+		allStatusCases()["drilling"].edit(s)
+		for _, o := range s.observed {
+			o.State.Lease.ReadAt, o.State.Lease.RenewTime = s.now, s.now.Add(-renewedBefore)
+		}
+		s.now = s.now.Add(time.Minute)
+		status := s.buildStatus()
+		assert.Equal(t, status.CheckSurvival().Reason == "drill", isRunning)
+		assert.Equal(t, status.Clusters[0].Lease.Expired, !isRunning)
 	}
 }

@@ -10,6 +10,7 @@ from pod import EPOCH, GENERATION, NAME, OTHER, SETTINGS, STANDBY, backup, desir
 
 import clients
 import restore
+import verification
 from clients import Failure
 from repository import Contents, Repository
 
@@ -164,12 +165,22 @@ class RestoreBackup(pod.TestCase):
         self.assertEqual(self.postgres.replays[0]["recovery_target_timeline"], "2")
 
     def test_verify_deletes_its_copy_even_after_a_failure(self):
-        restore.verify(request(source={}), quiet)
+        verification.verify(request(source={}), quiet)
         self.assertEqual(os.listdir(clients.VOLUME), [])
         self.end_replay_at(3)
-        with self.assert_failure():
-            restore.verify(request(source={}), quiet)
+        with self.assert_failure("wal-missing"):
+            verification.verify(request(source={}), quiet)
         self.assertEqual(os.listdir(clients.VOLUME), [])
+
+    def test_verify_keeps_a_copy_for_its_check(self):
+        self.assertIs(verification.verify(request(source={}, keep=True), quiet)["kept"], True)
+        self.assertNotEqual(os.listdir(clients.VOLUME), [])
+
+    def test_random_time_is_in_a_range(self):
+        ranges = [{"from": 10, "to": 19}, {"from": 100, "to": 129}]
+        self.assertEqual([verification.choose_time(ranges, f) for f in (0, 0.24, 0.25, 0.999, 1)], [10, 19, 100, 129, 129])
+        point = verification.verify(request(source={"generation": GENERATION}, random=0), quiet)
+        self.assertEqual(self.postgres.replays[0]["recovery_target_time"], point["request"]["time"].replace("T", " ")[:-1] + "+00:00")
 
     def test_restore_can_be_repeated_but_never_overwrites(self):
         origin = restore.restore(request(source={}), quiet)
