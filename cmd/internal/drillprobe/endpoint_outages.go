@@ -53,7 +53,7 @@ func summariseAttempts(report drill.ProbeReport, all []attempt, from, to time.Ti
 			report.Outages = appendOutage(report.Outages, o)
 			all = startedAfter(all, unserved[len(unserved)-1].started)
 		case i > 0:
-			report.Unseen = max(report.Unseen, current.ended.Sub(previous.sent))
+			report.Unseen = max(report.Unseen, current.ended.Sub(previous.ended)+usual.ended.Sub(usual.sent))
 		}
 		previous, all = current, startedAfter(all, current.started)
 	}

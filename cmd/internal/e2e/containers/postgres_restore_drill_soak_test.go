@@ -62,6 +62,7 @@ func (d restoreDrills) expectNothingLeft() {
 func TestPostgresRestoreDrill(t *testing.T) {
 	d := restoreDrills{postgresDeployment: newPostgresDeployment(t, "proven")}
 	d.store = d.startRepository()
+	d.writeTopology(func(s *topologySettings) { s.Parameters = "autovacuum: 'off'" }) // its commits would keep the database from being idle
 	d.useRepository(d.store, "uploader")
 	assert.Assert(t, cmp.Contains(d.expectExit(exitRefused, "drill", "run", "restore", "--auto-approve").Stderr, "[not-installed]"))
 	d.install()
@@ -72,6 +73,7 @@ func TestPostgresRestoreDrill(t *testing.T) {
 		d.archiveNow()
 	}
 
+	d.waitUntilHealthy() // which commits an empty message
 	r := d.expect("", "--query", "select count(*) = 301, max(n) from commits", "--max-data-loss", "1s", "--max-recovery-time", "10m")
 	assert.Assert(t, *r.RecoveryPoint == 0 && r.Restored.Pages > 0 && r.Restored.QueryResult == "true | 301", "%+v", r)
 	d.checkDrainedPodAborts()

@@ -44,14 +44,17 @@ def measure(restored: Point) -> Lag:
 
 
 def first_commit(segment: str, start: int) -> float:
-    """Returns its time, or 0 if the segment has none from that LSN."""
-    with subprocess.Popen([f"{binary_directory()}/pg_waldump", "--rmgr=Transaction", f"--start={format_lsn(start)}", segment], text=True,
-                          errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={"TZ": "UTC", "LC_ALL": "C"}) as process:
-        error = ""
+    """Returns its time, or 0 if the segment has none from that LSN. The empty commits of quorate's own checks do not count."""
+    arguments = ["--rmgr=Transaction", "--rmgr=LogicalMessage", f"--start={format_lsn(start)}", segment]
+    with subprocess.Popen([f"{binary_directory()}/pg_waldump", *arguments], text=True, errors="replace", stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, env={"TZ": "UTC", "LC_ALL": "C"}) as process:
+        error, empty = "", set()
         for line in process.stdout or []:
-            if commit := re.search(r"desc: COMMIT\S*(?: \d+:)? (\d{4}-\S+ \S+)", line):
+            if check := re.search(r'tx: +(\d+), .* desc: MESSAGE transactional, prefix "quorate"; payload \(0 bytes\)', line):
+                empty.add(check[1])
+            if (commit := re.search(r"tx: +(\d+), .*? desc: COMMIT\S*(?: \d+:)? (\d{4}-\S+ \S+)", line)) and commit[1] not in empty:
                 process.kill()
-                return datetime.datetime.fromisoformat(f"{commit[1]}+00:00").timestamp()
+                return datetime.datetime.fromisoformat(f"{commit[2]}+00:00").timestamp()
             error = line.strip() if "error: " in line else error
     # These mark the end of the WAL.
     if process.returncode != 0 and not re.search("error in WAL record at|could not find (a valid record|file)", error):

@@ -143,7 +143,7 @@ class RestoreBackup(pod.TestCase):
 
     def test_replay_must_reach_the_last_segment(self):
         self.end_replay_at(4)
-        with self.assert_failure():
+        with self.assert_failure("wal-missing"):
             self.restore()
 
     def test_replay_may_end_at_the_start_of_the_last_segment(self):
