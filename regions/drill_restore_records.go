@@ -61,11 +61,11 @@ func RecordedRestoreDrills(states []ClusterState) []RestoreDrillRecord {
 
 // RestoreDrillName is the name of a restore drill's pod and PVC, and of its namespace if it has its own. It is fixed, so that a drill finds
 // what the previous one has left, and RBAC can restrict deletions to it.
-func RestoreDrillName(deployment string) string {
+func RestoreDrillName(deployment, namespace string) string {
 	const limit = 63 // of a namespace
-	name := DrillObjectName(deployment) + "-restore"
-	if len(name) > limit {
-		return fmt.Sprintf("%.54s-%.4x", name, sha256.Sum256([]byte(name)))
+	name := "quorate-restore-drill-" + deployment
+	if len(name) > limit || namespace != deployment { // two namespaces can have deployments of one name
+		return fmt.Sprintf("%.54s-%.4x", name, sha256.Sum256([]byte(namespace+"/"+deployment)))
 	}
 	return name
 }

@@ -24,5 +24,6 @@ func TestRestoreDrillsKeepTheLatestThatPassed(t *testing.T) {
 func TestRestoreDrillNameFitsANamespace(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a", 51)
-	assert.Assert(t, len(RestoreDrillName(long+"1")) <= 63 && RestoreDrillName(long+"1") != RestoreDrillName(long+"2"))
+	assert.Assert(t, len(RestoreDrillName(long, long)) <= 63 && RestoreDrillName(long+"1", "db") != RestoreDrillName(long+"2", "db"))
+	assert.Assert(t, RestoreDrillName("db", "staging") != RestoreDrillName("db", "production"))
 }

@@ -54,6 +54,8 @@ type Lag struct {
 	UpperBound bool    `json:"upper_bound,omitempty"`
 	// ArchivedSecondsAgo is 0 unless the primary has archived that commit.
 	ArchivedSecondsAgo float64 `json:"archived_seconds_ago,omitempty"`
+	// PromotedSecondsAgo is 0 if no primary has ever been promoted.
+	PromotedSecondsAgo float64 `json:"promoted_seconds_ago,omitempty"`
 }
 
 // SingleCopy is the state of a recovered database that has had no standby yet.
@@ -106,6 +108,8 @@ type Point struct {
 	Disabled []string `json:"disabled,omitempty"`
 	// Request is what the user asked to restore.
 	Request *Source `json:"request,omitempty"`
+	// ArchiveEnd is the LSN up to which the archive can be restored. Verify sets it if it has restored an earlier time.
+	ArchiveEnd string `json:"archive_end,omitempty"`
 	// Kept is set if the copy awaits CheckCopy, which returns the number of Pages with a valid checksum, and the query's first row.
 	Kept        bool   `json:"kept,omitempty"`
 	Pages       int64  `json:"pages,omitempty"`
@@ -123,7 +127,7 @@ func (p Point) String() string {
 
 // Printable returns the point with all its text made safe.
 func (p Point) Printable() Point {
-	for _, text := range []*string{&p.Generation, &p.Backup, &p.Type, &p.LSN} {
+	for _, text := range []*string{&p.Generation, &p.Backup, &p.Type, &p.LSN, &p.ArchiveEnd} {
 		*text = regions.SafeLine(*text)
 	}
 	p.Disabled = lists.Map(p.Disabled, regions.SafeLine)

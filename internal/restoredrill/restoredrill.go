@@ -32,7 +32,7 @@ const (
 	CodeRecoveryTime         = "recovery-time"
 	CodeRecoveryPoint        = "recovery-point"
 	CodeRecoveryPointUnknown = "recovery-point-unknown"
-	CodeQueryUnsupported     = "query-unsupported"
+	CodeCopyUnchecked        = "copy-unchecked"
 )
 
 // Problem is a reason why a restore has not passed.
@@ -74,7 +74,8 @@ type Result struct {
 
 	// RecoveryTime lasts from the creation of the volume until the restored database has accepted connections; 0 if it never did.
 	RecoveryTime time.Duration `json:"recovery_time_ns,omitempty"`
-	// RecoveryPoint is the age of the oldest commit that the copy lacked when it was restored; nil if it was not measured.
+	// RecoveryPoint is the age of the oldest commit that the copy lacked when it was restored; nil if it was not measured. After
+	// the restore of an earlier time, the end of the archive stands in for the copy.
 	RecoveryPoint *time.Duration `json:"recovery_point_ns,omitempty"`
 	Restored      *archive.Point `json:"restored,omitempty"`
 	Snapshot      *Snapshot      `json:"snapshot,omitempty"`
@@ -103,41 +104,61 @@ func (r *Result) IsOfEarlierTime() bool {
 	return r.Restored != nil && r.Restored.Request != nil && !r.Restored.Request.Time.IsZero()
 }
 
-// CompareWithLive judges the report that the primary gave right after the restore. It is nil if err says why there is none.
-func (r *Result) CompareWithLive(primary *archive.Report, err error) {
-	if primary != nil && primary.Problem != "" {
+// Comparison is the primary's report on a restored copy.
+type Comparison struct {
+	// Primary is nil if Err says why there is none.
+	Primary *archive.Report
+	Err     error
+	// Delay lasts from the end of the restore until the request, and Elapsed from the start of the drill until the response.
+	Delay, Elapsed time.Duration
+}
+
+// ComparedPoint returns what the primary must compare its WAL with.
+func (r *Result) ComparedPoint() *archive.Point {
+	return &archive.Point{LSN: cmp.Or(r.Restored.ArchiveEnd, r.Restored.LSN), Time: r.Restored.Time}
+}
+
+// CompareWithLive sets the recovery point, and adds the problems that the primary shows.
+func (r *Result) CompareWithLive(c Comparison) {
+	primary := c.Primary
+	switch {
+	case primary == nil:
+		r.AddProblem(CodeRecoveryPointUnknown, "cannot compare the copy with the live database: %v", c.Err)
+		return
+	case primary.Problem != "":
 		r.AddProblem(CodeArchivingFails, "the primary %s cannot archive: %s", primary.Replica, primary.Problem)
-	} else if primary != nil && primary.Failing {
+	case primary.Failing:
 		r.AddProblem(CodeArchivingFails, "archiving fails on the primary %s, with %d MiB of WAL waiting", primary.Replica,
 			primary.WaitingBytes>>20)
 	}
-	switch {
-	case r.IsOfEarlierTime():
-	case primary == nil:
-		r.AddProblem(CodeRecoveryPointUnknown, "cannot compare the copy with the live database: %v", err)
-	case primary.Lag == nil:
+	if primary.Lag == nil {
 		r.AddProblem(CodeRecoveryPointUnknown, "the scripts of the primary %s cannot compare the copy with the live database. Run "+
 			"`quorate apply` to update them", primary.Replica)
-	default:
-		r.judgeLag(*primary.Lag)
+		return
 	}
+	r.judgeLag(*primary.Lag, c)
 }
 
-func (r *Result) judgeLag(lag archive.Lag) {
-	behind := time.Duration(lag.Seconds * float64(time.Second)).Round(time.Millisecond)
-	r.RecoveryPoint = &behind
-	if lag.ArchivedSecondsAgo > r.RecoveryTime.Seconds()+archivedMargin.Seconds() && !r.Restored.StoppedAtGap {
+func (r *Result) judgeLag(lag archive.Lag, c Comparison) {
+	if lag.ArchivedSecondsAgo > c.Elapsed.Seconds() && !r.Restored.StoppedAtGap {
 		r.AddProblem(CodeWALMissing, "the repository lacks the WAL after LSN %s, which the primary archived before the drill began",
-			r.Restored.LSN)
+			r.ComparedPoint().LSN)
 	}
-	if limit := r.Objectives.RecoveryPoint; limit > 0 && behind > limit {
-		r.AddProblem(CodeRecoveryPoint, "the copy was %s%s behind the live database, which exceeds the recovery point objective of %s",
-			map[bool]string{true: "up to "}[lag.UpperBound], Round(behind), limit)
+	behind, limit := max(0, time.Duration(lag.Seconds*float64(time.Second))-c.Delay).Round(time.Millisecond), r.Objectives.RecoveryPoint
+	switch {
+	case limit == 0 || behind <= limit:
+		r.RecoveryPoint = &behind
+	case lag.UpperBound:
+		r.AddProblem(CodeRecoveryPointUnknown, "the copy was up to %s behind, but the primary's WAL does not show its next commit",
+			Round(behind))
+	case lag.PromotedSecondsAgo > 0 && lag.PromotedSecondsAgo < c.Elapsed.Seconds() && behind < c.Elapsed+limit:
+		r.AddProblem(CodeRecoveryPointUnknown, "the primary changed during the restore, which then could not follow it. Re-run the drill")
+	default:
+		r.RecoveryPoint = &behind
+		r.AddProblem(CodeRecoveryPoint, "the backup was %s behind the live database, which exceeds the recovery point objective of %s",
+			Round(behind), limit)
 	}
 }
-
-// archivedMargin covers the time between the end of the restore and the primary's report.
-const archivedMargin = 5 * time.Second
 
 // Judge sets the verdict, the summary and what was not measured.
 func (r *Result) Judge() {
@@ -152,7 +173,7 @@ func (r *Result) Judge() {
 		switch p.Code {
 		case CodeAborted:
 			r.worsenVerdict(drill.Aborted)
-		case CodeRecoveryPointUnknown, CodeQueryUnsupported:
+		case CodeRecoveryPointUnknown, CodeCopyUnchecked:
 			r.worsenVerdict(drill.Inconclusive)
 		default:
 			r.Verdict = drill.Failed
@@ -169,10 +190,10 @@ func (r *Result) worsenVerdict(v drill.Verdict) {
 
 func (r *Result) listNotMeasured() []string {
 	out := []string{"the time to install replicas in all regions, and to move applications to them"}
-	switch {
-	case r.IsOfEarlierTime():
-		out = append(out, "the recovery point, because an earlier time was restored")
-	case r.RecoveryPoint == nil:
+	if r.IsOfEarlierTime() {
+		out = append(out, "the replay of the WAL after the restored time")
+	}
+	if r.RecoveryPoint == nil {
 		out = append(out, "the recovery point: the copy was not compared with a live database")
 	}
 	if r.Snapshot == nil && (r.Restored == nil || r.Restored.Pages == 0) {

@@ -16,6 +16,7 @@ func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	behind := func(lag archive.Lag) *archive.Report { return &archive.Report{Lag: &lag} }
 	idle, earlier := behind(archive.Lag{}), archive.Point{Request: &archive.Source{Time: time.Unix(1, 0)}}
+	latest, unknown := archive.Point{}, CodeRecoveryPointUnknown
 	for name, c := range map[string]struct {
 		restored archive.Point
 		minutes  time.Duration
@@ -23,29 +24,34 @@ func TestVerdicts(t *testing.T) {
 		want     drill.Verdict
 		codes    string
 	}{
-		"idle for years":           {archive.Point{Time: time.Unix(1, 0)}, 1, idle, drill.Passed, ""},
-		"within the objective":     {archive.Point{}, 1, behind(archive.Lag{Seconds: 299}), drill.Passed, ""},
-		"too far behind":           {archive.Point{}, 1, behind(archive.Lag{Seconds: 301}), drill.Failed, CodeRecoveryPoint},
-		"too slow":                 {archive.Point{}, 11, idle, drill.Failed, CodeRecoveryTime},
-		"archived meanwhile":       {archive.Point{}, 1, behind(archive.Lag{Seconds: 50, ArchivedSecondsAgo: 30}), drill.Passed, ""},
-		"archived, but absent":     {archive.Point{}, 1, behind(archive.Lag{Seconds: 99, ArchivedSecondsAgo: 90}), drill.Failed, CodeWALMissing},
-		"a gap":                    {archive.Point{StoppedAtGap: true}, 1, idle, drill.Failed, CodeWALMissing},
-		"failing":                  {archive.Point{}, 1, &archive.Report{Failing: true, Lag: idle.Lag}, drill.Failed, CodeArchivingFails},
-		"no primary":               {archive.Point{}, 1, nil, drill.Inconclusive, CodeRecoveryPointUnknown},
-		"earlier scripts":          {archive.Point{}, 1, &archive.Report{}, drill.Inconclusive, CodeRecoveryPointUnknown},
-		"no primary, and too slow": {archive.Point{}, 11, nil, drill.Failed, CodeRecoveryPointUnknown + " " + CodeRecoveryTime},
-		"an earlier time":          {earlier, 1, &archive.Report{}, drill.Passed, ""},
-		"an earlier time, failing": {earlier, 1, &archive.Report{Problem: "no Secret"}, drill.Failed, CodeArchivingFails},
+		"idle for years":       {archive.Point{Time: time.Unix(1, 0)}, 1, idle, drill.Passed, ""},
+		"within the objective": {latest, 1, behind(archive.Lag{Seconds: 309}), drill.Passed, ""},
+		"too far behind":       {latest, 1, behind(archive.Lag{Seconds: 311}), drill.Failed, CodeRecoveryPoint},
+		"too slow":             {latest, 11, idle, drill.Failed, CodeRecoveryTime},
+		"archived meanwhile":   {latest, 1, behind(archive.Lag{Seconds: 80, ArchivedSecondsAgo: 70}), drill.Passed, ""},
+		"archived, but absent": {latest, 1, behind(archive.Lag{Seconds: 99, ArchivedSecondsAgo: 90}), drill.Failed, CodeWALMissing},
+		"only a bound":         {latest, 1, behind(archive.Lag{Seconds: 1e5, UpperBound: true}), drill.Inconclusive, unknown},
+		"a new primary":        {latest, 9, behind(archive.Lag{Seconds: 400, PromotedSecondsAgo: 390}), drill.Inconclusive, unknown},
+		"behind before that":   {latest, 9, behind(archive.Lag{Seconds: 1e5, PromotedSecondsAgo: 390}), drill.Failed, CodeRecoveryPoint},
+		"a gap":                {archive.Point{StoppedAtGap: true}, 1, idle, drill.Failed, CodeWALMissing},
+		"failing":              {latest, 1, &archive.Report{Failing: true, Lag: idle.Lag}, drill.Failed, CodeArchivingFails},
+		"no Secret":            {latest, 1, &archive.Report{Problem: "no Secret", Lag: idle.Lag}, drill.Failed, CodeArchivingFails},
+		"no primary":           {latest, 1, nil, drill.Inconclusive, unknown},
+		"earlier scripts":      {latest, 1, &archive.Report{}, drill.Inconclusive, unknown},
+		"no primary, too slow": {latest, 11, nil, drill.Failed, unknown + " " + CodeRecoveryTime},
+		"an earlier time":      {earlier, 1, idle, drill.Passed, ""},
+		"earlier, no primary":  {earlier, 1, nil, drill.Inconclusive, unknown},
+		"earlier, and behind":  {earlier, 1, behind(archive.Lag{Seconds: 311}), drill.Failed, CodeRecoveryPoint},
 	} {
 		r := Result{
 			Objectives: Objectives{RecoveryTime: 10 * time.Minute, RecoveryPoint: DefaultRecoveryPoint}, Restored: &c.restored,
 			RecoveryTime: c.minutes * time.Minute,
 		}
 		r.AddEvent(time.Unix(1e9, 0), "started")
-		r.CompareWithLive(c.primary, errors.New("unreachable"))
+		r.CompareWithLive(Comparison{c.primary, errors.New("unreachable"), 10 * time.Second, r.RecoveryTime + 15*time.Second})
 		r.Judge()
 		assert.Check(t, r.Verdict == c.want && strings.Join(r.Record().Problems, " ") == c.codes, "%s: %s %v", name, r.Verdict, r.Problems)
-		assert.Check(t, (r.RecoveryPoint != nil) == (c.primary != nil && c.primary.Lag != nil), name)
+		assert.Check(t, (r.RecoveryPoint != nil) == !strings.Contains(c.codes, unknown), name)
 	}
 }
 

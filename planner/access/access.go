@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/regions"
 )
 
@@ -179,6 +180,9 @@ func (b *requirementsBuilder) addApply() {
 	b.addSecretReads()
 	b.addOverlayWrites(true)
 	b.addApplyPermissions()
+	if manifest.FindObject(b.cluster.Objects, "NetworkPolicy", regions.ProxyName(b.cluster.Deployment)) != nil {
+		b.addEndpointProbe() // for the drill failover-failback
+	}
 }
 
 // addDiscovery adds the permissions to generate a topology (regions/kube/cluster_discover.go and network_cidrs.go).

@@ -9,7 +9,6 @@ func (b *requirementsBuilder) addDrill() {
 	b.addPVReads()
 	b.addEndpointSliceWatch()
 	b.addDisruptionPermissions()
-	b.addEndpointProbe()
 	for _, o := range b.cluster.Objects {
 		if p := apiResourceOf(objectRefOf(o)); p.kind == "ConfigMap" {
 			b.addVerbs("to check the database's configuration before a \"full-restart\" drill", true, p.group, p.resource, p.namespace,
@@ -32,6 +31,7 @@ func (b *requirementsBuilder) addDrill() {
 		"networkpolicies", "", "create")
 	b.addNamespaced("to delete the NetworkPolicy that isolates pods during a drill", networkingGroup, "networkpolicies", name, "delete")
 	b.addNamespaced("to find NetworkPolicies that would still allow the traffic", networkingGroup, "networkpolicies", "", "list")
+	b.addEndpointProbe()
 	for _, r := range [][2]string{{coreGroup, "services"}, {discoveryGroup, "endpointslices"}} {
 		b.addVerbs("to read the API server's addresses for the \"api-loss\" drill", true, r[0], r[1], "default", "kubernetes", "get")
 	}
@@ -52,25 +52,28 @@ func EndpointProbe(s TargetCluster) []Requirement {
 }
 
 func (b *requirementsBuilder) addEndpointProbe() {
+	if !b.cluster.Proxies {
+		return
+	}
+	const reason = "to admit a drill's probe to the proxies"
+	b.addVerbs(reason, true, networkingGroup, "networkpolicies", b.cluster.Namespace, "", "list", "create")
 	for _, suffix := range []string{"-ingress", "-egress"} {
-		if b.cluster.Proxies {
-			b.addVerbs("to delete the NetworkPolicies that admit a drill's probe to the proxies", true, networkingGroup, "networkpolicies",
-				b.cluster.Namespace, regions.DrillProbeName(b.cluster.Deployment)+suffix, "delete")
-		}
+		b.addVerbs(reason, true, networkingGroup, "networkpolicies", b.cluster.Namespace,
+			regions.DrillProbeName(b.cluster.Deployment)+suffix, "delete")
 	}
 }
 
 func (b *requirementsBuilder) addRestoreDrillWithNamespace() {
 	b.addRestoreDrill("")
 	b.addVerbs("to create the drill's namespace", false, coreGroup, "namespaces", "", "", "create")
-	b.addVerbs("to delete the drill's namespace", false, coreGroup, "namespaces", "", regions.RestoreDrillName(b.cluster.Deployment),
-		"get", "delete")
+	b.addVerbs("to delete the drill's namespace", false, coreGroup, "namespaces", "",
+		regions.RestoreDrillName(b.cluster.Deployment, b.cluster.Namespace), "get", "delete")
 	b.addScratchCopies()
 }
 
 func (b *requirementsBuilder) addRestoreDrillInNamespace() {
 	b.addRestoreDrill(b.cluster.Namespace)
-	name := regions.RestoreDrillName(b.cluster.Deployment)
+	name := regions.RestoreDrillName(b.cluster.Deployment, b.cluster.Namespace)
 	b.addNamespaced("to delete the drill's PVC", coreGroup, "persistentvolumeclaims", name, "delete")
 	b.addNamespaced("to delete the drill's pod", coreGroup, "pods", name, "delete")
 	b.addNamespaced("to give the drill's pod a copy of the profile's scripts", coreGroup, "configmaps", "", "create")
@@ -78,7 +81,7 @@ func (b *requirementsBuilder) addRestoreDrillInNamespace() {
 
 // addRestoreDrill adds what both modes need. The drill's pod runs in namespace, which is empty if it does not exist yet.
 func (b *requirementsBuilder) addRestoreDrill(namespace string) {
-	name := regions.RestoreDrillName(b.cluster.Deployment)
+	name := regions.RestoreDrillName(b.cluster.Deployment, b.cluster.Namespace)
 	b.addSnapshotStateReads()
 	b.addNamespaced("to compare the copy with the primary", coreGroup, "pods/exec", "", "get", "create")
 	b.addNamespaced("to record the drill in the state ConfigMap", coreGroup, "configmaps", regions.StateConfigMapName(b.cluster.Deployment),

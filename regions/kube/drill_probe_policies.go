@@ -22,14 +22,15 @@ func (h helperPodClient) ProbePolicies(ctx context.Context, scope Scope, client,
 	return allowingPolicies(existing, meta, podSet{client, client}, podSet{server, server}, port), err
 }
 
-// CreateProbePolicies keeps those that an earlier drill has left.
-func (h helperPodClient) CreateProbePolicies(ctx context.Context, policies []*networkingv1.NetworkPolicy) error {
+// CreateProbePolicies keeps those of another drill, and reports whether it has created any.
+func (h helperPodClient) CreateProbePolicies(ctx context.Context, policies []*networkingv1.NetworkPolicy) (created bool, _ error) {
 	for _, policy := range policies {
-		if err := h.createNetworkPolicy(ctx, policy); err != nil && !apierrors.IsAlreadyExists(err) {
-			return err
+		err := h.createNetworkPolicy(ctx, policy)
+		if created = created || err == nil; err != nil && !apierrors.IsAlreadyExists(err) {
+			return created, err
 		}
 	}
-	return nil
+	return created, nil
 }
 
 // DeleteProbePolicies does nothing for a role that may not delete them, because it does not create them either.

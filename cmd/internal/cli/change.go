@@ -93,6 +93,14 @@ func (a *app) requireApprovalSource(c approvalOptions) error {
 		strings.TrimPrefix(a.session.Command, "quorate "))), c.noTerminalHint)
 }
 
+// approveWithoutPlan is for a command that changes nothing in the deployment, and so has no plan.
+func (a *app) approveWithoutPlan(ctx context.Context, c approvalOptions, prompt string) error {
+	if err := a.session.Notify.CheckReceivers(); err != nil || c.autoApprove {
+		return err
+	}
+	return a.confirmAnswer(ctx, prompt, "yes")
+}
+
 func (a *app) showAndRunPlan(ctx context.Context, c changeRequest) error {
 	if err := a.requireApprovalSource(c.approvalOptions); err != nil {
 		return err

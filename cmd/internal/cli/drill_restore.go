@@ -58,7 +58,7 @@ func (o *drillOptions) rejectOtherTypesFlags(flags *pflag.FlagSet, name string) 
 	if name == restoreDrill {
 		others = []string{
 			"lose", "duration", "observe", "probe", "max-replicas", "write", "max-lost-writes", "expect-unavailable", "expect-nodes",
-			assumeSafeFlag, flagRunBackupCommand,
+			"bypass-endpoints", assumeSafeFlag, flagRunBackupCommand,
 		}
 	}
 	for _, flag := range slices.DeleteFunc(others, func(flag string) bool { return !flags.Changed(flag) }) {
@@ -84,7 +84,6 @@ func (o *drillOptions) completeRestore(flags *pflag.FlagSet, now time.Time) (pro
 		flag, text string
 	}{
 		{r.Objectives.RecoveryPoint < time.Second, "max-data-loss", "must be at least 1s"},
-		{flags.Changed("max-data-loss") && r.time != "", "max-data-loss", "applies only to the latest state; remove --restore-time"},
 		{flags.Changed("query") && strings.TrimSpace(r.Query) == "", "query", "is empty"},
 		{len(r.Query) > maxQueryBytes, "query", "must be at most 16 KiB"},
 		{r.Database != "" && r.Query == "", "query-database", "requires --query"},
@@ -131,10 +130,7 @@ func (a drillCmd) runRestoreDrill(ctx context.Context, o drillOptions) error {
 	if view.WriteRestoreDrillPlan(output, d.Result, state); o.dryRun {
 		return nil
 	}
-	if err = a.session.Notify.CheckReceivers(); err == nil && !o.autoApprove {
-		err = a.confirmAnswer(ctx, "Restore a copy of the data there? Only 'yes' is accepted: ", "yes")
-	}
-	if err != nil {
+	if err := a.approveWithoutPlan(ctx, o.approvalOptions, "Restore a copy of the data there? Only 'yes' is accepted: "); err != nil {
 		return err
 	}
 	a.saveInterimReport()

@@ -24,7 +24,7 @@ type drillOptions struct {
 	duration, observe, maxRecoveryTime time.Duration
 	probes                             []string
 	maxReplicas                        int // 0 means no limit
-	write                              bool
+	write, bypassEndpoints             bool
 	maxLostWrites                      int
 	expectUnavailable                  bool
 	skipBackupCheck                    bool
@@ -108,9 +108,10 @@ func drillRunCommand(a *app) *cobra.Command {
 			"    full-restart       delete every database pod in all clusters at once\n" +
 			"    restore            restore a copy from spec.archive, check it, and delete it\n\n" +
 			"restore disturbs nothing and takes no lock. It reports the recovery time, and how far the copy is behind the live " +
-			"database.\n\nAny other drill starts only if the deployment is healthy, and is refused if the database is not expected to stay available. During " +
-			"region-loss and zone-loss, no pod can start in the deployment's namespaces in that region or zone. partition, dns-loss and " +
-			"api-loss use NetworkPolicies and leave the replicas running. failover-failback works like `quorate region evacuate`.\n\n" +
+			"database.\n\nAny other drill starts only if the deployment is healthy, and is refused if the database is not expected to " +
+			"stay available. During region-loss and zone-loss, no pod can start in the deployment's namespaces in that region or zone. " +
+			"partition, dns-loss and api-loss use NetworkPolicies and leave the replicas running. failover-failback works like " +
+			"`quorate region evacuate`.\n\n" +
 			"full-restart causes an outage, so it requires --expect-unavailable and a recent backup. It always writes test data, as with " +
 			"--write, and passes only if every replica returns with the same volumes, the same database ID and every acknowledged " +
 			"write.\n\n" +
@@ -121,7 +122,7 @@ func drillRunCommand(a *app) *cobra.Command {
 			"removes them immediately. If failover-failback is killed, run `quorate region restore`. To simulate a failure without any " +
 			"risk, use `quorate rehearse --lose`.\n\nFILE defines a drill in YAML, and flags override its fields. The fields are drill " +
 			"(the type), lose, write, expect-nodes, expect-unavailable, ask (--probe), at-most (--max-replicas), lasts (--duration), " +
-			"recover (--max-recovery-time), watch (--observe) and writes-lost (--max-lost-writes). Those for restore have " +
+			"recover (--max-recovery-time), watch (--observe) and writes-lost (--max-lost-writes). The others have " +
 			"the names of their flags.",
 		Example: "  quorate drill run region-loss --lose eu --max-recovery-time 30s \\\n    --probe https://shop.example.com/healthz\n" +
 			"  quorate drill run replica-loss --lose use1/bank-0 --auto-approve\n" +
@@ -164,6 +165,7 @@ func (o *drillOptions) addFlags(cmd *cobra.Command) {
 		"each unaffected region")
 	flags.IntVar(&o.maxReplicas, "max-replicas", 0, "refuse a drill that affects more than `N` replicas; 0 means no limit")
 	flags.BoolVar(&o.write, "write", false, "write to the database during the drill, and count lost acknowledged writes")
+	flags.BoolVar(&o.bypassEndpoints, "bypass-endpoints", false, "probe the database directly, instead of through spec.endpoints")
 	flags.IntVar(&o.maxLostWrites, "max-lost-writes", 0, "number of acknowledged writes that may be lost without failing the drill")
 	flags.BoolVar(&o.expectUnavailable, "expect-unavailable", false, "proceed even if the database is expected to become unavailable")
 	flags.BoolVar(&o.skipBackupCheck, flagSkipBackupCheck, false, "run a full-restart drill without a backup from the last 24 hours; does "+
@@ -196,7 +198,7 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 			}
 			result.Auditor = newWriteAuditor(p.clusters, loss, o)
 			p.clusters.ProbeThroughEndpoints(ctx, &result, p.observed,
-				session.EndpointProbeOptions{Lost: loss.Replicas, Write: o.write, DeletesAll: o.fullRestart})
+				session.EndpointProbeOptions{Lost: loss.Replicas, Write: o.write, DeletesAll: o.fullRestart, Bypass: o.bypassEndpoints})
 			spec, err := p.clusters.PrepareDrill(ctx, newDrillSpec(drillTypes()[name], loss, o), p.observed)
 			if err != nil {
 				return p, err

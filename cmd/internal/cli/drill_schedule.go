@@ -63,7 +63,7 @@ func drillScheduleCommand(a *app) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	addExpectNodesFlag(cmd, a) // passed on to the scheduled runs
-	s.addFlags(cmd, "quorate-drill-DEPLOYMENT, or quorate-drill-DEPLOYMENT-restore", "quorate-drills")
+	s.addFlags(cmd, "quorate-drill-DEPLOYMENT, or quorate-restore-drill-DEPLOYMENT", "quorate-drills")
 	s.addClusterFlag(cmd)
 	cmd.Flags().StringVar(&s.uploaderFile, "uploader", "", "YAML `file` with a pod spec whose only container stores the drill's report")
 	for _, name := range []string{"auto-approve", "dry-run"} {
@@ -130,14 +130,15 @@ func (a drillCmd) prepareScheduledDrill(run *scheduledCommand, declared session.
 		return "", failure.InvalidInput(err)
 	}
 	if name == restoreDrill {
-		s.name, run.publishesNoDNS = cmp.Or(s.name, defaultCronJobName(regions.RestoreDrillName(t.Metadata.Name))), true
+		s.name, run.publishesNoDNS = cmp.Or(s.name, defaultCronJobName("quorate-restore-drill-"+t.Metadata.Name)), true
 		if err := requireRestoreDrillSupport(t, o.restore.Cluster); err != nil {
 			return "", err
 		}
 		if literalPasswordPattern.MatchString(o.restore.Query) {
 			return "", failure.InvalidInput(errors.New("cannot store the query in the Job's ConfigMap, because it contains a password"))
 		}
-		return "Apply these manifests in one cluster only, because a restore drill aborts any other.", a.prepareScheduledRun(run, declared, *s)
+		const header = "Apply these manifests in one cluster only, because a restore drill aborts any other."
+		return header, a.prepareScheduledRun(run, declared, *s)
 	}
 	s.name = cmp.Or(s.name, defaultCronJobName(regions.DrillObjectName(t.Metadata.Name)))
 	if err := a.prepareScheduledRun(run, declared, *s); err != nil {

@@ -68,12 +68,9 @@ func addPauses(report *drill.ProbeReport, all []attempt, from, to time.Time) {
 	last := from
 	for _, a := range all {
 		if pause := a.started.Sub(last); pause > maxPause {
-			report.Blind += pause
+			report.Blind, report.Unseen = report.Blind+pause, max(report.Unseen, pause)
 		}
 		last = a.started
-	}
-	if len(all) > 0 && all[0].started.Sub(from) > maxPause {
-		report.Unseen = all[0].started.Sub(from)
 	}
 	if pause := to.Sub(last); pause > maxPause || len(all) == 0 {
 		report.Blind, report.Unseen, report.Stopped = report.Blind+pause, max(report.Unseen, pause), last

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -133,7 +132,7 @@ func (p EndpointProbe) stream(ctx context.Context, onAttempt func(string)) ([]at
 		origin := clock.originAt(l.Started)
 		attempts[i] = attempt{origin.Add(seconds(l.Started)), origin.Add(seconds(l.Sent)), origin.Add(seconds(l.Ended)), l.Error}
 	}
-	return attempts, cmp.Or(err, fmt.Errorf("the probe exited with code %d: %s", code, extcommand.LastLine(strings.TrimSpace(string(stderr)))))
+	return attempts, cmp.Or(err, fmt.Errorf("the probe exited with code %d%s", code, stderr.ErrorSuffix()))
 }
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }

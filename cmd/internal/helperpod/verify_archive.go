@@ -39,7 +39,7 @@ type ArchiveOptions struct {
 func (o ArchiveOptions) scratch(scope kube.Scope) kube.Scratch {
 	s := kube.Scratch{Name: randomName("quorate-verify-")}
 	if o.IsDrill {
-		s.Name = regions.RestoreDrillName(scope.Deployment)
+		s.Name = regions.RestoreDrillName(scope.Deployment, scope.Namespace)
 	}
 	if o.InNamespace {
 		s.Namespace = scope.Namespace

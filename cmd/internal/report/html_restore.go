@@ -23,7 +23,8 @@ func renderRestoreSection(r *restoredrill.Result) safeHTML {
 		return ""
 	}
 	facts := append([]labeledValue{
-		{"Failure", "None injected; the restore uses only the backup"}, {"Restored in", "cluster " + r.Cluster + ", namespace " + r.Namespace},
+		{"Failure", "None injected; the restore uses only the backup"},
+		{"Restored in", "cluster " + r.Cluster + ", namespace " + r.Namespace},
 	}, lists.Map(view.RestoreFacts(*r), func(f [2]string) labeledValue { return labeledValue{f[0], f[1]} })...)
 	timeline := renderEach(r.Timeline, func(e restoredrill.Event) safeHTML {
 		return htmlElement("li", "", escapeText(e.What), " ",

@@ -23,7 +23,6 @@ import (
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
-	"quorate.dev/quorate/regions"
 )
 
 const maliciousText = "</style></p><script>alert(1)</script><img src=http://other.example/x> \u202egnp.exe\x1b[31m"
@@ -64,8 +63,8 @@ func sampleReports(t *testing.T) map[string]Report {
 	restored.RecordRestore(sampleRestoreResult(), in.Observed)
 	drillReport.Versions = restored.report.Versions
 	return map[string]Report{
-		"restore": restored.report, "plan": planned.report, "run": applied.report, "stopped": stopped, "drill": drillReport, "update": sampleUpdateReport(t,
-			simulator, s.File),
+		"restore": restored.report, "plan": planned.report, "run": applied.report, "stopped": stopped, "drill": drillReport,
+		"update": sampleUpdateReport(t, simulator, s.File),
 	}
 }
 
@@ -112,7 +111,7 @@ func sampleDrillResult(r Report) *DrillResult {
 
 func sampleRestoreResult() restoredrill.Result {
 	r := restoredrill.Result{
-		Run: "20260301T030000Z-abc", Who: "ana@laptop", Deployment: "bank", Cluster: "use1", Namespace: regions.RestoreDrillName("bank"),
+		Run: "20260301T030000Z-abc", Who: "ana@laptop", Deployment: "bank", Cluster: "use1", Namespace: "quorate-restore-drill-bank",
 		Objectives: restoredrill.Objectives{RecoveryPoint: time.Minute}, RecoveryTime: 95 * time.Second, Query: maliciousText,
 		Restored: &archive.Point{
 			Generation: "bank-20260201T000000Z-0123abcd", Backup: "20260228-030000F_20260301-020000D", SizeBytes: 5 << 30, LSN: "0/5000000",
@@ -121,7 +120,7 @@ func sampleRestoreResult() restoredrill.Result {
 	}
 	r.AddEvent(testStartTime, "Drill started")
 	r.AddEvent(testStartTime.Add(r.RecoveryTime), "Backup restored and WAL replayed")
-	r.CompareWithLive(&archive.Report{Lag: &archive.Lag{Seconds: 75}}, nil)
+	r.CompareWithLive(restoredrill.Comparison{Primary: &archive.Report{Lag: &archive.Lag{Seconds: 75}}})
 	r.Judge()
 	return r
 }

@@ -145,7 +145,8 @@ func (s *Session) VerifyArchive(ctx context.Context, d *Deployment, cluster stri
 }
 
 // restoreCopy starts the pod and restores, and adds what it has measured to the result.
-func (s *Session) restoreCopy(ctx context.Context, v *helperpod.ArchiveVerification, request archive.Request, r *restoredrill.Result) error {
+func (s *Session) restoreCopy(ctx context.Context, v *helperpod.ArchiveVerification, request archive.Request, r *restoredrill.Result,
+) error {
 	started, progress := s.Now(), s.jobProgress()
 	if err := v.Start(ctx, progress); err != nil {
 		return err

@@ -110,7 +110,7 @@ func (w *Clusters) warnAboutScratchNamespaces(ctx context.Context, cluster strin
 		warnings.add(fmt.Sprintf("could not check for namespaces that an earlier verification left behind: %v", err))
 	}
 	for _, n := range namespaces {
-		if n.DeletionTimestamp == nil && n.Name != regions.RestoreDrillName(w.Topology.Metadata.Name) {
+		if n.DeletionTimestamp == nil && n.Name != regions.RestoreDrillName(w.Topology.Metadata.Name, w.Scopes[cluster].Namespace) {
 			warnings.add(fmt.Sprintf("namespace %s in %s was created by another `quorate backup verify` at %s, and may contain a copy of "+
 				"the data. Unless that command is still running, delete the namespace: %s", n.Name, cluster,
 				n.CreationTimestamp.UTC().Format(time.RFC3339), w.kubectlCommand(cluster, "delete namespace "+n.Name)))

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/drill"
@@ -34,6 +35,8 @@ type EndpointProbeOptions struct {
 	// Lost are the replicas that the drill affects. With DeletesAll, they all run the probe nevertheless.
 	Lost              []regions.ReplicaID
 	Write, DeletesAll bool
+	// Bypass keeps the database probes.
+	Bypass bool
 }
 
 // ProbeThroughEndpoints replaces the database probe of each region with one through its endpoint, where that is possible. It changes
@@ -41,6 +44,10 @@ type EndpointProbeOptions struct {
 func (w *Clusters) ProbeThroughEndpoints(ctx context.Context, d *DrillMeasurement, observed []planner.Observation, o EndpointProbeOptions) {
 	spec := w.Topology.ProfileFacts().Endpoints
 	if w.Topology.Spec.Endpoints == nil || spec == nil || spec.Probe == nil {
+		return
+	}
+	if o.Bypass {
+		d.NotMeasured = append(d.NotMeasured, "the endpoints, because of --bypass-endpoints")
 		return
 	}
 	covered := map[string]bool{}
@@ -57,7 +64,7 @@ func (w *Clusters) ProbeThroughEndpoints(ctx context.Context, d *DrillMeasuremen
 			continue
 		}
 		d.endpoints = append(d.endpoints, probe)
-		d.Probes = slices.DeleteFunc(d.Probes, func(p drillprobe.Probe) bool { return p.Name == drillprobe.DatabaseName && p.From == r.Region })
+		d.Probes = lists.Filter(d.Probes, func(p drillprobe.Probe) bool { return p.Name != drillprobe.DatabaseName || p.From != r.Region })
 	}
 }
 
@@ -87,8 +94,9 @@ func (w *Clusters) newEndpointProbe(ctx context.Context, seen planner.Observatio
 	// If this fails, PrepareEndpointProbes finds out whether a policy is needed.
 	probe.policies, _ = client.ProbePolicies(ctx, scope, endpoints.PodLabels(objects, "StatefulSet", r.ID.Pool),
 		endpoints.PodLabels(objects, "Deployment", regions.ProxyName(scope.Deployment)), spec.Port)
-	if len(probe.policies) > 0 && len(w.queryMissingPermissions(ctx, seen, access.EndpointProbe(w.PermissionContext(cluster)))) > 0 {
-		return probe, errors.New("your role cannot manage the NetworkPolicy that admits the probe. Apply `quorate rbac --mode drill` again")
+	isIsolated := len(probe.policies) > 0 || manifest.FindObject(objects, "NetworkPolicy", regions.ProxyName(scope.Deployment)) != nil
+	if isIsolated && len(w.queryMissingPermissions(ctx, seen, access.EndpointProbe(w.PermissionContext(cluster)))) > 0 {
+		return probe, errors.New("your role cannot manage the NetworkPolicy that admits the probe. Regenerate it with `quorate rbac`")
 	}
 	return probe, nil
 }
@@ -98,11 +106,11 @@ const endpointWarmUp = 30 * time.Second
 
 // PrepareEndpointProbes admits the probes to the proxies. It fails unless every endpoint works, because no downtime could be measured.
 func (w *Clusters) PrepareEndpointProbes(ctx context.Context, d *DrillMeasurement) error {
-	errs := make([]error, len(d.endpoints))
+	errs, created := make([]error, len(d.endpoints)), make([]bool, len(d.endpoints))
 	var group sync.WaitGroup
 	for i, p := range d.endpoints {
 		group.Go(func() {
-			if errs[i] = w.ByName[p.cluster].CreateProbePolicies(ctx, p.policies); errs[i] == nil {
+			if created[i], errs[i] = w.ByName[p.cluster].CreateProbePolicies(ctx, p.policies); errs[i] == nil {
 				errs[i] = p.AwaitSuccess(ctx, endpointWarmUp)
 			}
 			if errs[i] != nil {
@@ -111,12 +119,15 @@ func (w *Clusters) PrepareEndpointProbes(ctx context.Context, d *DrillMeasuremen
 		})
 	}
 	group.Wait()
-	if err := errors.Join(errs...); err != nil {
+	err := errors.Join(errs...)
+	if err != nil && slices.Contains(created, true) { // otherwise another drill may be using them
 		w.DeleteProbePolicies(ctx, d)
-		return failure.WithHint(failure.UnsafePlan(fmt.Errorf("refused [endpoint-down]: no failure was injected: %w", err)),
-			"run `quorate status`, which shows the state of the endpoints")
 	}
-	return nil
+	if err == nil || ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return failure.WithHint(failure.UnsafePlan(fmt.Errorf("refused [endpoint-down]: no failure was injected: %w", err)),
+		"run `quorate status`. If the endpoints work, but a network policy keeps the replicas from them, pass --bypass-endpoints")
 }
 
 // DeleteProbePolicies also runs after an interrupt. A policy that remains admits only the replicas, and `quorate drill revert` deletes it.

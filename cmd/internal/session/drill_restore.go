@@ -127,29 +127,30 @@ func (s *Session) restoreAndCheck(ctx context.Context, d *RestoreDrill) error {
 	if err := s.restoreCopy(ctx, d.copy, request, r); err != nil {
 		return err
 	}
-	primary, err := d.w.queryLag(ctx, r)
+	comparison := d.w.compareWithPrimary(ctx, r)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	r.CompareWithLive(primary, err)
-	if o.Query != "" && !r.Restored.Kept {
-		r.AddProblem(restoredrill.CodeQueryUnsupported, "the profile's archive.run cannot run a query on the copy")
+	r.CompareWithLive(comparison)
+	err := s.checkCopy(ctx, d.copy, archive.Request{Query: o.Query, Database: o.Database}, r, progress)
+	if err == nil && r.Restored.Pages == 0 {
+		r.AddProblem(restoredrill.CodeCopyUnchecked, "the copy has no page checksums, or the profile's archive.run cannot check it")
 	}
-	return s.checkCopy(ctx, d.copy, archive.Request{Query: o.Query, Database: o.Database}, r, progress)
+	return err
 }
 
-// queryLag returns the primary's report on the restored copy. It reads the clusters again, because a restore can take hours.
-func (w *Clusters) queryLag(ctx context.Context, r *restoredrill.Result) (*archive.Report, error) {
+// compareWithPrimary reads the clusters again, because a restore can take hours.
+func (w *Clusters) compareWithPrimary(ctx context.Context, r *restoredrill.Result) (c restoredrill.Comparison) {
+	restored := w.Now()
 	observed, err := w.Observe(ctx, false)
-	if err != nil {
-		return nil, err
+	if c.Err, c.Delay = err, w.Now().Sub(restored); err != nil {
+		return c
 	}
-	request := archive.Request{Operation: archive.Status}
-	if !r.IsOfEarlierTime() {
-		request.Restored = &archive.Point{LSN: r.Restored.LSN, Time: r.Restored.Time}
-	}
-	reports, err := w.archiveClient().ArchiveReports(ctx, w.Profile, planner.ReachableStates(observed), request)
-	return reports.Primary(r.Restored.Generation), cmp.Or(err, UnreachableError(observed), errors.New("no single replica is the primary"))
+	reports, err := w.archiveClient().ArchiveReports(ctx, w.Profile, planner.ReachableStates(observed),
+		archive.Request{Operation: archive.Status, Restored: r.ComparedPoint()})
+	c.Primary, c.Elapsed = reports.Primary(r.Restored.Generation), w.Now().Sub(r.Began())
+	c.Err = cmp.Or(err, UnreachableError(observed), errors.New("no single replica is the primary"))
+	return c
 }
 
 // recordRestoreDrill needs no lock, because it changes only its own key. A failed write only prints a note.

@@ -58,7 +58,8 @@ func RestoreFacts(r restoredrill.Result) [][2]string {
 	}
 	facts := [][2]string{{"Recovery time", withObjective(describeRestoreTime(r.RecoveryTime), r.Objectives.RecoveryTime)}}
 	if r.Run != "" {
-		facts = append(facts, [2]string{"Recovery point", withObjective(describeRecoveryPoint(r.RecoveryPoint), r.Objectives.RecoveryPoint)})
+		point := withObjective(describeRecoveryPoint(r.RecoveryPoint), r.Objectives.RecoveryPoint)
+		facts = append(facts, [2]string{"Recovery point", point})
 	}
 	if p := r.Restored; p != nil {
 		facts = append(facts, [2]string{"Backup", fmt.Sprintf("%s (%d MiB) of generation %s", p.Backup, p.SizeBytes>>20, p.Generation)},

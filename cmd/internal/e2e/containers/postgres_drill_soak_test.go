@@ -83,8 +83,8 @@ func TestPostgresMeasuredDrills(t *testing.T) {
 	for i, o := range outages {
 		gap := phases[slices.IndexFunc(phases, func(p phaseResult) bool { return p.Name == fmt.Sprint("drill ", i) })].LongestGap
 		most, _ := o.MaxDuration()
-		t.Logf("the client's gap is %s; the drill reports %s to %s; its start is known to %s, and its end to %s", gap, o.MinDuration(), most,
-			o.Failed.Sub(o.After), o.Before.Sub(o.Failing))
+		t.Logf("the client's gap is %s; the drill reports %s to %s; its start is known to %s, and its end to %s", gap,
+			o.MinDuration(), most, o.Failed.Sub(o.After), o.Before.Sub(o.Failing))
 		// The client makes one attempt at a time, so it can be waiting for a timeout when the service returns.
 		assert.Check(t, gap > o.MinDuration()-time.Second && gap < most+endpoints.ProbeTimeout+time.Second)
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
 	"gotest.tools/v3/assert/cmp"
@@ -22,7 +23,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const inNamespace = "--in-deployment-namespace"
+const inNamespace, drillName = "--in-deployment-namespace", "quorate-restore-drill-proven"
 
 // restoreDrills runs restore drills of one deployment, each under its least role.
 type restoreDrills struct {
@@ -53,7 +54,7 @@ func (d restoreDrills) expectNothingLeft() {
 		eventually(d.t, "nothing of a drill is left in "+cluster, func() string {
 			all := d.mustKubectl(cluster, "get", "namespaces,pods,pvc,pv,configmaps", "--all-namespaces")
 			return strings.Join(lists.Filter(strings.Split(all, "\n"), func(line string) bool {
-				return strings.Contains(line, regions.RestoreDrillName(d.settings.Name)) && !strings.Contains(line, "quorate-drills")
+				return strings.Contains(line, drillName) && !strings.Contains(line, "quorate-drills")
 			}), "\n")
 		})
 	}
@@ -76,6 +77,7 @@ func TestPostgresRestoreDrill(t *testing.T) {
 	d.waitUntilHealthy() // which commits an empty message
 	r := d.expect("", "--query", "select count(*) = 301, max(n) from commits", "--max-data-loss", "1s", "--max-recovery-time", "10m")
 	assert.Assert(t, *r.RecoveryPoint == 0 && r.Restored.Pages > 0 && r.Restored.QueryResult == "true | 301", "%+v", r)
+	d.expect("query-failed", "--query", "select pg_read_file('/etc/quorate/archive/s3-key')")
 	d.checkDrainedPodAborts()
 	d.checkKilledDrills()
 	d.checkWrongPassphrase()
@@ -100,7 +102,7 @@ func TestPostgresRestoreDrill(t *testing.T) {
 func (d restoreDrills) checkDrainedPodAborts() {
 	run, wait := d.start(inNamespace, "--restore-in", "us1", "--query", "select pg_sleep(500)")
 	run.WaitForOutput(d.t, "", "running the query")
-	name := regions.RestoreDrillName(d.settings.Name)
+	const name = drillName
 	pod := strings.Fields(d.mustKubectl("us1", "get", "pod", name, "-o", "jsonpath={.spec.serviceAccountName} {.spec.nodeName}"))
 	assert.Equal(d.t, pod[0], d.settings.Name)
 	assert.Assert(d.t, !strings.Contains(d.mustKubectl("us1", "get", "endpointslices", "-o", "yaml"), name))
@@ -123,14 +125,14 @@ func (d restoreDrills) checkKilledDrills() {
 				run.WaitForOutput(d.t, "starting helper pod", step)
 			} else {
 				eventually(d.t, "the PVC exists", func() string {
-					return map[bool]string{false: "none"}[strings.Contains(d.mustKubectl(d.clusters()[i], "get", "pvc", "-A"), "-restore")]
+					return map[bool]string{false: "none"}[strings.Contains(d.mustKubectl(d.clusters()[i], "get", "pvc", "-A"), drillName)]
 				})
 			}
 			assert.NilError(d.t, run.Signal(syscall.SIGKILL))
 			run.Wait()
 		}
 		r := d.expect("", append(flags, "--restore-time", "random")...)
-		d.t.Log(r.Restored.Request)
+		assert.Equal(d.t, *r.RecoveryPoint, time.Duration(0))
 	}
 }
 
@@ -157,6 +159,7 @@ func (d restoreDrills) checkDamagedRepository() {
 	for _, file := range []string{segments[len(segments)-2], segments[len(segments)-1]} {
 		rclone("moveto", root+file, saved)
 		d.expect("wal-missing", "--max-data-loss", "1h")
+		d.expect("wal-missing", "--max-data-loss", "1h", "--restore-time", "random")
 		rclone("moveto", saved, root+file)
 	}
 	rclone("copyto", root+bundles[0], saved)
@@ -170,7 +173,7 @@ func (d restoreDrills) checkDamagedRepository() {
 // checkScheduledDrills runs the guide's uploader after a drill that passes, and after one that fails.
 func (d restoreDrills) checkScheduledDrills() {
 	const namespace = "quorate-drills"
-	name, kubeconfig := regions.RestoreDrillName(d.settings.Name), d.kubeconfigWithRole("restore-drill")
+	name, kubeconfig := drillName, d.kubeconfigWithRole("restore-drill")
 	d.sandbox.mustRunSandboxCLI(d.t, "load-image", "--rootfs", d.store.rcloneRootFS(), "quorate.test/rclone:1.73", "/rclone")
 	example, err := os.ReadFile("../../../../docs/examples/backup/rclone-reports.yaml")
 	assert.NilError(d.t, err)

@@ -53,6 +53,7 @@ if TYPE_CHECKING:
         dropped: list[str]
         next_xid: str
         kept: bool
+        archive_end: str
         pages: int
         query_result: str
 

@@ -55,7 +55,7 @@ class Attempt(threading.Thread):
             with contextlib.closing(connection), socket.socket(fileno=os.dup(connection.fileno())) as self.socket:
                 connection.autocommit, self.sent = True, time.monotonic()
                 connection.cursor().execute(COMMIT % r["timeout_seconds"] if r["write"] else "select 1")
-                if r["write"] and connection.notices:
+                if any(notice.count("\n") > 1 for notice in connection.notices):  # pg_cancel_backend's own warning has no DETAIL
                     self.error = "no standby confirmed the commit"
         except (psycopg2.Error, OSError) as error:
             self.error = " ".join(str(error).split())[-300:] or "the connection failed"

@@ -23,23 +23,43 @@ if TYPE_CHECKING:
         seconds: float
         upper_bound: bool
         archived_seconds_ago: float
+        promoted_seconds_ago: float
 
 # A large transaction can fill many segments without a commit.
 SEARCH_SECONDS = 20
 
+HEX = "[0-9A-F]"
+
 
 def measure(restored: Point) -> Lag:
+    lag = find_missing_commit(restored)
+    if promotions := ages_of("*.history"):
+        lag["promoted_seconds_ago"] = min(promotions)
+    return lag
+
+
+def ages_of(pattern: str) -> list[float]:
+    """Returns how long ago each file in pg_wal was written or renamed."""
+    ages = []
+    for path in glob.glob(f"{DATA}/pg_wal/{pattern}"):
+        with contextlib.suppress(FileNotFoundError):
+            ages.append(time.time() - os.stat(path).st_ctime)
+    return ages
+
+
+def find_missing_commit(restored: Point) -> Lag:
     start, began = parse_lsn(restored["lsn"]), time.time()
     [(flushed,)] = query(connect(), "select pg_current_wal_flush_lsn() - '0/0'")
+    bound: Lag = {"seconds": max(0, began - datetime.datetime.fromisoformat(restored["time"] or "").timestamp()), "upper_bound": True}
     for number in range(start >> SEGMENT_BITS, (int(flushed) - 1 >> SEGMENT_BITS) + 1):
-        files = sorted(glob.glob(f"{DATA}/pg_wal/{'[0-9A-F]' * 8}{number >> 8:08X}{number & 0xFF:08X}"))
-        if not files or time.time() > began + SEARCH_SECONDS:
-            return {"seconds": max(0, began - datetime.datetime.fromisoformat(restored["time"] or "").timestamp()), "upper_bound": True}
+        files = sorted(glob.glob(f"{DATA}/pg_wal/{HEX * 8}{number >> 8:08X}{number & 0xFF:08X}"))
+        if not files:  # it was archived before any segment that remains
+            return {**bound, "archived_seconds_ago": max(ages_of(f"archive_status/{HEX * 24}.done"), default=0)}
+        if time.time() > began + SEARCH_SECONDS:
+            return bound
         if committed := first_commit(files[-1], max(start, number << SEGMENT_BITS)):  # a later timeline has a copy of the segment's start
-            lag: Lag = {"seconds": max(0, began - committed)}
-            with contextlib.suppress(FileNotFoundError):
-                lag["archived_seconds_ago"] = began - os.stat(f"{DATA}/pg_wal/archive_status/{os.path.basename(files[-1])}.done").st_ctime
-            return lag
+            return {"seconds": max(0, began - committed),
+                    "archived_seconds_ago": max(ages_of(f"archive_status/{os.path.basename(files[-1])}.done"), default=0)}
     return {"seconds": 0}
 
 

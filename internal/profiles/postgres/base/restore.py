@@ -188,7 +188,8 @@ def restore_backup(request: Request, source: Source, progress: OnProgress) -> Po
             repository.run("restore", f"--pg1-path={STAGED}", f"--set={backup['label']}", on_line=on_line)
         except Failure as failure:
             raise Refusal("unreadable-backup", f"cannot restore backup {backup['label']}: {failure}") from None
-        return replay(STAGED, (repository, contents.target_timeline()), request, parameters, progress)
+        latest = contents if target else read_contents(repository)  # the primary may have changed meanwhile
+        return replay(STAGED, (repository, latest.target_timeline()), request, parameters, progress)
 
     point = restore_to_time(restore_to, target.isoformat(" ")) if target else restore_to()
     if not target and (shortfall := describe_shortfall(point, (found["last"] + 1) << SEGMENT_BITS)):

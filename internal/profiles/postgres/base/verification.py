@@ -4,12 +4,13 @@ from __future__ import annotations
 import re
 import subprocess
 
+import jobs
 import restore
 import volume
-from clients import Failure, binary_directory, connect, rfc3339
+from clients import Failure, binary_directory, connect, query, rfc3339
 from jobs import Refusal
 from lifecycle import STAGED
-from repository import Repository
+from repository import SEGMENT_BITS, Repository, format_lsn
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -26,13 +27,22 @@ def verify(request: Request, progress: OnProgress) -> Point:
     """With keep, the copy stays for the operation check."""
     is_kept = False
     try:
-        point = restore_random_time(request, progress) if "random" in request else restore.restore_backup(
-            request, request["source"], progress)
-        is_kept = request.get("keep", False)
-        return {**point, "kept": True} if is_kept else point
+        source = request["source"]
+        point = restore_random_time(request, progress) if "random" in request else restore.restore_backup(request, source, progress)
+        if not request.get("keep"):
+            return point
+        if "time" in source or "request" in point:
+            ranges = read_ranges(request, point["generation"])
+            point["archive_end"] = format_lsn(ranges[-1]["last"] + 1 << SEGMENT_BITS) if ranges else point["lsn"]
+        is_kept = True
+        return {**point, "kept": True}
     finally:
         if not is_kept:
             restore.discard(STAGED)
+
+
+def read_ranges(request: Request, generation: str) -> list[Range]:
+    return restore.read_contents(Repository(request["configuration"]["archive"], generation)).ranges()
 
 
 def choose_time(ranges: list[Range], fraction: float) -> int:
@@ -48,7 +58,7 @@ def choose_time(ranges: list[Range], fraction: float) -> int:
 def restore_random_time(request: Request, progress: OnProgress) -> Point:
     """PostgreSQL can stop only before a commit. If none follows the time, this restores the latest state."""
     source = request["source"]
-    ranges = restore.read_contents(Repository(request["configuration"]["archive"], source["generation"])).ranges()
+    ranges = read_ranges(request, source["generation"])
     if ranges and ranges[-1]["open"]:  # otherwise the latest state shows what is wrong
         chosen = source.copy()
         chosen["time"] = rfc3339(choose_time(ranges, request["random"]))
@@ -65,7 +75,6 @@ def check(request: Request, progress: OnProgress) -> Point:
     try:
         point: Point = {"pages": check_pages(progress)}
         if request.get("query"):
-            progress("running the query")
             point.update(restore.replay(STAGED, None, request, {}, progress, lambda: run_query(request)))
         return point
     finally:
@@ -97,10 +106,12 @@ def run_query(request: Request) -> Point:
     """It fails unless the first value of the last statement is true, or another value than false and NULL."""
     import psycopg2
 
+    jobs.update(message="running the query")
+    database = request.get("database") or "postgres"
     try:
-        connection = connect(socket=restore.SOCKETS, database=request.get("database") or "postgres")
-        with connection.cursor() as cursor:
-            cursor.execute(f"set statement_timeout = '{QUERY_TIMEOUT}'; set search_path = \"$user\", public")
+        admit_reader(database)
+        with connect(restore.RESTORER, socket=restore.SOCKETS, database=database).cursor() as cursor:
+            cursor.execute(f"set statement_timeout = '{QUERY_TIMEOUT}'; set search_path = public")
             cursor.execute(request["query"])
             row = cursor.fetchone() if cursor.description else None
     except (Failure, psycopg2.Error) as error:
@@ -109,3 +120,10 @@ def run_query(request: Request) -> Point:
     if not row or row[0] is None or row[0] is False:
         raise Refusal("query-failed", f"the query returned {text[:200] or 'no row'}")
     return {"query_result": text[:200]}
+
+
+def admit_reader(database: str) -> None:
+    """The owner of a view or a function decides what the query runs. As the superuser, that could read the repository's Secret."""
+    name = '"' + database.replace('"', '""') + '"'
+    query(connect(socket=restore.SOCKETS), f"create role {restore.RESTORER} login bypassrls in role pg_read_all_data; "
+          f"alter database {name} connection limit -1; grant connect on database {name} to {restore.RESTORER}")
