@@ -33,16 +33,21 @@ func (h helperPodClient) CreateProbePolicies(ctx context.Context, policies []*ne
 	return created, nil
 }
 
-// DeleteProbePolicies does nothing for a role that may not delete them, because it does not create them either.
-func (h helperPodClient) DeleteProbePolicies(ctx context.Context, scope Scope) (err error) {
+// DeleteProbePolicies returns those that it has found, as Kind/namespace/name. It does nothing for a role that may not delete them,
+// because that role does not create them either.
+func (h helperPodClient) DeleteProbePolicies(ctx context.Context, scope Scope, dryRun bool) (found []string, err error) {
+	options := metav1.DeleteOptions{DryRun: map[bool][]string{true: {metav1.DryRunAll}}[dryRun]}
 	for _, suffix := range []string{"-ingress", "-egress"} {
 		name := regions.DrillProbeName(scope.Deployment) + suffix
-		failed := h.doWithRetry(ctx, "delete NetworkPolicy/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
-			return h.clientset.NetworkingV1().NetworkPolicies(scope.Namespace).Delete(ctx, name, metav1.DeleteOptions{})
+		what := "NetworkPolicy/" + scope.Namespace + "/" + name
+		failed := h.doWithRetry(ctx, "delete "+what, func(ctx context.Context) error {
+			return h.clientset.NetworkingV1().NetworkPolicies(scope.Namespace).Delete(ctx, name, options)
 		})
-		if !IsDenied(failed) {
+		if failed == nil {
+			found = append(found, what)
+		} else if !IsDenied(failed) {
 			err = errors.Join(err, ignoreNotFound(failed))
 		}
 	}
-	return err
+	return found, err
 }

@@ -127,7 +127,7 @@ func drillRunCommand(a *app) *cobra.Command {
 		Example: "  quorate drill run region-loss --lose eu --max-recovery-time 30s \\\n    --probe https://shop.example.com/healthz\n" +
 			"  quorate drill run replica-loss --lose use1/bank-0 --auto-approve\n" +
 			"  quorate drill run failover-failback --lose eu --write\n  quorate drill run full-restart --expect-unavailable\n" +
-			"  quorate drill run restore --query 'select count(*) > 0 from orders'\n  quorate drill run eu.drill.yaml --dry-run",
+			"  quorate drill run restore --restore-time random --max-recovery-time 30m\n  quorate drill run eu.drill.yaml --dry-run",
 		ValidArgsFunction: cobra.FixedCompletions(drillTypeNames(), cobra.ShellCompDirectiveDefault),
 		Args:              exactlyOneArg(drillArgUsage()),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/report"
 	"quorate.dev/quorate/cmd/internal/session"
 )
@@ -31,10 +32,12 @@ func (e deferredExitError) Error() string { return e.message }
 func drillExitCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "exit REPORT", Short: "Exit with the code in a JSON report", Hidden: true, Args: exactlyOneArg("one report"),
+		Long:    "Exit with the code of the command that wrote a report. It is the last container of a scheduled drill with an uploader.",
+		Example: "  quorate drill exit report.json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var r struct { // not a report.Report, whose plans need not decode
-				Type, Error string
-				Exit        int
+				Type, Error, Next string
+				Exit              int
 			}
 			data, err := session.ReadFile(cmd.Context(), args[0])
 			if err != nil {
@@ -46,7 +49,7 @@ func drillExitCommand() *cobra.Command {
 			if r.Exit == ExitOK {
 				return nil
 			}
-			return deferredExitError{r.Exit, r.Error}
+			return failure.WithHint(deferredExitError{r.Exit, r.Error}, r.Next)
 		},
 	}
 }

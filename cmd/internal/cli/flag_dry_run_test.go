@@ -14,7 +14,7 @@ func commandsExemptFromDryRun() map[string]string {
 	)
 	return map[string]string{
 		"certs check": reads, "dns plan": reads, "dns records": reads, "dns serve": "it only answers", "dns verify": reads,
-		"drill list": reads, "drill report": reads,
+		"drill list": reads, "drill report": reads, "drill exit": reads,
 		"history": reads, "lock": reads, "plan": files, "preflight": "it removes the pod with which it looks at the network",
 		"probe listen": reads, "probe reach": reads, "rehearse": reads, "sql": "people say what it does", "status": reads,
 		"terraform check": reads, "terraform external": reads, "validate": reads, "monitor": reads, "eviction-webhook": reads,

@@ -45,7 +45,7 @@ func rbacCommand(a *app) *cobra.Command {
 			"    monitor-exec  monitor --query-database, in addition to monitor\n" +
 			"    logs          logs, and the log lines of failed runs and bundles\n" +
 			"    backup        backup create\n    backup-verify backup verify (cluster-wide, because it creates a namespace)\n" +
-			"    restore-drill drill run restore (cluster-wide, because it creates a namespace)\n" +
+			"    restore-drill drill run restore (cluster-wide, like backup-verify)\n" +
 			"    restore-drill-in-namespace\n                  drill run restore --in-deployment-namespace\n" +
 			"    profile-test  profile test (cluster-wide, including all Secrets)\n" +
 			"    restore       backup restore, recover (includes the modes apply and volumes)\n\n" +

@@ -219,6 +219,7 @@ func TestUnknownValuesAreOmitted(t *testing.T) {
 	wrongCluster.Status.WrongClusterError = "the context of a points to another cluster"
 	forget := func(o *planner.Observation) {
 		o.State.Record.Backups, o.State.Record.Drills, o.State.Authority, o.State.Certificates = nil, nil, nil, nil
+		o.State.Record.RestoreDrills.Drills = nil
 	}
 	queryFailed := newSnapshot(t, forget)
 	queryFailed.Status.CanRebuild, queryFailed.Expected = false, []DataKind{DataBackup}

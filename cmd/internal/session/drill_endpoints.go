@@ -134,7 +134,7 @@ func (w *Clusters) PrepareEndpointProbes(ctx context.Context, d *DrillMeasuremen
 func (w *Clusters) DeleteProbePolicies(ctx context.Context, d *DrillMeasurement) {
 	for _, p := range lists.Filter(d.endpoints, func(p endpointProbe) bool { return len(p.policies) > 0 }) {
 		client, scope := w.clientAndScope(p.cluster)
-		if err := client.DeleteProbePolicies(context.WithoutCancel(ctx), scope); err != nil {
+		if _, err := client.DeleteProbePolicies(context.WithoutCancel(ctx), scope, false); err != nil {
 			fmt.Fprintf(w.Narration, "note: run `quorate drill revert` to delete the probe's NetworkPolicy: %v\n", err)
 		}
 	}

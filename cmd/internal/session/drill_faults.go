@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -132,7 +131,13 @@ func (w *Clusters) RevertDrillFaults(ctx context.Context, dryRun bool) (leftover
 			if c, f := (faultsPort{w: w}).baseFault(name); dryRun {
 				objects, err = c.RemainingFaultObjects(ctx, f)
 			} else {
-				err = errors.Join(c.EndFault(ctx, f), c.DeleteProbePolicies(ctx, w.Scopes[name]))
+				err = c.EndFault(ctx, f)
+			}
+			if err == nil && w.Topology.Spec.Endpoints != nil {
+				var policies []string
+				if policies, err = w.ByName[name].DeleteProbePolicies(ctx, w.Scopes[name], dryRun); dryRun {
+					objects = append(objects, policies...)
+				}
 			}
 			mu.Lock()
 			defer mu.Unlock()
