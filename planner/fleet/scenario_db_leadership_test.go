@@ -227,19 +227,15 @@ func TestSummaryWaitsForReadinessAfterALeadershipTransfer(t *testing.T) {
 		w := withBuiltinTLS(fiveMemberStaticEtcd(etcdImageV1))
 		f.mustApply(w, "install")
 		f.forceLeader(replicaIn("east", 0))
-		setReady := func(ready bool) {
-			f.mutateLocked(func() {
-				f.clusters["east"].pods[replicaIn("east", 0).Pod()].ready = ready
-				f.clusters["east"].recordChange()
-				f.lastExternalChange = f.now()
-			})
-		}
 		run := f.prepareSwitchover(w, "r-north", "switchover")
 		run.onEvent = func(e rollout.Event) {
-			if e.Type == rollout.EventStepDone && e.Step == run.plan.Steps[len(run.plan.Steps)-1].ID {
+			if east := f.clusters["east"]; e.Type == rollout.EventStepStart && e.Step == run.plan.Steps[len(run.plan.Steps)-1].ID {
+				setReady := func(ready bool) {
+					east.pods[replicaIn("east", 0).Pod()].ready, f.lastExternalChange = ready, f.now()
+					east.recordChange()
+				}
 				setReady(false)
-				time.AfterFunc(10*time.Second, func() { setReady(true) })
-				time.Sleep(2 * time.Second)
+				east.runAfter(25*time.Second, func() { setReady(true) })
 			}
 		}
 		f.mustRun(run)

@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import select
 import socket
 import threading
@@ -30,6 +31,8 @@ APPLICATION = "quorate-drill"
 # so that an outage cannot use up max_connections.
 COMMIT = ("select pg_logical_emit_message(true, 'quorate', ''), (select count(pg_cancel_backend(pid)) from pg_stat_activity "
           f"where usename = current_user and application_name = '{APPLICATION}' and query_start < now() - interval '%s s')")
+
+BOILERPLATE = "^connection to server at .*? failed: | This probably means.*"
 
 OPTIONS = "-c default_transaction_read_only=off -c client_min_messages=warning -c search_path=pg_catalog"
 
@@ -58,7 +61,7 @@ class Attempt(threading.Thread):
                 if any(notice.count("\n") > 1 for notice in connection.notices):  # pg_cancel_backend's own warning has no DETAIL
                     self.error = "no standby confirmed the commit"
         except (psycopg2.Error, OSError) as error:
-            self.error = " ".join(str(error).split())[-300:] or "the connection failed"
+            self.error = re.sub(BOILERPLATE, "", " ".join(str(error).split()))[:300] or "the connection failed"
         self.ended = time.monotonic()
 
     def report(self) -> None:
