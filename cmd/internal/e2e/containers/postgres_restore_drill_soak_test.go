@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"gotest.tools/v3/assert"
 	"gotest.tools/v3/assert/cmp"
@@ -132,7 +131,7 @@ func (d restoreDrills) checkKilledDrills() {
 			run.Wait()
 		}
 		r := d.expect("", append(flags, "--restore-time", "random")...)
-		assert.Equal(d.t, *r.RecoveryPoint, time.Duration(0))
+		assert.Assert(d.t, r.IsOfEarlierTime() && *r.RecoveryPoint == 0, "%+v", r)
 	}
 }
 
@@ -156,7 +155,7 @@ func (d restoreDrills) checkDamagedRepository() {
 	bundles := lists.Filter(files, func(f string) bool { return strings.Contains(f, "/bundle/") })
 	rclone := func(args ...string) { assert.Equal(d.t, failureOf(d.store.rclone(args...)), "") }
 	saved := filepath.Join(d.t.TempDir(), "saved")
-	for _, file := range []string{segments[len(segments)-2], segments[len(segments)-1]} {
+	for _, file := range []string{segments[len(segments)-1], segments[len(segments)-2]} { // only the primary shows that the last is missing
 		rclone("moveto", root+file, saved)
 		d.expect("wal-missing", "--max-data-loss", "1h")
 		d.expect("wal-missing", "--max-data-loss", "1h", "--restore-time", "random")

@@ -41,11 +41,11 @@ STATE = "/tmp/job.json"
 
 
 class Refusal(Failure):
-    """A failure with one of quorate's refusal codes."""
+    """A failure with one of quorate's refusal codes. For target-not-reached, last_commit is a Unix time, or 0."""
 
-    def __init__(self, code: Code, message: str) -> None:
+    def __init__(self, code: Code, message: str, last_commit: float = 0) -> None:
         super().__init__(message)
-        self.code = code
+        self.code, self.last_commit = code, last_commit
 
 
 def try_lock(path: str) -> TextIO | None:

@@ -162,7 +162,9 @@ def read_contents(repository: Repository) -> Contents:
     try:
         return repository.read()
     except Failure as failure:
-        raise Refusal("unreadable-repository", str(failure)) from None
+        is_garbled = re.search("FormatError|CryptoError", str(failure))  # the message then quotes random bytes
+        raise Refusal("unreadable-repository", "cannot decrypt or parse the repository's info files, so cipher-pass is probably wrong"
+                      if is_garbled else str(failure)) from None
 
 
 def restore_backup(request: Request, source: Source, progress: OnProgress) -> Point:
@@ -288,8 +290,9 @@ def wait_for_promotion(server: subprocess.Popen[str], progress: OnProgress) -> s
             last_commit = commit[1]
         errors += re.findall(r"(?:FATAL|PANIC|ERROR): +(.*)", line)
     if any("before configured recovery target" in error for error in errors):
+        last = datetime.datetime.fromisoformat(last_commit) if last_commit else None
         raise Refusal("target-not-reached", "the archive ends before that time. Its last commit is " + (
-            f"at {datetime.datetime.fromisoformat(last_commit).isoformat()}" if last_commit else "in the backup itself"))
+            f"at {last.isoformat()}" if last else "in the backup itself"), last.timestamp() if last else 0)
     raise Failure(f"the server stopped while it replayed WAL: {'; '.join(errors[:3])[:600]}")
 
 

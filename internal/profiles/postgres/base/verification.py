@@ -56,17 +56,19 @@ def choose_time(ranges: list[Range], fraction: float) -> int:
 
 
 def restore_random_time(request: Request, progress: OnProgress) -> Point:
-    """PostgreSQL can stop only before a commit. If none follows the time, this restores the latest state."""
+    """PostgreSQL can stop only before a commit. If none follows the time, this chooses again, or restores the latest state."""
     source = request["source"]
     ranges = read_ranges(request, source["generation"])
-    if ranges and ranges[-1]["open"]:  # otherwise the latest state shows what is wrong
+    while ranges and ranges[-1]["open"]:  # after a gap, the latest state shows what is wrong
         chosen = source.copy()
-        chosen["time"] = rfc3339(choose_time(ranges, request["random"]))
+        chosen["time"] = rfc3339(at := choose_time(ranges, request["random"]))
         try:
             return {**restore.restore_backup(request, chosen, progress), "request": chosen}
         except Refusal as refusal:
             if refusal.code != "target-not-reached":
                 raise
+            end = min(at, int(refusal.last_commit)) - 1
+            ranges = [{**found, "to": min(found["to"], end)} for found in ranges if found["from"] <= end]
     return restore.restore_backup(request, source, progress)
 
 

@@ -182,6 +182,19 @@ class RestoreBackup(pod.TestCase):
         point = verification.verify(request(source={"generation": GENERATION}, random=0), quiet)
         self.assertEqual(self.postgres.replays[0]["recovery_target_time"], point["request"]["time"].replace("T", " ")[:-1] + "+00:00")
 
+    def test_random_time_after_the_last_commit_is_chosen_again(self):
+        def restore_backup(_, source, __):
+            times.append(source.get("time"))
+            if source.get("time", "") > clients.rfc3339(last_commit):
+                raise restore.Refusal("target-not-reached", "", last_commit)
+            return {}
+
+        self.patch("restore.restore_backup", restore_backup)
+        for last_commit, second in (EPOCH + 150, "2026-03-01T00:02:29Z"), (0, None):
+            times = []
+            verification.verify(request(source={"generation": GENERATION}, random=0.999), quiet)
+            self.assertEqual(times[1:], [second])
+
     def test_restore_can_be_repeated_but_never_overwrites(self):
         origin = restore.restore(request(source={}), quiet)
         self.assertEqual(restore.restore(request(source={}), quiet), origin)
