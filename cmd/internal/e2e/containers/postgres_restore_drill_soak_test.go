@@ -82,6 +82,10 @@ func TestPostgresRestoreDrill(t *testing.T) {
 	d.checkWrongPassphrase()
 	d.checkDamagedRepository()
 	d.checkScheduledDrills()
+	for _, cluster := range d.clusters() { // the schedule's ServiceAccount has replaced the group
+		roles := d.expectExit(0, "rbac", "--mode", "restore-drill", "--cluster", cluster, "--group", "restore-drill").Stdout
+		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(roles))
+	}
 	verified := d.reportOf(0, "backup", "verify").Restore
 	assert.Assert(t, verified.Verdict == drill.Passed && verified.Restored.Pages > 0 && verified.RecoveryPoint == nil, "%+v", verified)
 	d.checkDamagedPage()

@@ -190,8 +190,8 @@ class RestoreBackup(pod.TestCase):
             return {}
 
         self.patch("restore.restore_backup", restore_backup)
-        for last_commit, second in (EPOCH + 150, "2026-03-01T00:02:29Z"), (0, None):
-            times = []
+        for at, second in (EPOCH + 150, "2026-03-01T00:02:29Z"), (0, None):
+            times, last_commit = [], at
             verification.verify(request(source={"generation": GENERATION}, random=0.999), quiet)
             self.assertEqual(times[1:], [second])
 
