@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/regions"
 )
 
@@ -180,7 +179,9 @@ func (b *requirementsBuilder) addApply() {
 	b.addSecretReads()
 	b.addOverlayWrites(true)
 	b.addApplyPermissions()
-	if manifest.FindObject(b.cluster.Objects, "NetworkPolicy", regions.ProxyName(b.cluster.Deployment)) != nil {
+	if slices.ContainsFunc(b.cluster.Objects, func(o map[string]any) bool {
+		return objectRefOf(o).Kind == "NetworkPolicy" && objectRefOf(o).Name == regions.ProxyName(b.cluster.Deployment)
+	}) {
 		b.addEndpointProbe() // for the drill failover-failback
 	}
 }

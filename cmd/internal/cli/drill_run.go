@@ -107,7 +107,7 @@ func drillRunCommand(a *app) *cobra.Command {
 			"    failover-failback  evacuate a region gracefully, then restore it\n" +
 			"    full-restart       delete every database pod in all clusters at once\n" +
 			"    restore            restore a copy from spec.archive, check it, and delete it\n\n" +
-			"restore disturbs nothing and takes no lock. It reports the recovery time, and how far the copy is behind the live " +
+			"restore injects no failure and takes no lock. It reports the recovery time, and how far the copy is behind the live " +
 			"database.\n\nAny other drill starts only if the deployment is healthy, and is refused if the database is not expected to " +
 			"stay available. During region-loss and zone-loss, no pod can start in the deployment's namespaces in that region or zone. " +
 			"partition, dns-loss and api-loss use NetworkPolicies and leave the replicas running. failover-failback works like " +
@@ -159,7 +159,7 @@ func (o *drillOptions) addFlags(cmd *cobra.Command) {
 		"\"replica-loss\" and \"full-restart\"")
 	flags.DurationVar(&o.observe, "observe", time.Minute, "how long to probe before the failure and after recovery")
 	flags.DurationVar(&o.maxRecoveryTime, "max-recovery-time", time.Minute, "recovery time objective (RTO): maximum time from "+
-		"the start of the failure until all probes succeed again. A restore drill has no default")
+		"the start of the failure until all probes succeed again; restore checks it only if it is set")
 	flags.StringArrayVar(&o.probes, "probe", nil, "additional `address` to probe (repeatable). From this machine: "+
 		"http://…, https://…, tcp://host:port, dns://server/name and exec:command. From a pod: pod:command, which runs in one replica of "+
 		"each unaffected region")

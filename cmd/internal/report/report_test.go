@@ -23,6 +23,7 @@ import (
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
 )
 
 const maliciousText = "</style></p><script>alert(1)</script><img src=http://other.example/x> \u202egnp.exe\x1b[31m"
