@@ -8,6 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/fleet"
@@ -71,7 +72,8 @@ func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 				assertRefusals(t, planner.Build(in), codes...)
 				in.SkipDataVolumeChecks = true
 				plan := planner.Build(in)
-				assertRefusals(t, plan)
+				// The flag permits a move. It does not permit a mount that prevents a replica from being initialised.
+				assertRefusals(t, plan, lists.Filter(codes, func(code string) bool { return code == regions.CodeMountInDataDirectory })...)
 				assert.DeepEqual(t, planner.Save(plan, in).Basis.OverrideFlags(), []string{"--skip-data-volume-checks"})
 			})
 		}
