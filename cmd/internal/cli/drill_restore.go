@@ -47,7 +47,7 @@ func (f *restoreDrillFlags) addFlags(flags *pflag.FlagSet) {
 		"range (default: the latest state)")
 	flags.StringVar(&f.Query, "query", "", "for restore, a `statement` to run on the copy; the drill fails on an error, no row, or a "+
 		"first value of false or NULL")
-	flags.StringVar(&f.Database, "query-database", "", "for restore, the `database` of --query (default: the profile's, such as postgres)")
+	flags.StringVar(&f.Database, "query-database", "", "for restore, the `database` of --query (default: the profile's default database)")
 	flags.BoolVar(&f.InNamespace, "in-deployment-namespace", false, "for restore, run the pod in the deployment's namespace and under "+
 		"its ServiceAccount, for workload identity")
 }
