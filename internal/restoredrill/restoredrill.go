@@ -81,6 +81,9 @@ type Result struct {
 	Snapshot      *Snapshot      `json:"snapshot,omitempty"`
 	Query         string         `json:"query,omitempty"`
 
+	// PodStarted lasts from the start of the drill until the pod could begin to read the repository.
+	PodStarted time.Duration `json:"-"`
+
 	Timeline    []Event  `json:"timeline"`
 	NotMeasured []string `json:"not_measured"`
 	Warnings    []string `json:"warnings,omitempty"`
@@ -113,6 +116,12 @@ type Comparison struct {
 	Delay, Elapsed time.Duration
 }
 
+// wasArchivedBeforeRestore reports whether the restore must have found the segment. The primary measured its age some time before the
+// response, so a segment that was archived just before the pod started may not count.
+func (r *Result) wasArchivedBeforeRestore(lag archive.Lag, c Comparison) bool {
+	return lag.ArchivedSecondsAgo > (c.Elapsed - r.PodStarted).Seconds()
+}
+
 // ComparedPoint returns what the primary must compare its WAL with.
 func (r *Result) ComparedPoint() *archive.Point {
 	return &archive.Point{LSN: cmp.Or(r.Restored.ArchiveEnd, r.Restored.LSN), Time: r.Restored.Time}
@@ -140,8 +149,8 @@ func (r *Result) CompareWithLive(c Comparison) {
 }
 
 func (r *Result) judgeLag(lag archive.Lag, c Comparison) {
-	if lag.ArchivedSecondsAgo > c.Elapsed.Seconds() && !r.Restored.StoppedAtGap {
-		r.AddProblem(CodeWALMissing, "the repository lacks the WAL after LSN %s, which the primary archived before the drill began",
+	if r.wasArchivedBeforeRestore(lag, c) && !r.Restored.StoppedAtGap {
+		r.AddProblem(CodeWALMissing, "the repository lacks the WAL after LSN %s, which the primary archived before the restore began",
 			r.ComparedPoint().LSN)
 	}
 	behind, limit := max(0, time.Duration(lag.Seconds*float64(time.Second))-c.Delay).Round(time.Millisecond), r.Objectives.RecoveryPoint

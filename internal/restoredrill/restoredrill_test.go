@@ -28,8 +28,9 @@ func TestVerdicts(t *testing.T) {
 		"within the objective": {latest, 1, behind(archive.Lag{Seconds: 309}), drill.Passed, ""},
 		"too far behind":       {latest, 1, behind(archive.Lag{Seconds: 311}), drill.Failed, CodeRecoveryPoint},
 		"too slow":             {latest, 11, idle, drill.Failed, CodeRecoveryTime},
-		"archived meanwhile":   {latest, 1, behind(archive.Lag{Seconds: 80, ArchivedSecondsAgo: 70}), drill.Passed, ""},
+		"archived meanwhile":   {latest, 1, behind(archive.Lag{Seconds: 80, ArchivedSecondsAgo: 64}), drill.Passed, ""},
 		"archived, but absent": {latest, 1, behind(archive.Lag{Seconds: 99, ArchivedSecondsAgo: 90}), drill.Failed, CodeWALMissing},
+		"before the pod ran":   {latest, 1, behind(archive.Lag{Seconds: 99, ArchivedSecondsAgo: 70}), drill.Failed, CodeWALMissing},
 		"only a bound":         {latest, 1, behind(archive.Lag{Seconds: 1e5, UpperBound: true}), drill.Inconclusive, unknown},
 		"a new primary":        {latest, 9, behind(archive.Lag{Seconds: 400, PromotedSecondsAgo: 390}), drill.Inconclusive, unknown},
 		"behind before that":   {latest, 9, behind(archive.Lag{Seconds: 1e5, PromotedSecondsAgo: 390}), drill.Failed, CodeRecoveryPoint},
@@ -45,7 +46,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		r := Result{
 			Objectives: Objectives{RecoveryTime: 10 * time.Minute, RecoveryPoint: DefaultRecoveryPoint}, Restored: &c.restored,
-			RecoveryTime: c.minutes * time.Minute,
+			RecoveryTime: c.minutes * time.Minute, PodStarted: 10 * time.Second,
 		}
 		r.AddEvent(time.Unix(1e9, 0), "started")
 		r.CompareWithLive(Comparison{c.primary, errors.New("unreachable"), 10 * time.Second, r.RecoveryTime + 15*time.Second})

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -107,6 +108,10 @@ func (a backupCmd) verifyArchive(cmd *cobra.Command, cluster string, flags sourc
 	result, err := a.session.VerifyArchive(cmd.Context(), d, cluster, source)
 	if !a.recordVerification(result) {
 		return withFallbackHint(err, "fix the cause shown above, or choose another cluster with --cluster, and re-run the command")
+	}
+	if result.Restored.StoppedAtGap {
+		err = errors.Join(err, failure.WithHint(errors.New("the latest commits cannot be restored ["+restoredrill.CodeWALMissing+"]"),
+			archive.Hint(restoredrill.CodeWALMissing)))
 	}
 	return errors.Join(err, a.printArchiveResult(d, view.ArchiveReport{
 		Point: *result.Restored, Cluster: result.Cluster, Namespace: result.Namespace, Warnings: result.Warnings,

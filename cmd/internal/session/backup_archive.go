@@ -152,6 +152,7 @@ func (s *Session) restoreCopy(ctx context.Context, v *helperpod.ArchiveVerificat
 		return err
 	}
 	r.AddEvent(s.Now(), "Pod started on an empty volume")
+	r.PodStarted = s.Now().Sub(r.Began())
 	request.Operation, request.Keep = archive.Verify, true
 	point, err := v.RunJob(ctx, request, jobStallTimeout, progress)
 	if err != nil {

@@ -131,7 +131,7 @@ func (d restoreDrills) checkKilledDrills() {
 					return map[bool]string{false: "none"}[strings.Contains(d.mustKubectl(d.clusters()[i], "get", "pvc", "-A"), drillName)]
 				})
 			}
-			assert.NilError(d.t, run.Signal(syscall.SIGKILL))
+			assert.NilError(d.t, run.Signal(syscall.SIGKILL), run.Output())
 			run.Wait()
 		}
 		r := d.expect("", append(flags, "--restore-time", "random")...)
@@ -152,6 +152,9 @@ func (d restoreDrills) checkWrongPassphrase() {
 func (d restoreDrills) checkDamagedRepository() {
 	d.sql("insert into commits values (302)")
 	d.archiveNow()
+	eventually(d.t, "the segment is older than the drill's precision", func() string {
+		return d.query("eu1", "select last_archived_wal from pg_stat_archiver where last_archived_time > now() - interval '20s'")
+	})
 	root := "store:backups/shop/" + d.generation + "/"
 	files := strings.Fields(d.store.rclone("lsf", "--recursive", "--files-only", root).Stdout)
 	slices.Sort(files)
@@ -163,11 +166,16 @@ func (d restoreDrills) checkDamagedRepository() {
 		rclone("moveto", root+file, saved)
 		d.expect("wal-missing", "--max-data-loss", "1h")
 		d.expect("wal-missing", "--max-data-loss", "1h", "--restore-time", "random")
+		if file != segments[len(segments)-1] {
+			assert.Assert(d.t, d.reportOf(1, "backup", "verify").Restore.Restored.StoppedAtGap)
+		}
 		rclone("moveto", saved, root+file)
 	}
 	rclone("copyto", root+bundles[0], saved)
 	damaged := []byte(mustReadFile(d.t, saved))
-	damaged[len(damaged)/2] ^= 0xFF
+	for i := 1; i < 4; i++ {
+		damaged[i*len(damaged)/4] ^= 0xFF
+	}
 	rclone("copyto", "--ignore-times", d.writeScratchFile(string(damaged)), root+bundles[0])
 	d.expect("unreadable-backup")
 	rclone("copyto", "--ignore-times", saved, root+bundles[0])
