@@ -3,11 +3,15 @@
 package dbimport
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -15,8 +19,11 @@ import (
 	"quorate.dev/quorate/internal/hooks"
 )
 
-// FormatVersion is the version of Request and of Report.
+// FormatVersion is the version of Report, and of a Request that has neither Options nor SkipRefresh.
 const FormatVersion = "1.0"
+
+// OptionsVersion is the version of any other Request, and of a Proposal from a command that understands it.
+const OptionsVersion = "1.1"
 
 // SecretName returns the name of the Secret with the source's address and credentials.
 func SecretName(deployment string) string { return deployment + "-import" }
@@ -52,31 +59,74 @@ type Request struct {
 	FullComparison bool   `json:"full_comparison,omitempty"`
 	// SkipSource lets an abort, or a cutover that has decided, leave the source as it is.
 	SkipSource bool `json:"skip_source,omitempty"`
+	// Options apply to Start. If they are omitted, an import that exists keeps its own.
+	Options Options `json:"options,omitzero"`
+	// SkipRefresh has the materialised views that a Cutover leaves unpopulated.
+	SkipRefresh []string `json:"skip_refresh,omitempty"`
 	// StatementsDigest identifies the approved Proposal.Statements. A job runs no other statement that changes the source.
 	StatementsDigest string `json:"statements_digest,omitempty"`
 	// ID names the caller. A new one starts the job again if it has ended.
 	ID string `json:"id,omitempty"`
 }
 
+// Options change what is copied. The names are the source's.
+type Options struct {
+	ExcludeSchemas    []string          `json:"exclude_schemas,omitempty"`
+	ExcludeTables     []string          `json:"exclude_tables,omitempty"`
+	ExcludeExtensions []string          `json:"exclude_extensions,omitempty"`
+	RenameRoles       map[string]string `json:"rename_roles,omitempty"`
+}
+
+// Normalise sorts the lists, so that equal options compare equal, and adds renames of the form OLD=NEW.
+func (o *Options) Normalise(renames []string) error {
+	for _, names := range []*[]string{&o.ExcludeSchemas, &o.ExcludeTables, &o.ExcludeExtensions} {
+		slices.Sort(*names)
+		*names = slices.Compact(*names)
+	}
+	for _, text := range renames {
+		from, to, _ := strings.Cut(text, "=")
+		if err := cmp.Or(ValidateName(from), ValidateName(to)); err != nil {
+			return fmt.Errorf("%q is not of the form OLD=NEW: %w", text, err)
+		}
+		if _, isRepeated := o.RenameRoles[from]; isRepeated || from == to {
+			return fmt.Errorf("role %q must get exactly one new name", from)
+		}
+		if o.RenameRoles == nil {
+			o.RenameRoles = map[string]string{}
+		}
+		o.RenameRoles[from] = to
+	}
+	return nil
+}
+
+func (r Request) version() string {
+	if reflect.ValueOf(r.Options).IsZero() && len(r.SkipRefresh) == 0 {
+		return FormatVersion
+	}
+	return OptionsVersion
+}
+
 // maxNameBytes is a limit of quorate. A database may have a lower one.
 const maxNameBytes = 63
 
-// ValidateName fails for a database name that the protocol cannot carry.
+// ValidateName fails for a name that the protocol cannot carry.
 func ValidateName(name string) error {
 	if name == "" || len(name) > maxNameBytes || name != strings.TrimSpace(name) || strings.ContainsFunc(name, unicode.IsControl) {
-		return fmt.Errorf("a database name must have 1 to %d bytes, no control characters, and no spaces at its ends", maxNameBytes)
+		return fmt.Errorf("a name must have 1 to %d bytes, no control characters, and no spaces at its ends", maxNameBytes)
 	}
 	return nil
 }
 
 // Hook returns the profile's command for one operation of the request.
 func (r Request) Hook(spec *hooks.Import, operation Operation) hooks.Hook {
-	r.FormatVersion, r.Operation = FormatVersion, operation
+	r.FormatVersion, r.Operation = r.version(), operation
 	return dbconfig.WithJSON(spec.Run, hooks.PlaceholderRequest, r)
 }
 
 // Proposal says what an action would do.
 type Proposal struct {
+	// FormatVersion is the latest version of Request that the command understands. It is empty for 1.0.
+	FormatVersion string `json:"format_version,omitempty"`
 	// Summary is empty if there is nothing to do.
 	Summary string `json:"summary"`
 	// Continues is true if the action finishes or undoes an earlier one. It then needs no healthy database, and ignores a pause.
@@ -101,10 +151,15 @@ type Job struct {
 	Continues  bool     `json:"continues,omitempty"`
 }
 
+// Understands reports whether the command has considered all of the request. An earlier one would ignore an exclusion.
+func (p Proposal) Understands(r Request) bool {
+	return r.version() == FormatVersion || p.FormatVersion != ""
+}
+
 // Approve returns the job that performs the proposal.
 func (p Proposal) Approve(r Request) *Job {
 	sum := sha256.Sum256([]byte(strings.Join(p.Statements, "\x00")))
-	r.FormatVersion, r.Operation, r.StatementsDigest = FormatVersion, Run, hex.EncodeToString(sum[:])
+	r.FormatVersion, r.Operation, r.StatementsDigest = r.version(), Run, hex.EncodeToString(sum[:])
 	return &Job{r, p.Statements, p.Continues}
 }
 
@@ -135,7 +190,9 @@ type Import struct {
 	State    State  `json:"state"`
 	Message  string `json:"message"`
 	// Next is the command to run next, if any.
-	Next         string `json:"next"`
+	Next string `json:"next"`
+	// LogPattern is a regular expression for the error of a stalled import in the leader's log. Its groups describe the error.
+	LogPattern   string `json:"log_pattern,omitempty"`
 	Tables       *int64 `json:"tables,omitempty"`
 	CopiedTables *int64 `json:"copied_tables,omitempty"`
 	SizeBytes    *int64 `json:"size_bytes,omitempty"`
@@ -145,9 +202,19 @@ type Import struct {
 	RetainedBytes *int64 `json:"retained_bytes,omitempty"`
 }
 
-// IsAdvancing reports whether the import may still become complete without the user.
-func (i Import) IsAdvancing() bool {
-	return i.State == Running || i.State == Copying || i.State == Stalled
+// IsAdvancing reports whether the import is becoming complete without the user.
+func (i Import) IsAdvancing() bool { return i.State == Running || i.State == Copying }
+
+// WithErrorFrom adds the last error that LogPattern finds in the leader's log to the message, and removes the pattern.
+func (i Import) WithErrorFrom(log string) Import {
+	if pattern, err := regexp.Compile(i.LogPattern); err == nil && i.LogPattern != "" {
+		if found := pattern.FindAllStringSubmatch(log, -1); len(found) > 0 {
+			groups := slices.DeleteFunc(found[len(found)-1][1:], func(group string) bool { return group == "" })
+			i.Message += ". The last error: " + strings.Join(groups, ", ")
+		}
+	}
+	i.LogPattern = ""
+	return i
 }
 
 // IsComplete reports whether the target has all rows, except the latest changes.
@@ -157,6 +224,16 @@ func (i Import) IsComplete() bool { return i.State == Following || i.State == Do
 type Report struct {
 	FormatVersion string   `json:"format_version"`
 	Imports       []Import `json:"imports"`
+}
+
+// IsWorthWaitingFor counts the consecutive reports with a stalled import, and reports false at the limit, whatever the other imports do.
+func (r Report) IsWorthWaitingFor(stalled *int, limit int) bool {
+	if slices.ContainsFunc(r.Imports, func(i Import) bool { return i.State == Stalled }) {
+		*stalled++
+		return *stalled < limit
+	}
+	*stalled = 0
+	return slices.ContainsFunc(r.Imports, Import.IsAdvancing)
 }
 
 // ParseReport fails if the imports are missing.

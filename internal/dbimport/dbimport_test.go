@@ -51,3 +51,54 @@ func TestNames(t *testing.T) {
 		assert.Check(t, (ValidateName(name) == nil) == isValid, name)
 	}
 }
+
+func TestOptions(t *testing.T) {
+	t.Parallel()
+	spec := &hooks.Import{Run: hooks.Hook{Argv: []string{hooks.PlaceholderRequest}}}
+	r := Request{Options: Options{ExcludeSchemas: []string{"b", "a", "b"}, ExcludeTables: []string{"s.t"}, ExcludeExtensions: []string{"e"}}}
+	assert.NilError(t, r.Options.Normalise([]string{"old=new=er"}))
+	r.SkipRefresh = []string{"s.v"}
+	assert.DeepEqual(t, r.Hook(spec, Check).Command("", 1), []string{
+		`{"format_version":"1.1","operation":"check","options":{"exclude_schemas":["a","b"],"exclude_tables":["s.t"],` +
+			`"exclude_extensions":["e"],"rename_roles":{"old":"new=er"}},"skip_refresh":["s.v"]}`,
+	})
+	for _, r := range []Request{r, {SkipRefresh: r.SkipRefresh}} {
+		assert.Check(t, !Proposal{}.Understands(r) && Proposal{FormatVersion: OptionsVersion}.Understands(r))
+	}
+	var plain Request
+	assert.Check(t, plain.Options.Normalise(nil) == nil && Proposal{}.Understands(plain))
+	for _, renames := range [][]string{{"a"}, {"a="}, {"=b"}, {"a=a"}, {"a=b", "a=c"}, {"a=" + strings.Repeat("b", 64)}} {
+		assert.Check(t, new(Options).Normalise(renames) != nil, renames)
+	}
+}
+
+func TestWaitEndsWhenAnImportStaysStalled(t *testing.T) {
+	t.Parallel()
+	stalled := 0
+	for i, c := range []struct {
+		states []State
+		waits  bool
+	}{
+		{[]State{Copying}, true},
+		{[]State{Stalled}, true},
+		{[]State{Copying}, true},
+		{[]State{Stalled}, true},
+		{[]State{Copying, Stalled}, false},
+		{[]State{Following}, false},
+	} {
+		var r Report
+		for _, state := range c.states {
+			r.Imports = append(r.Imports, Import{State: state})
+		}
+		assert.Check(t, r.IsWorthWaitingFor(&stalled, 2) == c.waits, i)
+	}
+}
+
+func TestErrorFromTheLog(t *testing.T) {
+	t.Parallel()
+	stalled := Import{Message: "stalled", LogPattern: `E: (first)|E: (\w+) in (\w+)`}
+	found := stalled.WithErrorFrom("E: first\nE: conflict in orders\n")
+	assert.Check(t, strings.HasSuffix(found.Message, "conflict, orders") && found.LogPattern == "", found)
+	assert.DeepEqual(t, stalled.WithErrorFrom(""), Import{Message: "stalled"})
+	assert.DeepEqual(t, Import{LogPattern: "("}.WithErrorFrom("("), Import{})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbclient"
@@ -57,8 +58,8 @@ func (s importStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return hintedError{err, fmt.Sprintf("run `quorate import status %s` for the next step", regions.SafeValue(request.Database))}
 	}
-	if last.Message != "" {
-		s.emitNote(regions.SafeLine(last.Message))
+	for line := range strings.Lines(last.Message) {
+		s.emitNote(regions.SafeLine(strings.TrimSuffix(line, "\n")))
 	}
 	return s.journalWrite("database", "")
 }

@@ -25,6 +25,7 @@ func importCommand(a *app) *cobra.Command {
 
 // importActionCommand completes a command that plans one action, and runs it once it is approved.
 func importActionCommand(a *app, request *dbimport.Request, approval *approvalOptions, cmd *cobra.Command) *cobra.Command {
+	var renames []string
 	cmd.Args = exactlyOneArg("one database name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		request.Database = args[0]
@@ -32,6 +33,9 @@ func importActionCommand(a *app, request *dbimport.Request, approval *approvalOp
 			if err := dbimport.ValidateName(name); err != nil && name != "" {
 				return failure.WithHint(failure.InvalidInput(err), "rename the database")
 			}
+		}
+		if err := request.Options.Normalise(renames); err != nil {
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--rename-role: %w", err)), "write it as in --rename-role admin=shop_admin")
 		}
 		return a.planAndRun(cmd.Context(), changeRequest{
 			approvalOptions: *approval,
@@ -42,7 +46,12 @@ func importActionCommand(a *app, request *dbimport.Request, approval *approvalOp
 		addChangeFlags(cmd, approval)
 	}
 	if request.Action == dbimport.Start {
-		cmd.Flags().StringVar(&request.SourceDatabase, "source-database", "", "the database's `name` in the source, if that differs")
+		flags, o := cmd.Flags(), &request.Options
+		flags.StringVar(&request.SourceDatabase, "source-database", "", "the database's `name` in the source, if that differs")
+		flags.StringArrayVar(&o.ExcludeSchemas, "exclude-schema", nil, "do not copy the schema with this `name` (repeatable)")
+		flags.StringArrayVar(&o.ExcludeTables, "exclude-table", nil, "do not copy the table or view `SCHEMA.NAME` (repeatable)")
+		flags.StringArrayVar(&o.ExcludeExtensions, "exclude-extension", nil, "do not copy the extension with this `name` (repeatable)")
+		flags.StringArrayVar(&renames, "rename-role", nil, "import a role under another name, given as `OLD=NEW` (repeatable)")
 	}
 	return cmd
 }
@@ -91,6 +100,8 @@ func importCutoverCommand(a *app) *cobra.Command {
 		Example: "  quorate import cutover shop\n  quorate import cutover shop --full-comparison",
 	})
 	cmd.Flags().BoolVar(&request.FullComparison, "full-comparison", false, "compare all rows; both sides are closed meanwhile")
+	cmd.Flags().StringArrayVar(&request.SkipRefresh, "skip-refresh", nil,
+		"leave the materialised view `SCHEMA.NAME` unpopulated (repeatable)")
 	cmd.Flags().BoolVar(&request.SkipSource, "skip-source", false, "finish a cutover that has decided, without cleaning up the source")
 	return cmd
 }
@@ -124,11 +135,12 @@ func importStatusCommand(a *app) *cobra.Command {
 			return a.showImports(cmd.Context(), append(args, "")[0], wait)
 		},
 	}
-	cmd.Flags().DurationVar(&wait, "wait", 0, "wait up to this `duration` for the copy to be complete, and fail otherwise")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "wait up to this `duration` for the copy to be complete; fail if it is not, or stalls")
 	return cmd
 }
 
-const importPollInterval = 5 * time.Second
+// A stalled import ends the wait after several polls, because the source may have been unreachable only briefly.
+const importPollInterval, importStalledPolls = 5 * time.Second, 4
 
 func (a *app) showImports(ctx context.Context, database string, wait time.Duration) error {
 	w, err := a.session.OpenClusters(ctx)
@@ -137,7 +149,7 @@ func (a *app) showImports(ctx context.Context, database string, wait time.Durati
 	}
 	importer, deadline := w.NewImporter(), a.now().Add(wait)
 	report, err := importer.Status(ctx, database)
-	for err == nil && a.now().Before(deadline) && slices.ContainsFunc(report.Imports, dbimport.Import.IsAdvancing) {
+	for stalled := 0; err == nil && a.now().Before(deadline) && report.IsWorthWaitingFor(&stalled, importStalledPolls); {
 		view.WriteImportProgress(a.err, report)
 		select {
 		case <-ctx.Done():

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbimport"
@@ -39,7 +41,26 @@ func (i *Importer) Status(ctx context.Context, database string) (dbimport.Report
 	if err != nil {
 		return dbimport.Report{}, err
 	}
-	return dbimport.ParseReport(stdout)
+	report, err := dbimport.ParseReport(stdout)
+	for k, found := range report.Imports {
+		if found.LogPattern != "" {
+			report.Imports[k] = found.WithErrorFrom(i.readLeaderLog(ctx))
+		}
+	}
+	return report, err
+}
+
+// readLeaderLog returns what it could read. The import's own message already refers to the log.
+func (i *Importer) readLeaderLog(ctx context.Context) string {
+	var log strings.Builder
+	for _, source := range i.w.LogSources(i.leader.Cluster) {
+		options := corev1.PodLogOptions{Container: source.DatabaseContainer, TailLines: new(int64(5000))}
+		_ = source.ReadLines(ctx, i.leader.Pod(), options, func(line string) bool {
+			log.WriteString(line + "\n")
+			return true
+		})
+	}
+	return log.String()
 }
 
 // Check returns what the request's action would do.
@@ -48,7 +69,12 @@ func (i *Importer) Check(ctx context.Context, request dbimport.Request) (dbimpor
 	if err != nil {
 		return dbimport.Proposal{}, err
 	}
-	return dbimport.ParseProposal(stdout)
+	proposal, err := dbimport.ParseProposal(stdout)
+	if err == nil && !proposal.Understands(request) {
+		err = failure.WithHint(fmt.Errorf("the scripts of %s are too old for these flags, and would ignore them", i.leader),
+			"update them with `quorate apply`, and re-run the command")
+	}
+	return proposal, err
 }
 
 // PollImport implements rollout.Importer.

@@ -19,7 +19,7 @@ func WriteImports(w io.Writer, s Style, report dbimport.Report, asJSON bool) err
 	}
 	for _, i := range report.Imports {
 		s.writeWrapped(w, sanitizeLine(fmt.Sprintf("%s, from %s: %s", i.Database, i.Source, i.State)), 2)
-		for _, line := range append(importFigures(i), i.Message) {
+		for _, line := range append(importFigures(i), strings.Split(i.Message, "\n")...) {
 			if line != "" {
 				s.writeWrapped(w, "  "+sanitizeLine(line), 2)
 			}
@@ -34,7 +34,7 @@ func WriteImports(w io.Writer, s Style, report dbimport.Report, asJSON bool) err
 // WriteImportProgress prints one line for each import that is being waited for.
 func WriteImportProgress(w io.Writer, report dbimport.Report) {
 	for _, i := range report.Imports {
-		if i.IsAdvancing() {
+		if i.IsAdvancing() || i.State == dbimport.Stalled {
 			details := strings.Trim(strings.Join(append(importFigures(i), i.Message), "; "), "; ")
 			fmt.Fprintln(w, sanitizeLine("waiting for the copy of "+i.Database+": "+details))
 		}

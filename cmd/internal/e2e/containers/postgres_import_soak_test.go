@@ -30,6 +30,11 @@ func TestPatroniImport(t *testing.T) {
 	runPatroniTests(t, "testdata/patroni_import.py", "", "OUTSIDE_ROOTFS="+postgresRoot(t, "14"))
 }
 
+func TestPatroniSchemas(t *testing.T) {
+	skipUnlessConfigured(t)
+	runPatroniTests(t, "testdata/patroni_schemas.py", "", "OUTSIDE_ROOTFS="+postgresRoot(t, "14"))
+}
+
 func TestPatroniLogical(t *testing.T) {
 	skipUnlessConfigured(t)
 	runPatroniTests(t, "testdata/patroni_logical.py", "")
@@ -154,6 +159,20 @@ func (d *postgresDeployment) cutOver(s standalone, guide string) {
 	assert.Equal(d.t, d.importState(), dbimport.Done)
 }
 
+// checkStalledImport follows the remedy for a change that conflicts with a row of the target.
+func (d *postgresDeployment) checkStalledImport(s standalone) {
+	const insert = "insert into sales.people (id, name) values (1000, 'twice')"
+	d.inShop(insert)
+	s.shell(`psql -d shop -c "` + insert + `"`)
+	eventually(d.t, "the import stalls", func() string { return strings.TrimPrefix(string(d.importState()), string(dbimport.Stalled)) })
+	status := d.expectExit(1, "import", "status", "shop", "--wait", "1h").Stdout
+	d.t.Log(status)
+	assert.Assert(d.t, cmp.Regexp(`(?s)people_pkey.*sales\.people`, status))
+	d.inShop("delete from sales.people where id = 1000")
+	d.expectExit(0, "import", "start", "shop", "--auto-approve")
+	d.expectExit(0, "import", "status", "shop", "--wait", "5m")
+}
+
 func TestPostgresImport(t *testing.T) {
 	d := newPostgresDeployment(t, "moved")
 	d.useEndpoints()
@@ -178,9 +197,11 @@ func TestPostgresImport(t *testing.T) {
 	plan := operator.expectExit(0, "import", "check", "shop").Stdout
 	t.Log(plan)
 	assert.Assert(t, strings.Contains(plan, "CREATE PUBLICATION") && !strings.Contains(plan, "in no output"))
+	assert.DeepEqual(t, operator.refusalCodes("import", "check", "shop", "--rename-role", "app=quorate"), []string{"import-obstacle"})
 	start := func() { operator.runGuideCommand(importGuide, "quorate import start", "shop", "shop --auto-approve") }
 	d.killAtStep("Copy database shop", "import", "start", "shop", "--auto-approve")
 	start()
+	assert.DeepEqual(t, operator.refusalCodes("import", "check", "shop", "--exclude-table", "sales.notes"), []string{"import-obstacle"})
 	assert.Equal(t, d.importState(), dbimport.Copying)
 	d.failOver()
 	assert.Equal(t, d.importState(), dbimport.State("failed"))
@@ -191,6 +212,7 @@ func TestPostgresImport(t *testing.T) {
 	d.failOver()
 	assert.Assert(t, cmp.Contains(d.run("status", "--timeout", "20s").Stdout, "import-interrupted"))
 	start()
+	d.checkStalledImport(s)
 	d.expectExit(0, "sql", "--execute", "alter role app password 'secret'")
 	last := s.waitForOrders()
 	d.cutOver(s, importGuide)

@@ -1,17 +1,21 @@
 """Starts an import, keeps its guard slot current, resumes it after a change of the primary, and removes it."""
 from __future__ import annotations
 
-import collections
 import contextlib
 import json
-import os
 import subprocess
 import time
 
+import import_deferred
+import import_settings
+import import_tables
 import jobs
-from clients import Failure, query, write_json
-from import_check import REFERENCED_ROLES, THIS_DATABASE, database_options, settings_to_copy
-from import_source import TABLES, Source, dump_schema, read_services, run_program, schema_digest, store_service
+from clients import Failure, query, read_json, write_json
+from import_findings import Findings
+from import_roles import Roles
+from import_schema import restore_script, schema_digests
+from import_source import IS_MEMBER, KEPT, THIS_DATABASE, Source, read_services, store_service
+from import_stalls import Stalls
 from import_state import Import, column, commit, connect_target, identifier, literal, value
 from lifecycle import wait_for
 
@@ -21,87 +25,28 @@ if TYPE_CHECKING:
     from import_state import Watch
     from jobs import OnProgress
 
-# pg_shdepend omits the first superuser, whose OID is 10.
-ROLES = f"""
-select rolname, concat(case when rolcanlogin and not rolsuper then 'login' end, case when not rolinherit then ' noinherit' end,
-  case when rolcreatedb then ' createdb' end, case when rolbypassrls and not rolsuper then ' bypassrls' end,
-  ' connection limit ', rolconnlimit, ' valid until ' || quote_literal(rolvaliduntil))
-from pg_roles where rolname !~ '^(pg_|(replicator|rewinder|quorate)_{"[0-9a-f]" * 8}$)'
-  and (oid in ({REFERENCED_ROLES} union select 10) or not rolsuper and rolname <> session_user)
-"""
-MEMBERSHIPS = "select pg_get_userbyid(roleid), pg_get_userbyid(member), to_jsonb(m) from pg_auth_members m"
-GRANTS = f"""
-select privilege_type, case grantee when 0 then '' else pg_get_userbyid(grantee) end, is_grantable
-from pg_database, aclexplode(coalesce(datacl, acldefault('d', datdba))) where oid = {THIS_DATABASE}
-"""
-
-# A membership in one of these would give access to the pod, or to quorate's own roles.
-PRIVILEGED = "select rolname from pg_roles where rolsuper or rolname ~ '^(pg_(read|write|execute)_server_|quorate$|rewinder$)'"
-
-# It changes if a column is rewritten or a table is recreated, even if a dump then looks the same.
-COLUMNS = f"""
-select coalesce(sum(hashtextextended(concat_ws(' ', attrelid, attnum, xmin), 0)), 0)::text from pg_attribute
-where attnum > 0 and attrelid in (select c.oid from {TABLES})
-"""
-
 # The keeper reports a problem once it has lasted GRACE_SECONDS, because the server restarts a subscription only after a delay.
 KEEPER_SECONDS, GRACE_SECONDS = 3, 15
 
 
-def target_environment(own: Import) -> dict[str, str]:
-    return {"PGHOST": "/tmp", "PGUSER": "postgres", "PGDATABASE": own.database, "PGOPTIONS": "-c event_triggers=off "
-            "-c synchronous_commit=local -c default_transaction_read_only=off -c role=none -c standard_conforming_strings=on "
-            "-c lc_monetary=C -c TimeZone=UTC -c bytea_output=hex -c client_encoding=UTF8"}
+def copy_schema(source: Source, connection: Connection, progress: OnProgress) -> list[str]:
+    """Returns the digests that the cutover expects."""
+    own = source.own
+    settings, search_path = import_settings.session_defaults(source)
+    pinned, additions = import_deferred.pins(connection, search_path)
 
+    def restore(script: str) -> None:
+        restore_script(source, connection, script, additions)
+        with contextlib.closing(connect_target(own.database)) as target:
+            comment = "select quote_nullable(obj_description(oid, 'pg_namespace')) from pg_namespace where nspname = 'public'"
+            if (text := value(connection, comment)) and value(target, comment):  # pg_dump does not remove the default one
+                query(target, f"comment on schema public is {text}")
+            members = column(target, f"select c.oid::regclass::text from {KEPT} and c.relkind = 'r' and {IS_MEMBER}")
+            own.update(deferred=import_deferred.find_constraints(target, [*own.record["late"], *members]), settings=settings,
+                       pinned=import_deferred.present_functions(target, pinned))
+            import_deferred.withdraw(own, target, progress)
 
-def schema_digests(source: Source, connection: Connection, restore: bool = False) -> list[str]:
-    """Returns the digests of the source's columns, its schema, and the target's schema."""
-    own, path, columns = source.own, source.own.path("dump"), value(connection, COLUMNS)
-    try:
-        source.dump(path)
-        digest = schema_digest(path)
-        if restore:
-            run_program("pg_restore", target_environment(own), "--exit-on-error", "--dbname=", path)
-        dump_schema(path, target_environment(own))
-        return [columns, digest, schema_digest(path)]
-    finally:
-        with contextlib.suppress(FileNotFoundError):
-            os.remove(path)
-
-
-def copy_roles(own: Import, connection: Connection) -> None:
-    """The new roles have no password, and none of SUPERUSER, REPLICATION and CREATEROLE. Existing roles stay as they are."""
-    existing, privileged = set(column(own.connection, "select rolname from pg_roles")), set(column(own.connection, PRIVILEGED))
-    new = {name: attributes for name, attributes in query(connection, ROLES) if name not in existing}
-    statements = [f"create role {identifier(name)} {attributes}" for name, attributes in new.items()]
-    for role, member, row in query(connection, MEMBERSHIPS):
-        if member in new and role in {*new, *existing} - privileged:
-            options = ", ".join(f"{name} {bool(row[f'{name}_option'])}" for name in ("admin", "inherit", "set") if f"{name}_option" in row)
-            statements.append(f"grant {identifier(role)} to {identifier(member)} with {options}")
-    own.update(";".join(statements), roles=sorted({*new, *own.record["roles"]}))
-
-
-def create_database(own: Import, connection: Connection) -> None:
-    database, target = identifier(own.database), own.connection
-    owner = value(connection, f"select pg_get_userbyid(datdba) from pg_database where oid = {THIS_DATABASE}")
-    options = " ".join(f"{name} {literal(text)}" for name, text in database_options(connection).items())
-    query(target, f"create database {database} template template0 connection limit 0 owner {identifier(owner)} {options}")
-    query(target, f"revoke all on database {database} from public")
-    for privilege, grantee, is_grantable in query(connection, GRANTS):
-        query(target, f"grant {privilege} on database {database} to {identifier(grantee) if grantee else 'public'}" +
-              " with grant option" * is_grantable)
-
-
-def copy_settings(own: Import, connection: Connection) -> None:
-    """FROM CURRENT takes a list such as search_path as it is."""
-    with contextlib.closing(connect_target(own.database)) as target:
-        query(target, f"alter role postgres in database {identifier(own.database)} set lc_monetary = 'C'")  # for the subscription
-        for role, is_local, name, text in list(settings_to_copy(connection, target)):
-            subject = f"role {identifier(role)} {'in' * is_local} " if role else ""
-            database = f"database {identifier(own.database)}" if is_local else ""
-            if not role or role in own.record["roles"] or is_local and value(target, f"select to_regrole({literal(identifier(role))})"):
-                query(target, f"select pg_catalog.set_config({literal(name)}, {literal(text)}, true); "
-                              f"alter {subject}{database} set {identifier(name)} from current")
+    return schema_digests(source, connection, restore)
 
 
 def start(source: Source, progress: OnProgress) -> None:
@@ -109,19 +54,25 @@ def start(source: Source, progress: OnProgress) -> None:
     own = source.own
     if own.record:
         progress("removing the earlier copy")
-        remove(source, keep_roles=True)
+        remove(source, progress, keep_roles=True)
     with contextlib.closing(source.connect("control")) as connection:
+        source.find_databases(connection)
         system, timeline = source.identify()
-        own.update(phase="preparing", source=f"{source.service['host']}:{source.service['port']}", source_database=source.database,
-                   system=system, timeline=timeline, slot=own.record.get("slot", 0) + 1, roles=own.record.get("roles", []),
-                   connection_limit=value(connection, f"select datconnlimit from pg_database where oid = {THIS_DATABASE}"))
-        progress("copying the roles and the schema")
-        copy_roles(own, connection)
-        create_database(own, connection)
-        schemas = schema_digests(source, connection, restore=True)
-        copy_settings(own, connection)
+        tables, roles = import_tables.TablePlan(source, connection, Findings()), Roles(source, connection)
+        own.update(";".join(roles.creation()), format_version="1.1", phase="preparing", source_database=source.database,
+                   source=f"{source.service['host']}:{source.service['port']}", system=system, timeline=timeline,
+                   slot=own.record.get("slot", 0) + 1, roles=sorted({*map(source.renamed, roles.new), *own.record.get("roles", [])}),
+                   connection_limit=value(connection, f"select datconnlimit from pg_database where oid = {THIS_DATABASE}"),
+                   options=source.options, databases=source.databases, identities=tables.identities, late=tables.late,
+                   inexact=tables.inexact, publications=column(connection, "select pubname from pg_publication"),
+                   properties=import_settings.properties(roles))
+        import_tables.set_identities(source, connection, progress)
+        progress("copying the schema")
+        import_settings.create_database(source, connection)
+        schemas = copy_schema(source, connection, progress)
+        import_settings.copy_settings(roles)
         progress("publishing the source's tables")
-        for statement in source.preparation(connection):
+        for statement in source.preparation(connection, tables.published):
             source.run(connection, statement)
         progress("creating a slot, which waits for the source's open transactions")
         query(connection, "set statement_timeout = '1h'; set lock_timeout = 0")
@@ -150,6 +101,8 @@ def resume(source: Source, connection: Connection) -> None:
             for change in "disable", f"set (slot_name = {own.slot})", "enable":
                 query(target, f"alter subscription {own.name} {change}")
         own.update()
+    elif read_json(own.path("watch")).get("problem"):
+        own.update()  # the keeper then forgets the earlier errors
     store_service(own.name, source.service)
     start_keeper(source)
 
@@ -166,7 +119,7 @@ def keep_import(database: str, approved: str) -> None:
     """Runs beside the primary for as long as the subscription does. It exits if it loses the connection to this server."""
     own = Import(database)
     lock = wait_for("the lock", lambda: jobs.try_lock(own.path("keeper")), 2)
-    worked, errors = time.monotonic(), collections.deque[int](maxlen=GRACE_SECONDS // KEEPER_SECONDS + 1)
+    worked, stalls = time.monotonic(), Stalls(own)
     while lock:
         own.read()
         if own.phase not in ("copying", "following", "fencing") or not (service := read_services().get(own.name)):
@@ -178,10 +131,10 @@ def keep_import(database: str, approved: str) -> None:
             watch, worked = {} if own.phase == "fencing" else advance_guard(source), time.monotonic()
         except Failure as failure:
             watch = {"problem": str(failure)} if time.monotonic() > worked + GRACE_SECONDS else {}
-        errors.append(value(own.connection, "select apply_error_count + sync_error_count from pg_stat_subscription_stats where subname = "
-                                            f"'{own.name}'") or 0)
-        if errors[-1] - errors[0] > 1:
-            watch = {"problem": "the subscription keeps failing", **watch}
+        if stalls.version != own.version:
+            worked, stalls = time.monotonic(), Stalls(own)
+        if own.phase != "fencing":
+            watch = {**watch, **stalls.observe(source)}
         write_json(own.path("watch"), {**watch, "at": time.time()})
         time.sleep(KEEPER_SECONDS)
 
@@ -242,9 +195,9 @@ def require_closed_target(own: Import) -> None:
         raise Failure(f"database {own.database} may have been opened to applications, so the source stays as it is")
 
 
-def remove(source: Source, keep_roles: bool = False, skip_source: bool = False) -> None:
-    """Removes what the import has created on both sides, and lifts its fence."""
-    own = source.own
+def remove(source: Source, progress: OnProgress, keep_roles: bool = False, skip_source: bool = False) -> list[str]:
+    """Removes what the import has created on both sides, and lifts its fence. Returns the statements that are left to the user."""
+    own, left = source.own, []
     outside = None if skip_source else source.connect_outside("control")
     require_closed_target(own)
     own.update(phase="aborting")  # from here on, no cutover can decide
@@ -257,8 +210,8 @@ def remove(source: Source, keep_roles: bool = False, skip_source: bool = False) 
     if outside:
         source.drop_slots(outside)
         if query(outside, f"select 1 from pg_database where datname = {literal(source.database)}"):
-            with contextlib.closing(source.connect("control")) as connection:
-                source.change(connection, "unpublish")
+            with contextlib.closing(source.connect("control", source.database)) as connection:
+                left = import_tables.unpublish(source, connection, progress)
             source.change(outside, "reset role")
         outside.close()
     query(own.connection, f"drop database if exists {identifier(own.database)} with (force)")
@@ -267,3 +220,4 @@ def remove(source: Source, keep_roles: bool = False, skip_source: bool = False) 
             with contextlib.suppress(Failure):  # another database uses it
                 query(own.connection, f"drop role if exists {identifier(role)}")
         own.forget()
+    return left

@@ -7,18 +7,19 @@ import fcntl
 import hashlib
 import os
 import re
-import subprocess
 
 import fitness
-from clients import Failure, binary_directory, query
+import import_exclusions
+from clients import Failure, query
 from import_state import OUTPUT_SETTINGS, Import, column, identifier, literal, value
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
     from typing import Literal, TypeAlias
 
     from clients import Connection
+    from import_state import Options
 
     Action: TypeAlias = Literal["start", "cutover", "abort"]
     Service: TypeAlias = dict[str, str]  # a section of libpq's connection service file
@@ -29,14 +30,28 @@ ROLE_SETTINGS = {
     "idle_session_timeout": "0",
 }
 
-# The relations that pg_dump would dump, except the schema of a source that is a quorate deployment.
-RELATIONS = """
-pg_class c join pg_namespace n on n.oid = c.relnamespace where n.nspname !~ '^(pg_|information_schema$)'
-  and not (n.nspname = 'quorate' and pg_get_userbyid(n.nspowner) = 'quorate')
-  and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')
+THIS_DATABASE = "(select oid from pg_database where datname = current_database())"
+IS_MEMBER = "exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')"
+
+# The relations that are not excluded. Source.connect sets the parameter.
+KEPT = """
+pg_class c join pg_namespace n on n.oid = c.relnamespace where c.oid >= 16384 and c.relpersistence <> 't'
+  and c.oid not in (select unnest(nullif(current_setting('quorate.excluded', true), '')::oid[]))
 """
+# Those that pg_dump dumps.
+RELATIONS = f"{KEPT} and n.nspname !~ '^(pg_|information_schema$)' and not {IS_MEMBER}"
 TABLES = f"{RELATIONS} and c.relkind = 'r' and c.relpersistence = 'p'"
-IS_DEPLOYMENT = "exists (select from pg_namespace where nspname = 'quorate' and pg_get_userbyid(nspowner) = 'quorate')"
+
+# A WAL sender that streams cannot write, and another consumer needs the last changes too.
+CLIENTS = ("FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid() AND backend_type IN ('client backend', "
+           "'walsender') AND usesysid NOT IN (SELECT oid FROM pg_roles WHERE rolsuper) AND pid NOT IN (SELECT active_pid FROM "
+           "pg_replication_slots WHERE active)")
+
+# A connection to a template keeps CREATE DATABASE from copying it, so those come last.
+OTHER_DATABASES = """
+select datname from pg_database where datname <> current_database() and datallowconn and datconnlimit not in (0, -2)
+  and has_database_privilege(oid, 'CONNECT') order by datname <> 'postgres', datistemplate, datname
+"""
 
 
 def service_of(secret: Mapping[str, str], database: str) -> Service:
@@ -85,28 +100,62 @@ def store_service(name: str, service: Service | None) -> None:
 
 
 class Source:
-    def __init__(self, own: Import, service: Service) -> None:
+    def __init__(self, own: Import, service: Service, options: Options | None = None) -> None:
         self.own, self.service, self.database = own, service, service.get("dbname") or own.record["source_database"]
+        self.options: Options = own.record.get("options", {}) if own.record else options or {}
         self.approved: list[str] = []
+        self.excluded: dict[int, list[int]] | None = None  # the OIDs in each catalog, once the database has been connected to
+        self.databases = own.record.get("databases", ["postgres", "template1"] if own.record else [])
 
-    def connect(self, purpose: Literal["control", "query", "keeper"], database: str = "") -> Connection:
+    def renamed(self, role: str) -> str:
+        return self.options.get("rename_roles", {}).get(role, role)
+
+    def open(self, purpose: str, database: str, settings: Mapping[str, str]) -> Connection:
         import psycopg2
 
-        settings = {**OUTPUT_SETTINGS, **ROLE_SETTINGS, "statement_timeout": "60s", "lock_timeout": "5s", "role": "none",
-                    "default_transaction_read_only": "on" if purpose == "query" else "off", "client_encoding": "UTF8"}
         try:
             connection = psycopg2.connect(psycopg2.extensions.make_dsn(**{
-                **self.service, "dbname": database or self.database, "application_name": f"{self.own.name}_{purpose}",
-                "options": " ".join(f"-c {name}={text}" for name, text in settings.items() if name != "search_path")}))
+                **self.service, "dbname": database, "application_name": f"{self.own.name}_{purpose}",
+                "options": " ".join(f"-c {name}={text}" for name, text in {**settings, "client_encoding": "UTF8"}.items())}))
         except psycopg2.Error as error:
             raise Failure("cannot connect to the source: " + " ".join(str(error).split())) from None
         connection.autocommit = True
-        query(connection, "set search_path = pg_catalog")
         return connection
 
+    def connect(self, purpose: Literal["control", "query", "keeper"], database: str = "") -> Connection:
+        settings = {**OUTPUT_SETTINGS, **ROLE_SETTINGS, "statement_timeout": "60s", "lock_timeout": "5s", "role": "none",
+                    "default_transaction_read_only": "on" if purpose == "query" else "off"}
+        del settings["search_path"]
+        connection = self.open(purpose, database or self.database, settings)
+        query(connection, "set search_path = pg_catalog")
+        if not database and purpose != "keeper":
+            if self.excluded is None:
+                self.excluded = import_exclusions.find(connection, self.options)
+            oids = ",".join(map(str, self.excluded.get(import_exclusions.PG_CLASS, [])))
+            query(connection, f"set quorate.excluded = '{{{oids}}}'")
+        return connection
+
+    def find_databases(self, connection: Connection) -> None:
+        """Finds those from which the fence can be lifted, because it also locks out the import's role."""
+        self.databases = []
+        for name in column(connection, OTHER_DATABASES)[:50]:
+            with contextlib.suppress(Failure):
+                self.open("query", name, {}).close()
+                self.databases.append(name)
+            if len(self.databases) == 3:
+                return
+
     def connect_outside(self, purpose: Literal["control", "query"]) -> Connection:
-        """Connects to another database, because the fence also locks out the import's role."""
-        return self.connect(purpose, "template1" if self.database == "postgres" else "postgres")
+        """Connects to another database, or else to the source's own."""
+        failures = []
+        for name in [*(name for name in self.databases if name != self.database), self.database]:
+            try:
+                return self.connect(purpose, name)
+            except Failure as failure:
+                failures.append(failure)
+                if "FATAL" not in str(failure):  # the server is unreachable
+                    break
+        raise failures[0]
 
     def identify(self) -> tuple[str, int]:
         """Returns the system identifier and the timeline. A managed service may deny the functions that report them."""
@@ -123,21 +172,10 @@ class Source:
             raise Failure("cannot open a replication connection to the source: " + " ".join(str(error).split())) from None
         return str(system), int(timeline)
 
-    def tables(self, connection: Connection) -> list[str]:
-        return column(connection, f"select c.oid::regclass::text from {TABLES} order by c.oid::regclass::text collate \"C\"")
-
     def slot_pattern(self) -> str:
         """It also matches the slots of the subscription's table synchronisation."""
         system = value(self.own.connection, "select system_identifier from pg_control_system()")
         return f"^({self.own.name}_|pg_{self.own.record.get('subscription', 0)}_sync_[0-9]+_{system}$)"
-
-    def dump(self, path: str) -> None:
-        names = {"dbname": "PGDATABASE", "connect_timeout": "PGCONNECT_TIMEOUT", **{key: "PG" + key.upper() for key in (
-            "host", "port", "user", "password", "sslmode", "sslrootcert", "options")}}
-        with contextlib.closing(self.connect("query")) as connection:
-            excluded = ["--exclude-schema=quorate"] if value(connection, f"select {IS_DEPLOYMENT}") else []
-        environment = {names[key]: self.service[key] for key in names if key in self.service}
-        dump_schema(path, {"PGAPPNAME": f"{self.own.name}_query", **environment}, *excluded)
 
     def statement(self, key: str) -> str:
         """$1 and $2 are positions, or the names of the import's own slots and sessions."""
@@ -155,36 +193,38 @@ class Source:
             "reset role": f"ALTER ROLE SESSION_USER IN DATABASE {database} RESET ALL",
             "fence": f"ALTER DATABASE {database} CONNECTION LIMIT 0",
             "lift fence": f"ALTER DATABASE {database} CONNECTION LIMIT {self.own.record.get('connection_limit', -1)}",
-            "end client": "SELECT pg_terminate_backend($1)",
+            "end clients": f"SELECT pg_terminate_backend(pid) {CLIENTS}",
             "mark": "SELECT pg_logical_emit_message(true, 'quorate', '')",
         }[key]
 
-    def preparation(self, connection: Connection) -> list[str]:
+    def preparation(self, connection: Connection, published: Iterable[str]) -> list[str]:
         settings = {**ROLE_SETTINGS, **({"transaction_timeout": "0"} if connection.server_version >= 170000 else {})}
-        tables = ", ".join(f"ONLY {table}" for table in self.tables(connection))
+        tables = ", ".join(f"ONLY {table}" for table in published)
         alter = f"ALTER ROLE SESSION_USER IN DATABASE {identifier(self.database)}"
         return [*(f"{alter} SET {name} = {literal(text)}" for name, text in settings.items()),
                 f"CREATE PUBLICATION {self.own.name}" + (f" FOR TABLE {tables}" if tables else "")]
 
-    def statements(self, action: Action) -> list[str]:
-        """Returns what an action may run. It does not depend on the phase, so that a job can continue on a new primary."""
-        removal = ["end jobs", "end senders", "drop slots", "unpublish", "reset role"]
-        if action == "start":
-            with contextlib.closing(self.connect("query")) as connection:
-                return [*self.preparation(connection), *map(self.statement, ["create slot", "copy slot", "advance slot", *removal])]
-        cutover = ["mark", "fence", "end client", "copy slot", "advance slot"] if action == "cutover" else []
-        return [self.statement(key) for key in (*cutover, *removal, "lift fence")]
+    def statements(self, action: Action, identities: Mapping[str, list[str]] | None = None) -> list[str]:
+        """Returns what an action may run, besides the preparation. It does not depend on the phase, so that a job can continue on a new
+        primary."""
+        keys = {"start": ["create slot", "copy slot", "advance slot"], "abort": [],
+                "cutover": ["mark", "fence", "end clients", "copy slot", "advance slot"]}[action]
+        return [*map(self.statement, [*keys, "end jobs", "end senders", "drop slots", "unpublish"]),
+                *identity_statements({**self.own.record.get("identities", {}), **(identities or {})}, restore=True).values(),
+                *map(self.statement, ["reset role", *["lift fence"] * (action != "start")])]
 
-    def run(self, connection: Connection, statement: str, *values: object) -> list[object]:
+    def run(self, connection: Connection, statement: str, *values: object, first: str = "") -> list[object]:
+        """first sets parameters for the statement."""
         if statement not in self.approved:
             raise Failure(f"the source has changed since the plan, which does not list: {statement[:200]}. Re-run the command")
-        if statement.split()[1] == "PUBLICATION":  # the source's event triggers may need its own search_path
-            statement = f"set local search_path to default; {statement}"
-        return column(connection, re.sub(r"\$(\d)(?=[,)]| |$)", lambda found: literal(values[int(found[1]) - 1]), statement)
-                      if values else statement)
+        if statement.split()[1] in ("PUBLICATION", "TABLE"):  # the source's event triggers may need its own search_path
+            first += "set local search_path to default; "
+        if values:
+            statement = re.sub(r"\$(\d)(?=[,)]| |$)", lambda found: literal(values[int(found[1]) - 1]), statement)
+        return column(connection, first + statement)
 
-    def change(self, connection: Connection, key: str, *values: object) -> list[object]:
-        return self.run(connection, self.statement(key), *values)
+    def change(self, connection: Connection, key: str, *values: object, first: str = "") -> list[object]:
+        return self.run(connection, self.statement(key), *values, first=first)
 
     def end_other_jobs(self, *connections: Connection) -> None:
         """A job on a former primary may still be connected. It cannot connect again, because it cannot write the record."""
@@ -198,36 +238,6 @@ class Source:
             self.change(connection, key, self.slot_pattern(), keep, guard)
 
 
-def run_program(program: str, environment: Mapping[str, str], *arguments: str) -> str:
-    result = subprocess.run([f"{binary_directory()}/{program}", *arguments], env={"HOME": "/nonexistent", **environment},
-                            stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="surrogateescape")
-    if result.returncode != 0:
-        raise Failure(f"{program} has failed: {' '.join(result.stderr.split())[:600]}")
-    return result.stdout
-
-
-COLUMN_OPTIONS = re.compile(rb"(?m)^(ALTER (?:FOREIGN )?TABLE ONLY .* ALTER COLUMN .* )SET \((.*\bpg_attver=.*)\);$")
-
-
-def dump_schema(path: str, environment: Mapping[str, str], *options: str) -> None:
-    run_program("pg_dump", environment, "--schema-only", "--format=custom", f"--file={path}", "--no-publications", "--no-subscriptions",
-                "--no-tablespaces", "--quote-all-identifiers", "--no-password", "--lock-wait-timeout=10s", *options)
-    with open(path, "r+b") as file:
-        archive = COLUMN_OPTIONS.sub(without_column_version, file.read())
-        file.seek(0)
-        file.write(archive)
-
-
-def without_column_version(statement: re.Match[bytes]) -> bytes:
-    """PostgreSQL 17.12 keeps the internal option pg_attver on columns. A pg_dump that predates it, such as 18.6, dumps it, and its server
-    rejects it. The archive stores each statement's length, so that must not change."""
-    options = [option for option in statement[2].split(b", ") if not option.startswith(b"pg_attver=")]
-    clause = b"SET (" + b", ".join(options) + b")" if options else b"RESET (pg_attver)"
-    return (statement[1] + clause).ljust(len(statement[0]) - 1) + b";"
-
-
-def schema_digest(path: str) -> str:
-    """It omits the lines that differ between two dumps of one schema."""
-    lines = run_program("pg_restore", {}, "--file=-", path).splitlines()
-    kept = [line for line in lines if not line.startswith(("-- Dumped ", "\\restrict ", "\\unrestrict "))]
-    return hashlib.sha256("\n".join(kept).encode(errors="surrogateescape")).hexdigest()
+def identity_statements(identities: Mapping[str, list[str]], restore: bool = False) -> dict[str, str]:
+    """Returns the statement for each table."""
+    return {table: f"ALTER TABLE ONLY {table} REPLICA IDENTITY {identities[table][restore]}" for table in sorted(identities)}

@@ -12,13 +12,31 @@ from clients import Failure, connect, query, read_identity, read_json
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Literal, TypeAlias, TypedDict, Unpack
+    from collections.abc import Callable, Iterable
+    from typing import Any, Literal, TypeAlias, TypedDict, TypeVar, Unpack
 
     from clients import Connection
     from diagnosis import Finding
 
     # In the phase fencing, the source may be closed. From decided on, it stays closed.
     Phase: TypeAlias = Literal["preparing", "copying", "following", "fencing", "decided", "opened", "done", "aborting"]
+
+    class Options(TypedDict, total=False):
+        """dbimport.Options in Go."""
+        exclude_schemas: list[str]
+        exclude_tables: list[str]
+        exclude_extensions: list[str]
+        rename_roles: dict[str, str]
+
+    class Constraint(TypedDict):
+        """It is absent from the target until the cutover."""
+        on: str  # "table NAME" or "domain NAME"
+        name: str
+        definition: str  # empty if it is inherited
+        is_valid: bool
+        is_partitioned: bool
+        is_late: bool  # it could fail a replicated change, so it waits for the fence
+        comment: str | None
 
     class Record(TypedDict, total=False):
         format_version: str
@@ -35,16 +53,30 @@ if TYPE_CHECKING:
         subscription: int
         schemas: list[str]
         result: str
+        # These exist since version 1.1.
+        options: Options
+        databases: list[str]  # of the source, from which the fence can be lifted
+        identities: dict[str, list[str]]  # for each altered table, the import's replica identity and the previous one
+        publications: list[str]  # that the source had at the start
+        late: list[str]  # the tables that are copied at the cutover
+        inexact: list[str]  # the published tables in which a change can match the wrong row
+        deferred: list[Constraint]
+        pinned: dict[str, str]  # the search_path that each function has until the cutover
+        settings: dict[str, str]  # the defaults of the source's sessions
+        properties: list[str]  # the database's grants and settings at the start
 
     class Watch(TypedDict, total=False):
         """What the keeper has last seen."""
         at: float
         retained_bytes: int
         problem: str
+        log_pattern: str  # dbimport.Import.LogPattern in Go
+
+    Result = TypeVar("Result")
 
 TABLE = "create table if not exists quorate.imports (database text primary key, version bigint not null, record jsonb not null)"
 IS_SYNCHRONOUS = "select current_setting('synchronous_standby_names') not in ('', '*')"
-COMMIT_SECONDS, INVALID = 20, -2
+COMMIT_SECONDS, LOCK_SECONDS, INVALID = 20, 60, -2
 
 # A source that retains more WAL for an import is reported.
 RETENTION_WARNING = 4 << 30
@@ -53,6 +85,7 @@ RETENTION_WARNING = 4 << 30
 OUTPUT_SETTINGS = {
     "search_path": "pg_catalog", "standard_conforming_strings": "on", "TimeZone": "UTC", "DateStyle": "ISO", "IntervalStyle": "postgres",
     "extra_float_digits": "3", "bytea_output": "hex", "lc_monetary": "C", "row_security": "off", "quote_all_identifiers": "on",
+    "jit": "off",
 }
 
 
@@ -64,6 +97,10 @@ def literal(value: object) -> str:
     return "'" + str(value).replace("'", "''") + "'"
 
 
+def array(items: Iterable[object], kind: str = "text") -> str:
+    return f"array[{', '.join(map(literal, items))}]::{kind}[]"
+
+
 def value(connection: Connection, statement: str) -> Any:
     """Returns the first column of the first row, or None."""
     return next((row[0] for row in query(connection, statement)), None)
@@ -73,10 +110,33 @@ def column(connection: Connection, statement: str) -> list[Any]:
     return [row[0] for row in query(connection, statement)]
 
 
+def error_code(failure: Failure) -> str:
+    """Returns the SQLSTATE, or ""."""
+    return getattr(failure.__context__, "pgcode", None) or ""
+
+
+def with_short_locks(what: str, attempt: Callable[[str], Result]) -> Result:
+    """attempt receives a statement to run first. Other sessions queue behind DDL that waits for a lock, so most attempts are brief. Only
+    a wait that exceeds deadlock_timeout cancels an autovacuum."""
+    deadline, count = time.monotonic() + LOCK_SECONDS, 0
+    while True:
+        count += 1
+        try:
+            return attempt(f"set local lock_timeout = {200 if count % 4 else 1200}; ")
+        except Failure as failure:
+            if error_code(failure) not in ("55P03", "40P01"):
+                raise
+            if time.monotonic() > deadline:
+                raise Failure(f"{what} has waited {LOCK_SECONDS}s for a lock. End the transactions that use the table, and re-run the "
+                              "command") from None
+        time.sleep(1)
+
+
 def connect_target(database: str = "postgres") -> Connection:
     connection = connect(database=database)
     connection.set_client_encoding("UTF8")
-    settings = {**OUTPUT_SETTINGS, "statement_timeout": "0", "lock_timeout": "0", "synchronous_commit": "local"}
+    settings = {**OUTPUT_SETTINGS, "statement_timeout": "0", "lock_timeout": "0", "synchronous_commit": "local",
+                "deadlock_timeout": "50"}  # it cancels an autovacuum sooner
     query(connection, "".join(f"set {name} = {literal(text)};" for name, text in settings.items()))
     return connection
 
@@ -130,6 +190,16 @@ class Import:
         return self.phase in ("decided", "opened", "done")
 
     @property
+    def is_legacy(self) -> bool:
+        """Its target has had every constraint from the start, and its source's schema was dumped without publications."""
+        return self.record.get("format_version") == "1.0"
+
+    @property
+    def search_path(self) -> str:
+        """Planning a query inlines the functions of the table's indexes, so reading the source's tables needs their search_path."""
+        return ", ".join(dict.fromkeys(["pg_catalog", *self.record.get("pinned", {}).values()]))
+
+    @property
     def is_restored(self) -> bool:
         """The original may still be using the source."""
         return bool(self.record) and self.record["generation"] != read_identity()["generation"]
@@ -155,7 +225,9 @@ class Import:
 
     def update(self, also: str = "", **changes: Unpack[Record]) -> None:
         """Writes the record in two regions, unless another process has changed it. No process with an earlier version can write again."""
-        record: Record = {"format_version": "1.0", "generation": read_identity()["generation"], **self.record, **changes}
+        record: Record = {"format_version": "1.1", "generation": read_identity()["generation"], **self.record, **changes}
+        if record["phase"] == "done":  # every diagnosis reads it
+            record.update({"deferred": [], "pinned": {}, "properties": [], "identities": {}, "late": []})
         if not self.version:
             query(self.connection, TABLE)
         row = f"{literal(self.database)}, {self.version + 1}, {literal(json.dumps(record))}"

@@ -11,17 +11,19 @@ import import_copy
 import import_cutover
 import jobs
 from clients import CLUSTER, LOGS, POD, Failure, query, read_json
-from import_check import listed, obstacle
-from import_source import Source, read_services, service_of
+from import_findings import Findings, obstacle
+from import_source import RELATIONS, Source, identity_statements, read_services, service_of
 from import_state import Import, column, connect_target, literal, names, value
+from import_tables import TablePlan
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Literal, NotRequired, TypedDict
 
     from clients import Point
-    from import_check import Obstacle
+    from import_findings import Obstacle
     from import_source import Action
+    from import_state import Options
     from jobs import OnProgress
 
     class Request(TypedDict):
@@ -32,6 +34,8 @@ if TYPE_CHECKING:
         source_database: NotRequired[str]
         full_comparison: NotRequired[bool]
         skip_source: NotRequired[bool]
+        options: NotRequired[Options]
+        skip_refresh: NotRequired[list[str]]
         statements_digest: NotRequired[str]
         id: NotRequired[str]
 
@@ -41,6 +45,7 @@ if TYPE_CHECKING:
         state: str
         message: str
         next: str
+        log_pattern: str
         tables: int
         copied_tables: int
         size_bytes: int
@@ -49,6 +54,7 @@ if TYPE_CHECKING:
         retained_bytes: int
 
     class Proposal(TypedDict):
+        format_version: str
         summary: str  # empty if there is nothing to do
         continues: bool  # the action has begun, so that it needs no healthy database
         obstacles: list[Obstacle]
@@ -75,17 +81,18 @@ def import_database(text: str) -> None:
     else:
         jobs.STATE = Import(request["database"], connection).path("job")  # a backup must not end an import
         connection.close()
-        key = [request["action"], request.get("full_comparison"), request.get("skip_source")]
+        key = [request["action"], request.get("full_comparison"), request.get("skip_source"), request.get("options"),
+               request.get("skip_refresh")]
         result = jobs.poll(request["id"], key, lambda progress: run(request, secret, progress))
     print(json.dumps(result))
 
 
-def source_of(own: Import, secret: dict[str, str], database: str = "") -> Source:
+def source_of(own: Import, secret: dict[str, str], database: str = "", options: Options | None = None) -> Source:
     if own.is_restored:
         raise Failure("a restored copy never contacts the source")
     if not secret:
         raise Failure(f"cluster {CLUSTER} has no Secret {POD.rsplit('-', 1)[0]}-import")
-    return Source(own, service_of(secret, own.record.get("source_database") or database or own.database))
+    return Source(own, service_of(secret, own.record.get("source_database") or database or own.database), options)
 
 
 def status(own: Import, secret: dict[str, str]) -> Status:
@@ -99,6 +106,8 @@ def status(own: Import, secret: dict[str, str]) -> Status:
             unknown = str(failure)
     report["state"], report["message"], action = describe(own, problem, unknown)
     report["next"] = f"quorate import {action} {own.database}" if action else ""
+    if report["state"] == "stalled" and (pattern := read_json(own.path("watch")).get("log_pattern")):
+        report["log_pattern"] = pattern
     return report
 
 
@@ -145,7 +154,7 @@ def describe(own: Import, problem: str, unknown: str) -> tuple[str, str, str]:
 
 
 def propose(own: Import, request: Request, secret: dict[str, str]) -> Proposal:
-    proposal: Proposal = {"summary": "", "continues": False, "obstacles": [], "notes": [], "statements": []}
+    proposal: Proposal = {"format_version": "1.1", "summary": "", "continues": False, "obstacles": [], "notes": [], "statements": []}
     try:
         {"start": propose_start, "cutover": propose_cutover, "abort": propose_abort}[request["action"]](own, request, secret, proposal)
     except WrongPhaseError as refusal:
@@ -166,19 +175,26 @@ def propose_start(own: Import, request: Request, secret: dict[str, str], proposa
     wanted = request.get("source_database")
     refuse_unless(own, not own.is_restored and not own.is_decided and not own.record.get("is_fenced") and
                   wanted in (None, own.record.get("source_database", wanted)))
-    source = source_of(own, secret, wanted or "")
+    if own.record and request.get("options", own.record.get("options", {})) != own.record.get("options", {}):
+        proposal["obstacles"].append(obstacle("state", "the import has started with other exclusions or renamed roles",
+                                              f"omit those flags to keep its own, or run `quorate import abort {own.database}` first"))
+        return
+    source = source_of(own, secret, wanted or "", request.get("options"))
     what = f"database {source.database} from {source.service['host']}:{source.service['port']}"
     if can_resume(source):
-        if not own.is_running("keeper") or read_services().get(own.name) != source.service:
-            proposal.update({"summary": f"Resume the import of {what}", "continues": True, "statements": source.statements("start")})
+        if not own.is_running("keeper") or read_services().get(own.name) != source.service or read_json(own.path("watch")).get("problem"):
+            proposal.update({"summary": f"Resume the import of {what}", "continues": True, "statements": start_statements(source)})
         return
-    proposal["obstacles"], proposal["notes"] = import_check.check_start(source)
+    found = import_check.check_start(source)
+    proposal.update({"summary": f"{'Discard the earlier copy, and copy' if own.record else 'Copy'} {what}", "obstacles": found.obstacles,
+                     "notes": found.notes, "statements": [] if found.obstacles else start_statements(source)})
+
+
+def start_statements(source: Source) -> list[str]:
     with contextlib.closing(source.connect("query")) as connection:
-        roles = {name for name, attributes in query(connection, import_copy.ROLES) if attributes.startswith("login")}
-    if roles := roles - set(column(own.connection, "select rolname from pg_authid where rolpassword is not null or rolsuper")):
-        proposal["notes"].append(f"passwords are not copied. Before the cutover, set them for: {listed(list(roles))}")
-    proposal.update({"summary": f"{'Discard the earlier copy, and copy' if own.record else 'Copy'} {what}",
-                     "statements": [] if proposal["obstacles"] else source.statements("start")})
+        tables = TablePlan(source, connection, Findings())
+        return [*identity_statements(tables.identities).values(), *source.preparation(connection, tables.published),
+                *source.statements("start", tables.identities)]
 
 
 def can_resume(source: Source) -> bool:
@@ -198,13 +214,28 @@ def propose_cutover(own: Import, request: Request, secret: dict[str, str], propo
     proposal["continues"] = own.phase != "following"
     proposal["summary"] = (f"Finish opening database {own.database}" if own.is_decided else
                            f"Close {own.record['source']}/{own.record['source_database']}, and open database {own.database}")
-    if not skips_source:
+    if skips_source:
+        proposal["notes"] = describe_clean_up(own)
+    else:
         source = source_of(own, secret)
         proposal["statements"] = source.statements("cutover")
         if own.phase == "following":
             refuse_unless(own, can_resume(source))
             with contextlib.closing(source.connect("query")) as connection:
-                proposal["obstacles"] = import_check.check_cutover(source, connection)
+                found, _ = import_check.check_cutover(source, connection)
+                views = column(connection, f"select n.nspname || '.' || c.relname from {RELATIONS} and c.relkind = 'm'")
+                found.add("schema", set(request.get("skip_refresh", [])) - set(views),
+                          "the source has no such materialised view", "give --skip-refresh the exact SCHEMA.VIEW, without quotes")
+                proposal["obstacles"], proposal["notes"] = found.obstacles, found.notes
+
+
+def describe_clean_up(own: Import) -> list[str]:
+    unreached = Source(own, {})
+    statements = [unreached.statement("unpublish"), *identity_statements(own.record.get("identities", {}), restore=True).values(),
+                  unreached.statement("reset role")]
+    return [f"the source is not contacted. Unless another copy of this deployment still uses or has replaced it, drop its slots that match "
+            f"{unreached.slot_pattern()}, and run the following in its database, in this order",
+            *(f"{statement};" for statement in statements)]
 
 
 def propose_abort(own: Import, request: Request, secret: dict[str, str], proposal: Proposal) -> None:
@@ -213,10 +244,9 @@ def propose_abort(own: Import, request: Request, secret: dict[str, str], proposa
     refuse_unless(own, own.is_closed())
     proposal.update({"summary": f"Abort the import, and drop the incomplete database {own.database}", "continues": True})
     if request.get("skip_source") or own.is_restored:
-        unreached = Source(own, {})
-        keys = ["unpublish", "reset role", *["lift fence"] * own.record.get("is_fenced", False)]
-        proposal["notes"] = [f"the source is not contacted. Unless another copy of this deployment still uses or has replaced it, drop its "
-                             f"slots that match {unreached.slot_pattern()}, and run: " + "; ".join(map(unreached.statement, keys))]
+        proposal["notes"] = describe_clean_up(own)
+        if own.record.get("is_fenced"):
+            proposal["notes"].insert(0, f"the source may be fenced. From another database, run: {Source(own, {}).statement('lift fence')};")
         return
     source = source_of(own, secret)
     with contextlib.closing(source.connect_outside("query")) as outside:
@@ -232,17 +262,18 @@ def run(request: Request, secret: dict[str, str], progress: OnProgress) -> Point
         raise Failure(f"{found['message']}; {found['remedy']}")
     if proposal["statements"] and hashlib.sha256("\0".join(proposal["statements"]).encode()).hexdigest() != request["statements_digest"]:
         raise Failure("the source's tables have changed since the plan")
-    source = source_of(own, secret, request.get("source_database", "")) if proposal["statements"] else Source(own, {"dbname": own.database})
-    source.approved = proposal["statements"]
+    source = (source_of(own, secret, request.get("source_database", ""), request.get("options")) if proposal["statements"] else
+              Source(own, {"dbname": own.record.get("source_database", own.database)}))
+    source.approved, left = proposal["statements"], []
     if not proposal["summary"]:
         pass
     elif action == "abort":
-        import_copy.remove(source, skip_source=not source.approved)
+        left = import_copy.remove(source, progress, skip_source=not source.approved)
     elif action == "cutover":
-        import_cutover.cut_over(source, request.get("full_comparison", False), progress)
+        import_cutover.cut_over(source, request.get("full_comparison", False), request.get("skip_refresh", []), progress)
     elif can_resume(source):
         import_copy.resume(source, source.connect("control"))
     else:
         import_copy.start(source, progress)
-    jobs.update(message=own.record.get("result", ""))
+    jobs.update(message=own.record.get("result", import_cutover.describe_leftovers(left).strip()))
     return {}

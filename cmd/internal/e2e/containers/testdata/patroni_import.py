@@ -1,75 +1,23 @@
-"""Imports a standalone PostgreSQL into real members. patroni_cluster.py describes the environment."""
-import hashlib
-import itertools
-import json
+"""An import under writes, failovers and interruptions."""
 import pathlib
-import shlex
-import subprocess
+import re
 import threading
 import time
 import unittest
 
-import patroni_cluster
+import import_case
+from import_case import SECRET, TRACES
 from patroni_cluster import sh, wait_for
-from patroni_outside import Outside
 
-SECRET = {"host": "192.0.2.20", "user": "importer", "password": "not in any log\n", "sslmode": "prefer"}
-SHOP = pathlib.Path(__file__).with_name("import_shop.sql").read_text()
-
-# Everything that an import could leave behind in the source.
-TRACES = """select (select count(*) from pg_replication_slots), (select count(*) from pg_publication),
-  (select json_agg(s order by setrole) from pg_db_role_setting s), (select datconnlimit from pg_database where datname = 'shop')"""
+LARGE = "n, '-'::char(1000) from generate_series(1, 20000) n"  # too large to be copied at the cutover
 
 
-class ImportTests(patroni_cluster.TestCase):
-    settings = {**patroni_cluster.INIT_SETTINGS, "parameters": {"shared_buffers": "16MB", "max_wal_size": "64MB", "min_wal_size": "32MB",
-                                                                "wal_retrieve_retry_interval": "500"}}
+class ImportTests(import_case.TestCase):
+    schema = pathlib.Path(__file__).with_name("import_shop.sql").read_text()
 
     def setUp(self):
         super().setUp()
-        self.source, self.ids, self.orders = Outside(self), itertools.count(), []
-        self.source.start_server()
-        self.expect_success(self.source.run(f"psql -Xq -v ON_ERROR_STOP=1 -v rows=2000 -U postgres <<< {shlex.quote(SHOP)}"))
-        self.source.sql("alter role importer password 'not in any log'")
-        self.untouched = self.source.sql(TRACES).stdout
-
-    def leader(self):
-        return wait_for("a primary", lambda: next((member for member in self.running() if member.is_primary()), None))
-
-    def request(self, operation, member=None, secret=SECRET, **fields):
-        text = json.dumps({"format_version": "1.0", "operation": operation, "database": "shop", **fields})
-        result = subprocess.run((member or self.leader()).command(shlex.join(["python3", "/scripts/admin.py", "import-database", text])),
-                                input=json.dumps(secret) + "\n", capture_output=True, text=True)
-        return json.loads(self.expect_success(result))
-
-    def obstacles(self, action="start"):
-        return {found["code"] for found in self.request("check", action=action)["obstacles"]}
-
-    def begin(self, action, **fields):
-        """Returns a function that polls the job."""
-        proposal, member = self.request("check", action=action, **fields), self.leader()
-        self.assertEqual(proposal["obstacles"], [])
-        digest, caller = hashlib.sha256("\0".join(proposal["statements"]).encode()).hexdigest(), str(next(self.ids))
-        poll = lambda: self.request("run", member, action=action, id=caller, statements_digest=digest, **fields)  # noqa: E731
-        poll()
-        return poll
-
-    def perform(self, action, expected="done", **fields):
-        poll = self.begin(action, **fields)
-        job = wait_for(f"the {action}", lambda: (job := poll())["state"] != "running" and job)
-        self.assertEqual(job["state"], expected, job)
-        return job["message"]
-
-    def status(self):
-        return self.request("status")["imports"][0]
-
-    def wait_for_state(self, state):
-        wait_for(f"the state {state}", lambda: self.status()["state"] == state, 90)
-
-    def follow(self):
-        self.perform("start")
-        self.expect_success(self.leader().psql("alter role app password 'secret'"))
-        self.wait_for_state("following")
+        self.orders = []
 
     def order(self, side):
         """An application places an order. It is the same statement on both sides."""
@@ -88,9 +36,6 @@ class ImportTests(patroni_cluster.TestCase):
         writer.start()
         self.addCleanup(writer.join)
         self.addCleanup(done.set)
-
-    def in_target(self, statement):
-        return self.expect_success(self.leader().run(f"psql -XAtq -U postgres -d shop -c {shlex.quote(statement)}")).strip()
 
     def is_open(self, side):
         return side.query("select datconnlimit from pg_database where datname = 'shop'") not in ("0", "")
@@ -125,7 +70,7 @@ class ImportTests(patroni_cluster.TestCase):
         self.assertEqual(self.primary.run("grep -rl 'not in any log' /data").stdout, "")
         pooled = self.source.run_in_background("psql -U app -d shop -c 'create temp table t (n int primary key)' -c 'select pg_sleep(25)'")
         self.addCleanup(pooled.wait)
-        self.assertIn("5 of 6 tables were compared completely, 1 by a sample", self.perform("cutover"))
+        self.assertIn("6 of 7 tables were compared completely, 1 by a sample", self.perform("cutover"))
         self.expect_moved()
         for check in ("select count(*) from sales.totals", "select array_agg(x order by x) from unnest('{B,a,c}'::text[]) x",
                       "select pg_get_userbyid(relowner), relforcerowsecurity from pg_class where relname ~ '^(orders|people)$' order by 1"):
@@ -137,8 +82,9 @@ class ImportTests(patroni_cluster.TestCase):
 
     def test_it_resumes_after_a_failover_and_starts_again_during_the_copy(self):
         self.keep_ordering()
-        self.expect_success(self.source.sql("create function wait() returns bool language sql as $$select count(pg_sleep(600)) = 0 from "
-                                            "pg_catalog.pg_roles where rolname = 'hold'$$; alter table people add check (wait())"))
+        self.expect_success(self.source.sql("create function wait(int) returns bool immutable language sql as $$select "
+                                            "count(pg_sleep(600)) = 0 from pg_roles where rolname = 'hold' and $1 = 1$$; "
+                                            "create index on people (wait(id))"))
         self.expect_success(self.primary.psql("create role hold"))
         self.perform("start")
         self.assertEqual(self.status()["state"], "copying")
@@ -155,10 +101,12 @@ class ImportTests(patroni_cluster.TestCase):
 
     def test_obstacles_are_reported_and_an_abort_leaves_nothing(self):
         for code, change, undo in (
-            ("replica-identity", "create table t (n int)", "drop table t"),
-            ("replica-identity", "create table t (n int primary key deferrable)", "drop table t"),
-            ("replica-identity", "create table t (j json); alter table t replica identity full", "drop table t"),
-            ("replica-identity", "create table t (n int, g int generated always as (n) stored primary key)", "drop table t"),
+            ("replica-identity", f"create table t as select '1'::json, {LARGE}", "drop table t"),
+            ("replica-identity", f"create table t as select {LARGE}; alter table t add g int generated always as (n) stored primary key",
+             "drop table t"),
+            ("privileges", f"reset role; create table t as select {LARGE}; grant select on t to owner", "drop table t"),
+            ("privileges", "reset role; create table t ()", "drop table t"),
+            ("partitioning", "create type e as enum (); create table t (e e[]) partition by hash (e)", "drop table t; drop type sales.e"),
             ("large-objects", "select lo_create(5000)", "select lo_unlink(5000)"),
             ("row-security", "reset role; alter role importer nobypassrls", "alter role importer bypassrls"),
             ("privileges", "reset role; revoke pg_signal_backend from importer", "grant pg_signal_backend to importer"),
@@ -173,8 +121,6 @@ class ImportTests(patroni_cluster.TestCase):
             ("background-writers", "reset role; create subscription s connection 'host=/none' publication p with (connect = false); "
              "alter subscription s enable",
              "alter subscription s disable; alter subscription s set (slot_name = none); drop subscription s"),
-            ("extension-data", "reset role; update pg_extension set extconfig = array['people'::regclass], extcondition = array[''] "
-             "where extname = 'citext'", "update pg_extension set extconfig = null, extcondition = null"),
             ("settings", "reset role; update pg_db_role_setting set setconfig = '{TimeZone=No/Where}' where setrole = 'app'::regrole",
              "update pg_db_role_setting set setconfig = '{work_mem=8MB}' where setrole = 'app'::regrole"),
         ):
@@ -231,14 +177,15 @@ class ImportTests(patroni_cluster.TestCase):
         self.expect_success(self.source.sql("alter role postgres rename to founder; create function public.one() returns int return 1; "
                                             "alter function public.one owner to founder", user="other"))
         self.expect_success(self.source.sql("alter role other rename to postgres", user="founder"))
-        self.assertEqual(self.obstacles(), {"roles"})
-        self.expect_success(self.source.sql("alter event trigger log_ddl owner to postgres; alter table sales.totals owner to postgres"))
+        self.expect_success(self.source.sql("alter table sales.totals owner to postgres"))
         self.follow()
         self.assertEqual(self.in_target("select proowner::regrole from pg_proc where proname = 'one'"), "founder")
         self.in_target("insert into sales.people (id, name) values (101, 'conflict')")
         self.source.sql("insert into sales.people (name) values ('new')")
         self.wait_for_state("stalled")
         self.assertEqual(self.primary.findings(), ["import-interrupted"])
+        pattern = wait_for("the pattern", lambda: self.status().get("log_pattern"), 30)
+        self.assertRegex(" ".join(re.findall(pattern, self.primary.log())[-1]), "people_pkey.*sales.people")
         self.in_target("delete from sales.people where id = 101")
         self.wait_for_state("following")
         self.assertTrue(self.request("check", action="cutover", skip_source=True)["obstacles"])
@@ -247,24 +194,6 @@ class ImportTests(patroni_cluster.TestCase):
         self.perform("cutover", skip_source=True)
         self.assertEqual((self.status()["state"], self.in_target("select name from sales.people where id = 101")), ("done", "new"))
         self.assertTrue(wait_for("an order", lambda: self.order(self.leader()), 20))
-
-    def kill_cutover_after(self, step):
-        """Lets the job end itself after a function of import_cutover.py, or after it has recorded a phase."""
-        path = pathlib.Path(f"{self.leader().root}/scripts/imports.py")
-        original = path.read_text()
-        path.write_text(original + f"""
-import os
-def fatal(function):
-    def wrapper(*arguments, **options):
-        result = function(*arguments, **options)
-        return os._exit(1) if {step!r} in (function.__name__, options.get("phase")) else result
-    return wrapper
-for owner, name in [(Import, "update"), (import_copy, "drop_subscription"), (import_cutover, {step!r})]:
-    if hasattr(owner, name):
-        setattr(owner, name, fatal(getattr(owner, name)))
-""")
-        print(self.perform("cutover", "failed"))
-        path.write_text(original)
 
     def test_a_cutover_is_killed_after_each_step(self):
         self.keep_ordering()

@@ -1,0 +1,130 @@
+"""The parts of the schema that an import's target lacks, or has in another form, until the cutover (decision 49)."""
+from __future__ import annotations
+
+import functools
+
+from clients import query
+from import_exclusions import PG_CLASS, PG_EXTENSION, PG_PROC
+from import_schema import if_it_exists
+from import_state import Import, array, column, identifier, literal, value, with_short_locks
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from clients import Connection
+    from import_schema import Additions
+    from import_state import Constraint
+    from jobs import OnProgress
+
+# The functions that run when a row is stored or a materialised view is refreshed, and that use their caller's search_path.
+PATH_FUNCTIONS = f"""
+with recursive used(classid, objid) as (
+  select tableoid, oid from pg_class where oid >= 16384 and relpersistence <> 't' and relkind in ('r', 'p', 'i', 'I', 'm')
+  union all select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> ''
+  union all select tableoid, oid from pg_constraint where oid >= 16384 and contype = 'c'
+  union all select tableoid, oid from pg_statistic_ext
+  union select d.* from used u, lateral (
+    select refclassid, refobjid from pg_depend where (classid, objid) = (u.classid, u.objid) and deptype = 'n'
+      and refclassid in ({PG_CLASS}, {PG_PROC}, 'pg_operator'::regclass)
+    union all select tableoid, oid from pg_rewrite where u.classid = {PG_CLASS} and ev_class = u.objid and rulename = '_RETURN') d
+)
+select p.oid, (select refobjid from pg_depend where (classid, objid, deptype) = (p.tableoid, p.oid, 'e')),
+  p.oid::regprocedure::text, nspname
+from pg_proc p join pg_language l on l.oid = prolang join pg_namespace n on n.oid = pronamespace
+where (p.tableoid, p.oid) in (select * from used) and p.oid >= 16384 and prokind = 'f' and lanname not in ('c', 'internal')
+  and prosqlbody is null and not exists (select from unnest(proconfig) s where s ~ '^search_path=')
+"""
+
+# A check that calls such a function can reject a row that it accepted on the source.
+IS_UNSTABLE = r"""(conbin::text ~ 'SQLVALUEFUNCTION' or exists (select from regexp_matches(conbin::text, 'funcid (\d+)', 'g') m
+  join pg_proc p on p.oid = m[1]::oid where provolatile <> 'i' or p.oid >= 16384 and prosqlbody is null and prolang not in (12, 13)))"""
+
+# A foreign key of a partitioned table is added to each partition first. The parent then attaches those without reading any row.
+CONSTRAINTS = f"""
+select coalesce(json_agg(s order by is_partitioned, place), '[]')::jsonb from (
+select case conrelid when 0 then 'domain ' || contypid::regtype else 'table ' || conrelid::regclass end as "on",
+  quote_ident(conname) as name,
+  case when contype = 'f' or conislocal then regexp_replace(pg_get_constraintdef(k.oid), ' NOT VALID$', '') else '' end as definition,
+  convalidated as is_valid, contype = 'f' and c.relkind = 'p' as is_partitioned, obj_description(k.oid, 'pg_constraint') as comment,
+  case contype when 'f' then c.relkind = 'p' or exists (select from unnest($late) t, lateral (select t union select relid from
+    pg_partition_ancestors(t)) a(oid) where a.oid in (conrelid, confrelid)) else coalesce({IS_UNSTABLE}, false) end as is_late,
+  conrelid as place
+from pg_constraint k left join pg_class c on c.oid = conrelid
+where k.oid >= 16384 and pg_get_constraintdef(k.oid) !~ ' NOT ENFORCED$'
+  and not exists (select from pg_depend where objid in (conrelid, contypid) and classid in ({PG_CLASS}, 1247) and deptype = 'e')
+  and case contype when 'f' then conparentid = 0 or c.relkind = 'r' and confrelid = (select confrelid from pg_constraint
+    where oid = k.conparentid)
+    when 'c' then not convalidated or {IS_UNSTABLE} when 'n' then not convalidated else false end) s
+"""
+PRESENT = """
+select case conrelid when 0 then 'domain ' || contypid::regtype else 'table ' || conrelid::regclass end, quote_ident(conname)
+from pg_constraint where oid >= 16384
+"""
+
+
+def pins(connection: Connection, search_path: list[str]) -> tuple[dict[str, str], Additions]:
+    """Returns a search_path for each function, because the subscription's own is empty. An application may set its own search_path, so
+    the other schemas follow the database's."""
+    schemas = column(connection, "select nspname from pg_namespace where nspname !~ '^(pg_|information_schema$)' order by oid limit 50")
+    paths: dict[str, str] = {}
+    additions: Additions = {}
+    for oid, extension, function, schema in query(connection, PATH_FUNCTIONS):
+        paths[function] = ", ".join(map(identifier, dict.fromkeys([*search_path, schema, *schemas])))
+        additions.setdefault((PG_EXTENSION, extension) if extension else (PG_PROC, oid), []).append(pin(function, paths[function]))
+    return paths, additions
+
+
+def pin(function: str, path: str) -> str:
+    return if_it_exists(f"alter function {function} set search_path = {path}")
+
+
+def find_constraints(target: Connection, late: list[str]) -> list[Constraint]:
+    found = value(target, CONSTRAINTS.replace("$late", array(late, "regclass")))
+    return [{key: field for key, field in row.items() if key != "place"} for row in found]  # type: ignore[misc]  # the query's columns
+
+
+def present_functions(target: Connection, paths: dict[str, str]) -> dict[str, str]:
+    """Omits the functions that the target lacks."""
+    present = column(target, f"select f from unnest({array(paths)}) f where f in (select oid::regprocedure::text from pg_proc)")
+    return {function: paths[function] for function in present}
+
+
+def run_ddl(target: Connection, statement: str) -> None:
+    """The next synchronous commit flushes it."""
+    def attempt(text: str, first: str) -> None:
+        query(target, f"{first}set local synchronous_commit = off; {text}")
+
+    with_short_locks(statement[:200], functools.partial(attempt, statement))
+
+
+def withdraw(own: Import, target: Connection, progress: OnProgress) -> None:
+    """Gives the target the schema in which any replicated change applies. Parents come first."""
+    present = set(query(target, PRESENT))
+    for constraint in sorted(own.record.get("deferred", []), key=lambda constraint: not constraint["is_partitioned"]):
+        if constraint["definition"] and (constraint["on"], constraint["name"]) in present:
+            progress(f"deferring constraint {constraint['name']}")
+            run_ddl(target, f"alter {constraint['on']} drop constraint if exists {constraint['name']}")
+    for function, path in own.record.get("pinned", {}).items():
+        run_ddl(target, pin(function, path))
+
+
+def reinstate(own: Import, target: Connection, progress: OnProgress, is_late: bool) -> None:
+    """No row is read. A constraint is marked as valid if the source's is, because the target has the same rows."""
+    constraints = [constraint for constraint in own.record.get("deferred", []) if constraint["is_late"] == is_late]
+    for group in ([c for c in constraints if not c["is_partitioned"]], [c for c in constraints if c["is_partitioned"]]):
+        for constraint in group:
+            progress(f"adding constraint {constraint['name']}")
+            if constraint["definition"]:
+                run_ddl(target, f"alter {constraint['on']} add constraint {constraint['name']} {constraint['definition']}" +
+                        " not valid" * (not constraint["is_partitioned"] or not constraint["is_valid"]))
+        if valid := [f"{constraint['on']} {constraint['name']}" for constraint in group if constraint["is_valid"]]:
+            run_ddl(target, f"""
+                with recursive t(oid) as (
+                  select k.oid from ({PRESENT.replace("select", "select oid,", 1)}) k(oid, owner, name) where owner || ' ' || name in (
+                    select unnest({array(valid)})) union select k.oid from pg_constraint k join t on k.conparentid = t.oid)
+                update pg_constraint set convalidated = true where oid in (select oid from t) and not convalidated""")
+    for constraint in constraints:
+        if constraint["comment"] is not None:
+            run_ddl(target, f"comment on constraint {constraint['name']} on {constraint['on'].removeprefix('table ')} is "
+                            f"{literal(constraint['comment'])}")
+    for function in own.record.get("pinned", {}) if is_late else []:
+        run_ddl(target, f"alter function {function} reset search_path")
