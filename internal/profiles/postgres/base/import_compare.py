@@ -53,7 +53,8 @@ from pg_class c where c.oid >= 16384 and relkind in ('r', 'S') and relpersistenc
 """
 
 # Each statement has a transaction of its own, or their locks could exhaust the server's lock table.
-RUN_EACH = """do $$ declare statement text; result text; results text[] = '{{}}'; began timestamptz = clock_timestamp(); begin
+RUN_EACH = """do $$ declare statement text; result text; results text[] = array[]::text[];
+  began timestamptz = clock_timestamp(); begin
   for statement in select json_array_elements_text(current_setting('quorate.{name}')::json) loop
     exit when cardinality(results) >= {required} and clock_timestamp() > began + interval '{seconds} s';
     perform set_config('search_path', current_setting('quorate.search_path'), true);

@@ -40,7 +40,8 @@ select rolname, json_build_object('attributes', array_remove(array[case when rol
   'comment', shobj_description(r.oid, 'pg_authid'), 'is_importer', rolname = session_user,
   'is_referenced', r.oid = 10 or r.oid in (select refobjid from pg_shdepend where (dbid = {THIS_DATABASE} or objid = {THIS_DATABASE} and
     dbid = 0) and (classid, objid) not in (select tableoid, oid from {OWN_PUBLICATIONS})),
-  'groups', (select coalesce(json_object_agg(pg_get_userbyid(roleid), to_jsonb(m)), '{{}}') from pg_auth_members m where member = r.oid))
+  'groups', (select coalesce(json_object_agg(pg_get_userbyid(roleid), to_jsonb(m)), json_build_object()) from pg_auth_members m
+    where member = r.oid))
 from pg_roles r
 """
 CONNECTED = f"""
@@ -60,7 +61,7 @@ select pg_describe_object(tableoid, oid, 0) from pg_policy where
 union all select 'function ' || oid::regprocedure from pg_proc where oid >= 16384 and coalesce(pg_get_function_sqlbody(oid), prosrc) ~ $1
 union all select 'view ' || c.oid::regclass from {RELATIONS} and c.relkind in ('v', 'm') and pg_get_viewdef(c.oid) ~ $1
 union all select 'the rows of ' || c.oid::regclass from {RELATIONS} and c.relkind = 'r' and exists (select from pg_attribute
-  where attrelid = c.oid and atttypid = any ('{{regrole,regrole[],aclitem,aclitem[]}}'::regtype[]))
+  where attrelid = c.oid and atttypid = any (array['regrole', 'regrole[]', 'aclitem', 'aclitem[]']::regtype[]))
 """
 
 

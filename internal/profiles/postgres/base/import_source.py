@@ -132,7 +132,7 @@ class Source:
             if self.excluded is None:
                 self.excluded = import_exclusions.find(connection, self.options)
             oids = ",".join(map(str, self.excluded.get(import_exclusions.PG_CLASS, [])))
-            query(connection, f"set quorate.excluded = '{{{oids}}}'")
+            query(connection, "set quorate.excluded = " + literal("{" + oids + "}"))
         return connection
 
     def find_databases(self, connection: Connection) -> None:

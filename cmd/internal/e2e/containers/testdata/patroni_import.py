@@ -160,7 +160,7 @@ class ImportTests(import_case.TestCase):
         self.assertTrue(self.order(self.source) and not self.is_open(self.primary))
         self.in_target("insert into sales.people (id, name) values (7, 'Person 7')")
         self.source.sql("set role owner; create table sales.later (n int primary key)")
-        self.in_target("create table sales.later (n int primary key)")
+        self.in_target("set role owner; create table sales.later (n int primary key)")
         self.perform("cutover", "failed")
         self.source.sql("drop table sales.later")
         self.in_target("drop table sales.later")
