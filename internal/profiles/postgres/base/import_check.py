@@ -15,7 +15,7 @@ from import_findings import Findings
 from import_roles import Roles
 from import_source import KEPT, RELATIONS, THIS_DATABASE, Source
 from import_state import literal, value
-from import_tables import TablePlan, contains_type
+from import_tables import TablePlan, check_late_size, contains_type
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -177,4 +177,8 @@ def check_cutover(source: Source, connection: Connection) -> tuple[Findings, int
     roles.check(found)
     roles.check_logins(found)
     import_settings.check_properties(roles, found)
+    check_late_size(source, connection, found)
+    found.note([f"{constraint['name']} of {constraint['on']}" for constraint in source.own.record.get("deferred", [])
+                if constraint["is_partitioned"]],
+               "these foreign keys are attached during the pause, which takes longer with more partitions")
     return found, import_inventory.check_cutover(source, connection, found)

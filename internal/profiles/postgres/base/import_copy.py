@@ -39,11 +39,11 @@ def copy_schema(source: Source, connection: Connection, progress: OnProgress) ->
         restore_script(source, connection, script, additions)
         with contextlib.closing(connect_target(own.database)) as target:
             comment = "select quote_nullable(obj_description(oid, 'pg_namespace')) from pg_namespace where nspname = 'public'"
-            if (text := value(connection, comment)) and value(target, comment):  # pg_dump does not remove the default one
-                query(target, f"comment on schema public is {text}")
+            text = value(connection, comment)  # pg_dump removes neither this schema nor its comment
+            query(target, f"comment on schema public is {text}" if text else "drop schema if exists public")
             members = column(target, f"select c.oid::regclass::text from {KEPT} and c.relkind = 'r' and {IS_MEMBER}")
-            own.update(deferred=import_deferred.find_constraints(target, [*own.record["late"], *members]), settings=settings,
-                       pinned=import_deferred.present_functions(target, pinned))
+            own.update(deferred=import_deferred.find_constraints(connection, target, [*own.record["late"], *members]),
+                       settings=settings, pinned=import_deferred.present_functions(target, pinned))
             import_deferred.withdraw(own, target, progress)
 
     return schema_digests(source, connection, restore)

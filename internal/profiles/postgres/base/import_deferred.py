@@ -40,7 +40,7 @@ IS_UNSTABLE = r"""(conbin::text ~ 'SQLVALUEFUNCTION' or exists (select from rege
 
 # A foreign key of a partitioned table is added to each partition first. The parent then attaches those without reading any row.
 CONSTRAINTS = f"""
-select coalesce(json_agg(s order by is_partitioned, place), '[]')::jsonb from (
+select coalesce(jsonb_agg(to_jsonb(s) - 'place' order by is_partitioned, place), '[]') from (
 select case conrelid when 0 then 'domain ' || contypid::regtype else 'table ' || conrelid::regclass end as "on",
   quote_ident(conname) as name,
   case when contype = 'f' or conislocal then regexp_replace(pg_get_constraintdef(k.oid), ' NOT VALID$', '') else '' end as definition,
@@ -53,7 +53,8 @@ where k.oid >= 16384 and pg_get_constraintdef(k.oid) !~ ' NOT ENFORCED$'
   and not exists (select from pg_depend where objid in (conrelid, contypid) and classid in ({PG_CLASS}, 1247) and deptype = 'e')
   and case contype when 'f' then conparentid = 0 or c.relkind = 'r' and confrelid = (select confrelid from pg_constraint
     where oid = k.conparentid)
-    when 'c' then not convalidated or {IS_UNSTABLE} when 'n' then not convalidated else false end) s
+    else contype = 'c' and {IS_UNSTABLE} or contype in ('c', 'n') and (not convalidated or coninhcount > 0 and conname in (
+      select conname from pg_constraint where not convalidated)) end) s
 """
 PRESENT = """
 select case conrelid when 0 then 'domain ' || contypid::regtype else 'table ' || conrelid::regclass end, quote_ident(conname)
@@ -77,9 +78,11 @@ def pin(function: str, path: str) -> str:
     return if_it_exists(f"alter function {function} set search_path = {path}")
 
 
-def find_constraints(target: Connection, late: list[str]) -> list[Constraint]:
-    found = value(target, CONSTRAINTS.replace("$late", array(late, "regclass")))
-    return [{key: field for key, field in row.items() if key != "place"} for row in found]  # type: ignore[misc]  # the query's columns
+def find_constraints(connection: Connection, target: Connection, late: list[str]) -> list[Constraint]:
+    """A dump omits that a partition's constraint is valid although its parent's is not, so the source decides that."""
+    valid = set(query(connection, f"{PRESENT} and convalidated"))
+    found: list[Constraint] = value(target, CONSTRAINTS.replace("$late", array(late, "regclass")))
+    return [{**constraint, "is_valid": constraint["is_valid"] or (constraint["on"], constraint["name"]) in valid} for constraint in found]
 
 
 def present_functions(target: Connection, paths: dict[str, str]) -> dict[str, str]:

@@ -52,7 +52,7 @@ select pg_describe_object(g.classid, g.objid, g.objsubid) from gone g where (g.c
 # pg_dump cannot omit these alone, or omitting them would lose rows or a restriction.
 IS_NEEDED = f"""(g.objsubid > 0 or g.classid in ('pg_attrdef'::regclass, 'pg_policy'::regclass)
   or g.classid = {PG_CLASS} and g.objid in (select oid from pg_class where relkind in ('r', 'p'))
-  or g.classid = 'pg_constraint'::regclass and g.objid in (select oid from pg_constraint where contype = 'c'))"""
+  or g.classid = 'pg_constraint'::regclass and g.objid in (select oid from pg_constraint where contype = 'c' or conparentid <> 0))"""
 IS_IN_GONE = "(g.objsubid > 0 and (g.classid, g.objid, 0) in (select * from gone))"
 
 

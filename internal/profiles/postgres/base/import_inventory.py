@@ -24,6 +24,7 @@ if TYPE_CHECKING:
         schema: str | None
         extension: str | None  # of which it, or its table, is a member
         is_part: bool  # PostgreSQL creates it with another object
+        traits: list[str]  # what ALTER can change, and pg_dump omits for a member of an extension
         roles: list[list[str]]  # each is its owner (o), has a grant (a) or is named by the policy (r)
 
 OBJECT_CATALOGS = [f"pg_{name}" for name in """am attrdef cast class collation constraint conversion default_acl event_trigger extension
@@ -48,7 +49,11 @@ select coalesce(json_agg(s), '[]') from (
 select o.classid::bigint as catalog, o.oid::bigint, i.type || ' ' || i.identity as name, i.schema, extname as extension,
   exists (select from pg_depend where (classid, objid, objsubid) = (o.classid, o.oid, 0) and deptype in ('i', 'P')) as is_part,
   array(select array[deptype::text, pg_get_userbyid(refobjid)] from pg_shdepend where (classid, objid) = (o.classid, o.oid) and
-    dbid = (select oid from pg_database where datname = current_database()) and deptype in ('o', 'a', 'r')) as roles
+    dbid = (select oid from pg_database where datname = current_database()) and deptype in ('o', 'a', 'r')) as roles,
+  array(select t from pg_class c, unnest(reloptions || array[case when relrowsecurity then 'row security' end, case when
+      relforcerowsecurity then 'row security for the owner' end]) t where (c.tableoid, c.oid) = (o.classid, o.oid) and t is not null
+    union all select replace(t, '"', '') from pg_proc p, unnest(proconfig || array[case when prosecdef then 'SECURITY DEFINER' end]) t
+      where (p.tableoid, p.oid) = (o.classid, o.oid) and t is not null) as traits
 from ($rows) o(classid, oid) left join member m on (m.classid, m.objid) = (o.classid, o.oid)
   left join pg_extension e on e.oid = m.extension,
   pg_identify_object(o.classid, o.oid, 0) i
@@ -73,7 +78,7 @@ def is_kept(source: Source) -> str:
     return f"e.oid >= 16384 and e.oid <> all ({array((source.excluded or {}).get(PG_EXTENSION, []), 'oid')})"
 
 
-def try_extensions(source: Source, connection: Connection, found: Findings) -> tuple[set[str], set[str]]:
+def try_extensions(source: Source, connection: Connection, found: Findings) -> tuple[set[str], dict[str, Object]]:
     """Returns the extensions that the target can create, and their objects. The transaction is rolled back."""
     extensions = query(connection, "select extname, nspname from pg_extension e join pg_namespace n on n.oid = extnamespace where "
                                    f"{is_kept(source)} order by e.oid")
@@ -81,7 +86,7 @@ def try_extensions(source: Source, connection: Connection, found: Findings) -> t
     found.add("extensions", {name for name, _ in extensions} - available, "the image lacks these extensions",
               "add them to the image and run `quorate apply`, or add --exclude-extension")
     if not extensions:
-        return created, set()
+        return created, {}
     with contextlib.closing(connect_target("template1")) as trial:
         query(trial, "begin; set local lock_timeout = '10s'")
         for name, schema in extensions:
@@ -93,7 +98,7 @@ def try_extensions(source: Source, connection: Connection, found: Findings) -> t
                 query(trial, "rollback to s")
         found.note({name for name, _ in extensions} & available - created, "the check cannot try these extensions, so only the cutover's "
                                                                            "plan can list the objects that they lose")
-        return created, {made["name"] for made in read_objects(trial)}
+        return created, {made["name"]: made for made in read_objects(trial)}
 
 
 def report_missing(source: Source, connection: Connection, missing: list[Object], found: Findings) -> None:
@@ -123,6 +128,10 @@ def check_start(source: Source, connection: Connection, found: Findings) -> None
     report_missing(source, connection, [
         item for item in objects if (item["extension"] in tried and item["name"] not in made if item["extension"] else
                                      item["schema"] in ('"pg_catalog"', '"information_schema"') or item["oid"] in invalid)], found)
+    compare_traits([(item, made[item["name"]]) for item in objects if item["name"] in made], found, "")
+    hidden = ("select c.oid::regclass from pg_class c where relnamespace = 'information_schema'::regnamespace and not (has_table_privilege("
+              "'public', oid, 'SELECT') and has_schema_privilege('public', relnamespace, 'USAGE')) and relkind in ('r', 'v')")
+    found.note(set(column(connection, hidden)) - set(column(source.own.connection, hidden)), "every role can read these in the target")
     found.note(column(connection, f"{CATALOGS} and oid < 16384 and pg_relation_size(oid) > 0 and relname <> all "
                                   f"({array(OBJECT_CATALOGS + OTHER_CATALOGS)})"),
                "quorate does not know the kind of the objects in these catalogs, so check whether they are copied")
@@ -141,8 +150,19 @@ def check_cutover(source: Source, connection: Connection, found: Findings) -> in
     theirs = expected_objects(source, connection)
     missing = [item for item in theirs if in_target(item["name"]) not in present]
     report_missing(source, connection, missing, found)
-    compare_roles(source, connection, [(item, ours[name]) for item in theirs if (name := in_target(item["name"])) in ours], found)
+    pairs = [(item, ours[name]) for item in theirs if (name := in_target(item["name"])) in ours]
+    compare_roles(source, connection, pairs, found)
+    compare_traits(pairs, found, "extension-data")
     return len(missing)
+
+
+def compare_traits(pairs: list[tuple[Object, Object]], found: Findings, code: str) -> None:
+    """code is that of the obstacle for lost row security, or "" for a note. The import itself sets the search_path of some functions."""
+    changes = [(f"{theirs['name']} ({trait})", trait) for theirs, ours in pairs if theirs["extension"]
+               for trait in {*theirs["traits"]} ^ {*ours["traits"]} if trait in theirs["traits"] or not trait.startswith("search_path=")]
+    message = "these parts of extensions were altered, which is not copied. Alter them in the target before the cutover"
+    found.note([text for text, trait in changes if not trait.startswith("row security")], message)
+    found.add(code, [text for text, trait in changes if trait.startswith("row security")], message, "use `quorate sql`")
 
 
 def compare_roles(source: Source, connection: Connection, pairs: list[tuple[Object, Object]], found: Findings) -> None:

@@ -40,8 +40,11 @@ select rolname, json_build_object('attributes', array_remove(array[case when rol
   'comment', shobj_description(r.oid, 'pg_authid'), 'is_importer', rolname = session_user,
   'is_referenced', r.oid = 10 or r.oid in (select refobjid from pg_shdepend where (dbid = {THIS_DATABASE} or objid = {THIS_DATABASE} and
     dbid = 0) and (classid, objid) not in (select tableoid, oid from {OWN_PUBLICATIONS})),
-  'groups', (select coalesce(json_object_agg(pg_get_userbyid(roleid), to_jsonb(m)), json_build_object()) from pg_auth_members m
-    where member = r.oid))
+  'groups', (select coalesce(json_object_agg(name, options), json_build_object()) from (
+    select pg_get_userbyid(roleid), json_build_object('admin', bool_or(admin_option),
+      'inherit', bool_or(coalesce((to_jsonb(m) -> 'inherit_option')::bool, r.rolinherit)),
+      'set', bool_or(coalesce((to_jsonb(m) -> 'set_option')::bool, true)))
+    from pg_auth_members m where member = r.oid group by 1) g(name, options)))
 from pg_roles r
 """
 CONNECTED = f"""
@@ -58,17 +61,22 @@ union all select pg_get_userbyid(proowner), oid::regprocedure::text from pg_proc
 MENTIONS = f"""
 select pg_describe_object(tableoid, oid, 0) from pg_policy where
   concat(pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)) ~ $1
-union all select 'function ' || oid::regprocedure from pg_proc where oid >= 16384 and coalesce(pg_get_function_sqlbody(oid), prosrc) ~ $1
+union all select 'function ' || oid::regprocedure from pg_proc where oid >= 16384 and
+  concat(pg_get_function_sqlbody(oid), prosrc, proconfig) ~ $1
+union all select pg_describe_object(tableoid, oid, 0) from (
+  select tableoid, oid, pg_get_constraintdef(oid) from pg_constraint union all select tableoid, oid, pg_get_triggerdef(oid) from pg_trigger
+  union all select tableoid, oid, pg_get_expr(adbin, adrelid) from pg_attrdef) s(tableoid, oid, text) where oid >= 16384 and text ~ $1
 union all select 'view ' || c.oid::regclass from {RELATIONS} and c.relkind in ('v', 'm') and pg_get_viewdef(c.oid) ~ $1
 union all select 'the rows of ' || c.oid::regclass from {RELATIONS} and c.relkind = 'r' and exists (select from pg_attribute
   where attrelid = c.oid and atttypid = any (array['regrole', 'regrole[]', 'aclitem', 'aclitem[]']::regtype[]))
 """
 
 
-def all_groups(roles: dict[str, Role], name: str) -> set[str]:
+def all_groups(roles: dict[str, Role], name: str, option: str = "") -> set[str]:
+    """With an option, it follows only the memberships that have it."""
     found, pending = set[str](), [name]
     while pending:
-        new = roles[pending.pop()]["groups"].keys() - found
+        new = {group for group, options in roles[pending.pop()]["groups"].items() if options.get(option, True)} - found
         found |= new
         pending += new
     return found
@@ -116,7 +124,7 @@ class Roles:
             statements.append(f"create role {ours} {' '.join(sorted(self.new_attributes(name)))} {role['limits']}")
             statements += [f"comment on role {ours} is {literal(role['comment'])}"] * (role["comment"] is not None)
             for group, row in role["groups"].items():
-                options = ", ".join(f"{key} {bool(row[f'{key}_option'])}" for key in ("admin", "inherit", "set") if f"{key}_option" in row)
+                options = ", ".join(f"{key} {is_set}" for key, is_set in row.items())
                 grants += [f"grant {identifier(self.source.renamed(group))} to {ours} with {options}"] * self.can_grant(group)
         return statements + grants
 
@@ -160,15 +168,15 @@ class Roles:
 
     def gains(self, name: str) -> list[str]:
         """An existing role matters if it can use anything in the database."""
-        ours, groups = self.source.renamed(name), all_groups(self.theirs, name)
-        here = all_groups(self.ours, ours)
+        ours = self.source.renamed(name)
         known = {self.source.renamed(role) for role, theirs in self.copied.items() if theirs["is_referenced"]}
-        if self.is_superuser(name) or ours not in known and not here & known and name not in self.connected:
+        if self.is_superuser(name) or ours not in known and not all_groups(self.ours, ours) & known and name not in self.connected:
             return []
-        extra = [group for group in here - set(map(self.source.renamed, groups))
-                 if group in known or group.startswith("pg_") or "superuser" in self.ours[group]["attributes"]]
         attributes = POWERFUL & set(self.ours[ours]["attributes"]) - set(self.theirs[name]["attributes"])
-        return [*(f"{ours} has {attribute.upper()}" for attribute in attributes), *(f"{ours} is a member of {group}" for group in extra)]
+        return [*(f"{ours} has {attribute.upper()}" for attribute in attributes), *(
+            f"{ours} has {option.upper()} on {group}" for option in ("admin", "inherit", "set")
+            for group in all_groups(self.ours, ours, option) - set(map(self.source.renamed, all_groups(self.theirs, name, option)))
+            if group in known or group.startswith("pg_") or "superuser" in self.ours[group]["attributes"])]
 
     def losses(self, name: str) -> list[str]:
         role, ours = self.theirs[name], self.ours.get(self.source.renamed(name))
@@ -177,10 +185,11 @@ class Roles:
         if not ours and self.source.own.phase in ("following", "fencing"):
             return [f"{name} does not exist in the target"]
         kept = set(ours["attributes"]) if ours else self.new_attributes(name)
-        groups = [group for group in role["groups"] if self.is_superuser(group) or
-                  (self.source.renamed(group) not in ours["groups"] if ours else not self.can_grant(group))]
+        groups = [group for group, options in role["groups"].items() if self.is_superuser(group) or (
+            any(is_set > ours["groups"].get(self.source.renamed(group), {}).get(option, False) for option, is_set in options.items())
+            if ours else not self.can_grant(group))]
         return [*(f"{name} loses {attribute.upper()}" for attribute in set(role["attributes"]) - kept - {"noinherit"}),
-                *(f"{name} loses the privileges of {group}" for group in groups)]
+                *(f"{name} loses privileges through {group}" for group in groups)]
 
     def without_password(self) -> set[str]:
         names = {self.source.renamed(name) for name in self.copied if "login" in self.new_attributes(name)}

@@ -6,6 +6,7 @@ import functools
 import os
 
 from clients import Failure, query
+from import_exclusions import OWN_PUBLICATIONS
 from import_findings import Findings, fails
 from import_source import IS_MEMBER, KEPT, RELATIONS, Source, identity_statements
 from import_state import array, column, connect_target, error_code, with_short_locks
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
         is_owned: bool
         identity: str  # as in ALTER TABLE ... REPLICA IDENTITY
         keys: list[str]  # the identities that would work with an index, the best first
+        is_needed: bool  # another publication's row filter or consumer may depend on its identity
         has_generated: bool
         is_inexact: bool  # different values of a column can be equal
         types: list[str]
@@ -54,8 +56,13 @@ select json_agg(t order by name collate "C") from (select c.oid::regclass::text 
     (select {INDEX_NAME} from pg_index i where indrelid = c.oid and indisreplident) end, 'NOTHING') as identity,
   array(select k from pg_index i, unnest(array[case when indisprimary then 'DEFAULT' end, {INDEX_NAME}]) with ordinality u(k, place)
     where k is not null and indrelid = c.oid and indisunique and indimmediate and indisvalid and indpred is null and indexprs is null
-      and not exists (select {COLUMNS} and a.attnum = any ((indkey::int2[])[:indnkeyatts - 1]) and (not attnotnull or attgenerated <> ''))
+      and not exists (select {COLUMNS} and a.attnum = any ((indkey::int2[])[:indnkeyatts - 1]) and (not attnotnull or attgenerated <> ''
+        or exists (select from pg_constraint where conrelid = c.oid and contype = 'n' and not convalidated and conkey = array[attnum])))
     order by indisprimary desc, indnkeyatts, indexrelid, place) as keys,
+  exists (select from pg_class x join pg_namespace y on y.oid = x.relnamespace
+    where x.oid in (select c.oid union all select relid from pg_partition_ancestors(c.oid)) and (y.nspname, x.relname) in (
+      select schemaname, tablename from pg_publication_tables where pubname not in (select pubname from {OWN_PUBLICATIONS})))
+    and (c.relreplident = 'f' or pg_get_replica_identity_index(c.oid) is not null) as is_needed,
   exists (select {COLUMNS} and attgenerated <> '') as has_generated,
   exists (select {COLUMNS} and (attcollation in (select oid from pg_collation where not collisdeterministic) or atttypid >= 16384 and
     {IS_CASELESS})) as is_inexact,
@@ -76,7 +83,8 @@ class TablePlan:
         self.has_equality = functools.cache(lambda kind: not fails(connection, f"explain select distinct null::{kind}"))
         tables: list[Table] = column(connection, PROPERTIES)[0] or []
         for table in tables:
-            table["identity"] = source.own.record.get("identities", {}).get(table["name"], ["", table["identity"]])[1]
+            if altered := source.own.record.get("identities", {}).get(table["name"]):
+                table["identity"], table["is_needed"] = altered[1], False
         members = query(connection, f"select c.oid::regclass::text, case {CONDITION} when '' then pg_table_size(c.oid) else 0 end from "
                                     f"{EXTENSION_TABLES} order by 2, 1")
         self.free = LATE_BYTES
@@ -99,12 +107,11 @@ class TablePlan:
         """Returns "" if none works."""
         if table["identity"] in table["keys"]:
             return table["identity"]
-        has_key = "DEFAULT" in table["keys"]
-        if table["keys"] and (table["identity"] != "FULL" or table["has_generated"] or not has_key and table["is_inexact"]):
-            return table["keys"][0]
-        if not table["has_generated"] and (has_key or all(map(self.has_equality, table["types"]))):
-            return "FULL"
-        return next(iter(table["keys"]), "")
+        has_key, keys = "DEFAULT" in table["keys"], [] if table["is_needed"] else table["keys"]
+        if keys and (table["identity"] != "FULL" or table["has_generated"] or not has_key and table["is_inexact"]):
+            return keys[0]
+        is_comparable = not table["has_generated"] and (has_key or all(map(self.has_equality, table["types"])))
+        return "FULL" if is_comparable and (not table["is_needed"] or table["identity"] == "FULL") else next(iter(keys), "")
 
     def place(self, tables: list[Table]) -> None:
         """The tables that cannot be published get the first share of LATE_BYTES."""
@@ -127,18 +134,27 @@ class TablePlan:
                        "only their owner can publish these tables, and they are too large to copy at the cutover",
                        "grant the owner's role to the import's role, give them another owner, or add --exclude-table")
         self.found.add("replica-identity", [table["name"] for table in refused if table["is_owned"]],
-                       "these tables have no key, have a generated column or one without equality, such as json, and are too large to "
-                       "copy at the cutover", "add a unique index on NOT NULL columns that are not generated, or add --exclude-table")
+                       "a generated column, or one without equality such as json, keeps these tables from having a replica identity, and "
+                       "they are too large to copy at the cutover", "add a unique index on NOT NULL columns that are not generated, and "
+                       "make it the replica identity if the table is in a publication. Or add --exclude-table")
 
     def describe_identities(self) -> None:
         if self.identities:
             self.found.notes.append(f"{len(self.identities)} tables get a replica identity, which takes a brief exclusive lock on each. "
                                     "The cutover or an abort restores the previous one")
         self.found.note([name for name, (identity, _) in self.identities.items() if identity == "FULL"],
-                        "with REPLICA IDENTITY FULL, each update or delete of these tables logs the whole old row, and may scan the "
-                        "target's table")
+                        "with REPLICA IDENTITY FULL, each update or delete of these tables logs the whole old row, may scan the "
+                        "target's table, and can match an equal row that is written differently, such as 1.0 for 1.00")
         self.found.note(self.inexact, "a change to these tables can match a row that differs only in case, so the cutover compares all "
                                       "their rows while both sides are closed. A primary key avoids that")
+
+
+def check_late_size(source: Source, connection: Connection, found: Findings) -> None:
+    sizes = dict(query(connection, f"select c.oid::regclass::text, pg_table_size(c.oid) from {KEPT} and c.relkind = 'r' and ({IS_MEMBER} "
+                                   f"and {CONDITION} = '' or c.oid::regclass::text = any ({array(source.own.record.get('late', []))}))"))
+    if (total := sum(sizes.values())) > LATE_BYTES:
+        found.note([name for name, size in sizes.items() if size > total // 100],
+                   f"the pause will be longer, because the tables that are copied during it have grown to {total >> 20} MiB, mostly")
 
 
 def alter_tables(statements: Iterable[str], run: Callable[[str, str], object], progress: OnProgress, restore: bool = False) -> None:

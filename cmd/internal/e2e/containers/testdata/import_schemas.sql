@@ -23,6 +23,9 @@ create table with_generated (n int, note text, twice int generated always as (2 
 create unlogged table scratch (n int, note text);
 select format('insert into %I (n) select generate_series(1, 20)', name)
   from unnest('{no_key,by_index,nothing,deferred_key,with_json,with_generated,scratch}'::text[]) name \gexec
+create table filtered (n int primary key, twice int generated always as (2 * n) stored);
+alter table filtered replica identity full;
+create publication audit for table filtered;
 create table words (word citext);
 insert into words values ('March'), ('march');
 create table odd_values (b bool, c bpchar, i inet, a text[], j json);
@@ -50,6 +53,8 @@ create table events (n int primary key, kind int constraint of_kind references k
 create table events_low partition of events for values from (0) to (10);
 create table events_high partition of events default partition by hash (n);
 create table events_rest partition of events_high for values with (modulus 1, remainder 0);
+alter table events add constraint small check (n < 100) not valid;
+alter table events_low validate constraint small;
 create table remarks (event int references events, document json);
 create table links (event int primary key references events);
 

@@ -108,7 +108,7 @@ class SchemaTests(import_case.TestCase):
         self.kill_cutover_after("decided")
         self.assertRegex(self.notes("cutover", skip_source=True), "(?s)DROP PUBLICATION.*by_index REPLICA IDENTITY DEFAULT")
         self.in_source("\n".join(line for line in self.perform("cutover").splitlines() if line.endswith(";")))
-        self.assertEqual(self.in_source("select count(*) from pg_publication"), "0")
+        self.assertEqual(self.in_source("select pubname from pg_publication"), "audit")
         self.expect_same_dump()
 
     def install_extension(self):
@@ -139,6 +139,7 @@ class SchemaTests(import_case.TestCase):
         self.assertEqual(self.obstacles(options=options), {"exclusions"})
         options["exclude_tables"].append("public.paths")
         self.assertEqual(self.obstacles(options={**options, "exclude_extensions": ["absent"]}), {"exclusions"})
+        self.assertEqual(self.obstacles(options={**options, "exclude_tables": ["public.paths", "public.events_low"]}), {"exclusions"})
         notes = self.notes(options=options)
         for name in "stray", "broken", "by_n", "synchronous_commit", "work_mem", "audit", "recent", "log_tags_id_fkey", "hstore":
             self.assertIn(name, notes)
@@ -149,9 +150,12 @@ class SchemaTests(import_case.TestCase):
         self.assertEqual({line.partition(": ")[2] for line in self.notes("cutover").splitlines() if re.search("not copied: |since", line)},
                          {"function pg_catalog.stray(), index public.broken, index public.by_n",
                           "the setting lock_timeout of the database"})
+        self.in_source("alter table queues enable row level security")
+        self.assertEqual(self.obstacles("cutover"), {"extension-data"})
+        self.in_target("alter table queues enable row level security")
         self.assertRegex(self.perform("cutover"), "Excluded: .*logs")
         for statement in ("select current_user, current_setting('work_mem'), whoami()", "table queues", "table counters",
-                          "select nextval('counters_id_seq')", "select add_queue('more')", "select tablename from pg_publication_tables",
+                          "select nextval('counters_id_seq')", "select add_queue('more')", "select count(*) from pg_publication_tables",
                           "select shobj_description(oid, 'pg_database') from pg_database where datname = 'shop'"):
             self.in_source("alter database shop connection limit -1")
             self.assertEqual(self.as_role("app", self.leader(), statement), self.as_role("app", self.source, statement), statement)
@@ -192,6 +196,7 @@ class SchemaTests(import_case.TestCase):
         self.assertEqual(self.obstacles("cutover"), {"passwords"})
         self.configure(**self.settings)
         for change, undo in (("grant owner to worker", "revoke owner from worker"),
+                             ("grant boss to worker with admin true", "grant boss to worker with admin false"),
                              ("alter view mine owner to postgres", "alter view mine owner to boss")):
             self.in_target(change)
             self.assertEqual(self.obstacles("cutover"), {"roles"})
