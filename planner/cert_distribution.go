@@ -98,6 +98,9 @@ func (i certManagerState) removeOldCAs(b *planBuilder) {
 }
 
 func (i certManagerState) distributeCertificates(b *planBuilder) {
+	if i.hasAccounts() && i.stage.IsInstalled() && b.plan.runsHook(HookCertificates) {
+		addTrustStep(b, "issuer", "clients must trust a CA before the replicas use it")
+	}
 	i.addClusterSteps(b, "", "Distribute the cert-manager certificates to the replicas in %s", func(s *targetCluster) string {
 		if i.pending || certificates.WasReissued(i.Topology, s.name, i.clusterStates) {
 			return "new certificates were issued"

@@ -42,7 +42,7 @@ func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
 		return nil
 	}
 	return s.settingDrift(lists.Filter(s.settingsToCompare(fresh), func(c SettingChange) bool {
-		return c.Step == configureStep().ID ||
+		return c.Step == configureStep().ID || c.Step == accountsStepID && c.Before != "" ||
 			slices.ContainsFunc(s.Settings, func(saved SettingChange) bool { return saved.Step == c.Step })
 	}))
 }

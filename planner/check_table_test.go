@@ -24,6 +24,7 @@ func harmlessSteps() map[string]string {
 		"it only creates what is missing":     {KindNamespace, KindCreateLoadBalancers},
 		"it restarts no replica":              {KindCredentials, KindMemberList, KindPartition, HookReload, HookCertificates, HookSecret},
 		"it tests and reverts its change":     {HookScripts},
+		"it drops nothing, restarts nothing":  {HookAccounts},
 		"it restores service":                 {KindHeal, KindCancelRemoval, HookRestored},
 		"it stops if a database exists":       {KindInit},
 		"no replica is reached through it":    {KindSwitchDNS, KindDeleteLoadBalancers},

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/diagnosis"
@@ -139,6 +140,8 @@ type Input struct {
 	// acknowledgements, if they were queried.
 	Health        participation.Health
 	Participation []participation.Report
+	// Accounts compares spec.databases, spec.roles and the connection Secrets with the topology.
+	Accounts accounts.Summary
 	// SecretOutdatedIn are the clusters that lack the current values of the profile's generatedSecrets, if they were read.
 	SecretOutdatedIn []string
 	// QueriesSkippedIn are the clusters in which a query did not run, because they have not approved the directory profile.

@@ -62,6 +62,7 @@ func installPasses() []planningPass {
 		installDatabase,
 		pinPartitions,
 		startProxies,
+		reconcileAccounts,
 		checkWebhooks,
 		deleteUnusedLoadBalancers,
 		pruneObjects,
@@ -80,7 +81,7 @@ func preparePhase() []planningPass {
 	return []planningPass{
 		scaleDownAt(scaleDownFirst), // before any template changes, while the other replicas still accept the departing ones
 		postponePeerListUpdates, postponeScripts, applyObjects, updateScripts, noteStatefulSetStates, startWebhooks, startDNSServers,
-		prepareLoadBalancers, ensureCertificates, createGeneratedSecret, checkFirstImages,
+		prepareLoadBalancers, updateClientTrust, ensureCertificates, createGeneratedSecret, checkFirstImages,
 		checkNow(checkUpgradeVersions, checkDataVersion, checkQuota), checkRepository, recordDatabaseIDEarly,
 	}
 }
@@ -125,7 +126,7 @@ func scalePhase() []planningPass {
 func finishPhase() []planningPass {
 	return []planningPass{
 		noteUnplaceableData, noteRegionExpansionCosts, startProxies, finalizeUpgrade, recordDatabaseIDLate, deleteUnusedLoadBalancers,
-		checkWebhooks, pruneObjects, noteRemovedProxies, awaitPlacementAfterRestore, checkRepositoryAfterRepairs,
+		reconcileAccounts, checkWebhooks, pruneObjects, noteRemovedProxies, awaitPlacementAfterRestore, checkRepositoryAfterRepairs,
 	}
 }
 

@@ -134,7 +134,7 @@ func EvidenceForApply(in Input) []evidence.Kind {
 		onlyIf(DataVersionQuery(in) != nil, evidence.DataVersion), onlyIf(DataSizeQuery(in) != nil, evidence.DataSizes),
 		onlyIf(NeedsBackup(in), evidence.Backup), onlyIf(ps.notesLeaderDeviation(), evidence.Leadership),
 		onlyIf(ps.comparesConfiguration(), evidence.Configuration), ps.generatedSecretEvidence(), ps.archiveEvidence(),
-		ps.sicknessEvidence(ps.outdatedReplicaIDs()), ps.scriptsEvidence(), ps.proxiesEvidence(),
+		ps.sicknessEvidence(ps.outdatedReplicaIDs()), ps.scriptsEvidence(), ps.proxiesEvidence(), ps.accountsEvidence(),
 	), func(k evidence.Kind) bool { return in.Evidence[k].Status == evidence.NotQueried })
 }
 

@@ -153,6 +153,7 @@ func (ps *planState) objectsToUninstall(s *targetCluster) []regions.ObjectRef {
 	if len(ps.Profile.GeneratedSecrets) > 0 {
 		add("v1", "Secret", regions.GeneratedSecretName(deployment))
 	}
+	add("v1", "Secret", ps.Topology.ConnectionSecretNames()...)
 	if ps.Topology.MountsCertificates() {
 		add("v1", "Secret", append(certificates.CertManagerSecretNames(ps.Topology), regions.CertificatesName(deployment))...)
 		add("v1", "ConfigMap", regions.CertificatesName(deployment))

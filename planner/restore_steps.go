@@ -373,6 +373,7 @@ func (op *restoreOperation) addFinishStep(b *planBuilder) {
 		ID: "restore/done", Kind: KindRecordRestore, Summary: "Allow other runs again", Payload: Payload{Phase: regions.RestoreDone},
 	})
 	op.restartReadReplicas(b)
+	reconcileRecoveredAccounts(op.planState, b)
 }
 
 // ReplicaVolumes returns the volumes that have a replica's PVC name, including those that were retained under it.

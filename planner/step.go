@@ -121,6 +121,8 @@ type Payload struct {
 	Archive *archive.Request `json:"archive,omitempty"`
 	// Import is the job to run (hook HookImport).
 	Import *dbimport.Job `json:"import,omitempty"`
+	// Role gets a new password (hook HookAccounts).
+	Role string `json:"role,omitempty"`
 	// Recovers is the ID of the recovery whose survivors bootstrap (list).
 	Recovers string `json:"recovers,omitempty"`
 	// AcceptsOutage is set if the user accepts that the step loses quorum (fault, leave, any repair, or an installation).
@@ -131,7 +133,8 @@ type Payload struct {
 	OutOfOrder bool `json:"outOfOrder,omitempty"`
 	// LowersRetention is set if the new configuration expires backups earlier (hook HookConfigure).
 	LowersRetention bool `json:"lowersRetention,omitempty"`
-	// Provisional is set if the plan's settings come from scripts that an earlier step replaces (hook HookConfigure).
+	// Provisional is set if the plan's settings come from scripts that an earlier step replaces (hook HookConfigure), or could not be
+	// read (hook HookAccounts).
 	Provisional bool `json:"provisional,omitempty"`
 	// ReadReplica is set if the step affects only read replicas, so that it needs neither a quorum nor a healthy database.
 	ReadReplica bool `json:"readReplica,omitempty"`

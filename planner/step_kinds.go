@@ -112,6 +112,8 @@ const (
 	HookProxies = "proxies"
 	// HookWebhook issues the credentials of a cluster's eviction webhook or, with a Payload.Condition, waits until the API server calls it.
 	HookWebhook = "webhook"
+	// HookAccounts reconciles spec.databases, spec.roles and the connection Secrets or, with Payload.Trust, only the Secrets' CA bundle.
+	HookAccounts = "accounts"
 	// HookImport starts, cuts over or aborts an import.
 	HookImport = "import"
 	// HookApproveProfile records the digest of a directory profile.
@@ -226,6 +228,12 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		settingChanges: configurationSettingChanges,
 	},
 	{Kind: KindHook, Hook: HookConfigured},
+	{Kind: KindHook, Hook: HookAccounts, matches: func(p Payload) bool { return p.Trust }, Everywhere: true},
+	{
+		Kind: KindHook, Hook: HookAccounts, matches: func(p Payload) bool { return p.Role != "" }, Everywhere: true, AsTheyWere: true,
+		Completes: true, News: regions.ChangeAccounts, Final: "the previous password stops working", settingChanges: accountsSettingChanges,
+	},
+	{Kind: KindHook, Hook: HookAccounts, Everywhere: true, News: regions.ChangeAccounts, settingChanges: accountsSettingChanges},
 	{Kind: KindHook, Hook: HookBackup, Open: "the backup"},
 	{Kind: KindHook, Hook: HookPromote, Everywhere: true, Rights: "restore", Open: "replaying the log"},
 	{Kind: KindHook, Hook: HookImport, AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeImport, Open: "the import"},

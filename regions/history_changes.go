@@ -61,6 +61,7 @@ const (
 	ChangeLeader            ChangeKind = "leader"
 	ChangeLeaderRegions     ChangeKind = "leader-regions"
 	ChangeConfiguration     ChangeKind = "configuration"
+	ChangeAccounts          ChangeKind = "accounts"
 	ChangeImport            ChangeKind = "import" // Where is the database, and To the action
 	ChangeFenced            ChangeKind = "fenced"
 	ChangeLoadBalancers     ChangeKind = "load-balancers"
@@ -109,6 +110,7 @@ func changeTemplates() map[ChangeKind][2]string {
 		ChangeLeader:            {"switchover to {where}"},
 		ChangeLeaderRegions:     {"preferred leader regions"},
 		ChangeConfiguration:     {"database configuration"},
+		ChangeAccounts:          {"databases, roles or passwords updated", "roles"},
 		ChangeImport:            {"import of {where}: {to}", "import"},
 		ChangeFenced:            {"{where} fenced"},
 		ChangeLoadBalancers:     {"load balancers"},

@@ -87,6 +87,8 @@ func workloadRules() map[string]func(*schemaNode) {
 		"spec.tls.mode":                        enumRule("", tlsModes()),
 		"spec.tls.certificates":                enumRule("", certificateRequirements()),
 		"spec.tls.handOn":                      enumRule(CertDistributionDisabled, certDistributionModes()),
+		"spec.databases[]":                     func(s *schemaNode) { s.Required = []string{"name", "owner"} },
+		"spec.roles[]":                         func(s *schemaNode) { s.Required = []string{"name"} },
 		"spec.tls.services[]":                  dnsLabelRule,
 		"spec.tls.files":                       func(s *schemaNode) { s.Required = []string{"ca", "cert", "key"} },
 		"spec.locality.zone":                   enumRule(defaultLocalityZoneMode, localityZoneModes()),

@@ -65,6 +65,12 @@ type Spec struct {
 	// ClientAuthentication lists the rules by which the database authenticates applications, in the database's own syntax. Only for
 	// profiles that manage them. Default: set by the profile. Changing it restarts nothing.
 	ClientAuthentication []string `yaml:"clientAuthentication,omitempty" json:"clientAuthentication,omitempty"`
+	// Databases are created with their owners and extensions. Only for profiles that manage them. Removing an entry drops nothing.
+	// Changing it restarts nothing. docs/guides/postgres-roles.md describes it.
+	Databases []DeclaredDatabase `yaml:"databases,omitempty" json:"databases,omitempty"`
+	// Roles are the applications' login roles. Each gets a connection Secret in every cluster. Only for profiles that manage them.
+	// Removing an entry drops nothing. Changing it restarts nothing.
+	Roles []DeclaredRole `yaml:"roles,omitempty" json:"roles,omitempty"`
 	// FailoverTimeout is how long the leader can be unreachable before it is replaced. A shorter one shortens an outage, but replaces the
 	// leader after shorter network faults. Only for profiles that can set it. Default: set by the profile. Changing it restarts nothing.
 	FailoverTimeout string `yaml:"failoverTimeout,omitempty" json:"failoverTimeout,omitempty"`

@@ -48,6 +48,7 @@ func databaseCodeDocs() []CodeDoc {
 		{codeInvalidParameter, SeverityError, "a database parameter is malformed or too long, or the profile refuses it"},
 		{codeDoubtfulValue, SeverityWarning, "a parameter, authentication rule, repository or image is valid, but probably a mistake"},
 		{codeInvalidAuthentication, SeverityError, "a client authentication rule is malformed, or the profile refuses it"},
+		{codeInvalidAccount, SeverityError, "a database or role is malformed or repeated, has a reserved name, or would be a superuser"},
 		{codeInvalidArchive, SeverityError, "spec.archive is incomplete, or the profile refuses one of its options"},
 		{codeNoArchive, SeverityWarning, "the profile can archive to a backup repository, but the topology names none"},
 		{codeImageOfOtherDatabase, SeverityWarning, "the image's name is that of another built-in database than the profile's"},
@@ -72,6 +73,8 @@ func (c databaseValidator) validate() {
 	c.validateFailoverTimeout()
 	c.validateSynchronousStandbys()
 	c.validateLogicalReplication()
+	c.validateAccounts()
+	c.validateHostNames()
 	c.validateSidecars()
 	c.validateRequiredLayout()
 	c.validateCommonNames()

@@ -8,6 +8,7 @@ import (
 	"context"
 	"slices"
 
+	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/leadership"
@@ -28,6 +29,8 @@ type Collector struct {
 	ConfigMap func(ctx context.Context, cluster, name string) (map[string]string, error)
 	// GeneratedSecret reads the Secret with the profile's generatedSecrets. The data is empty if it does not exist.
 	GeneratedSecret func(ctx context.Context, cluster string) (map[string]string, error)
+	// Accounts reads the connection Secrets, and the databases and roles.
+	Accounts accounts.Reader
 	// ProxyReport runs the profile's endpoints.status in a pod.
 	ProxyReport func(ctx context.Context, cluster, pod string) (string, error)
 	// Backup finds the latest backup.
@@ -49,7 +52,7 @@ func Reset(in planner.Input) planner.Input {
 	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied = nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
 	in.Health, in.Participation, in.OutdatedScripts = participation.Health{}, nil, nil
-	in.OutdatedProxies, in.BrokenProxies, in.SlotsAtRisk = nil, nil, nil
+	in.OutdatedProxies, in.BrokenProxies, in.SlotsAtRisk, in.Accounts = nil, nil, nil, accounts.Summary{}
 	return in
 }
 

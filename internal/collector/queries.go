@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/evidence"
@@ -65,6 +66,7 @@ func (c Collector) query(ctx context.Context, in planner.Input, plan *planner.Pl
 		evidence.SwitchoverTarget: c.leadership, evidence.Configuration: c.configuration, evidence.GeneratedSecret: c.generatedSecret,
 		evidence.Archive: c.archive, evidence.Survivors: c.survivors, evidence.Health: c.health,
 		evidence.Participation: c.participation, evidence.Scripts: c.scripts, evidence.Proxies: c.proxies, evidence.Slots: c.slots,
+		evidence.Accounts: c.accounts,
 	}[kind]
 	if query == nil {
 		return outcome{err: fmt.Errorf("quorate has no query for %s. Report this bug", kind)}
@@ -216,6 +218,22 @@ func (c Collector) survivors(ctx context.Context, in planner.Input, plan *planne
 	reports, err := c.withProfileTimeouts().Database.ArchiveReports(ctx, in.EffectiveProfile(),
 		StatesToReport(planner.WithoutRemovedClusters(in)), request)
 	return outcome{func(in *planner.Input) { in.Survivors = reports }, err}
+}
+
+// accounts keeps no password. The CA bundles can be compared even if the database is unavailable.
+func (c Collector) accounts(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
+	if c.Accounts == nil {
+		return outcome{err: errNoConnection}
+	}
+	var summary accounts.Summary
+	observed, err := accounts.Observe(ctx, c.Accounts,
+		accounts.Deployment{Topology: in.Topology, Desired: in.Desired, States: planner.ReachableStates(in.Observed)})
+	if err == nil {
+		summary = observed.Decide("").Summary
+	} else if observed != nil {
+		summary.IsTrustOutdated = observed.IsTrustOutdated()
+	}
+	return outcome{func(in *planner.Input) { in.Accounts = summary }, err}
 }
 
 // generatedSecret keeps no value of the Secret.

@@ -2,6 +2,7 @@ package endpoints
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net"
 	"slices"
@@ -15,12 +16,40 @@ import (
 // ConnectionString returns what applications connect with, given each cluster's built objects. If the clusters' Services differ, it is
 // the string of most clusters. It is empty without spec.endpoints, or if no Service leads to the port for writes.
 func ConnectionString(t *regions.Topology, desired map[string][]map[string]any) string {
-	port := commonPort(servicePorts(t, desired))
+	host, port, _ := Address(t, desired)
 	if port == 0 {
 		return ""
 	}
-	host := regions.EndpointServiceName(t.Metadata.Name) + "." + t.OrderedClusters()[0].Namespace + ".svc"
 	return t.ProfileFacts().Endpoints.ConnectionStringFor(net.JoinHostPort(host, strconv.Itoa(port)))
+}
+
+// Address returns the host and the port of ConnectionString, or the port 0. named has all ports of the first cluster's Service.
+func Address(t *regions.Topology, desired map[string][]map[string]any) (host string, port int, named map[string]int) {
+	if port = commonPort(servicePorts(t, desired)); port == 0 {
+		return "", 0, nil
+	}
+	service, first := regions.EndpointServiceName(t.Metadata.Name), t.OrderedClusters()[0]
+	named = map[string]int{}
+	for _, object := range desired[first.Name] {
+		var parsed struct {
+			Metadata struct{ Name string }
+			Spec     struct {
+				Ports []struct {
+					Name string
+					Port int
+				}
+			}
+		}
+		if object["kind"] != "Service" {
+			continue
+		}
+		if text, _ := json.Marshal(object); json.Unmarshal(text, &parsed) == nil && parsed.Metadata.Name == service {
+			for _, p := range parsed.Spec.Ports {
+				named[p.Name] = p.Port
+			}
+		}
+	}
+	return service + "." + first.Namespace + ".svc", port, named
 }
 
 // Warnings reports the clusters in which ConnectionString does not work.

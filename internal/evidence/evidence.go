@@ -30,6 +30,7 @@ const (
 	Health           Kind = "database-health" // a run has its own health checks
 	Participation    Kind = "participation"
 	Slots            Kind = "replication-slots"
+	Accounts         Kind = "accounts"
 )
 
 // The kinds of evidence that Kubernetes or an external program supplies.
@@ -64,7 +65,7 @@ func (k Kind) Description() string {
 		DiskUsage: "the database's disk usage", RemovalDryRun: "the result of the database's dry run of the removal",
 		ConfigMaps: "the ConfigMaps that the database's pods use", StateKeys: "the state ConfigMaps",
 		Health: "the database's health", Participation: "which replicas vote and acknowledge commits",
-		Slots:  "the state of the replication slots",
+		Slots: "the state of the replication slots", Accounts: "the databases, roles and connection Secrets",
 		Backup: "the time of the latest backup", Objects: "the clusters' objects, or compare them with the topology",
 	}[k]; text != "" {
 		return text

@@ -33,6 +33,8 @@ type Configuration struct {
 	MaxSynchronousStandbys int `yaml:"maxSynchronousStandbys" json:"-"`
 	// LogicalReplication enables spec.logicalReplication. hooks.diagnosis must then report the slots that a disruption would lose.
 	LogicalReplication bool `yaml:"logicalReplication" json:"-"`
+	// Accounts enables spec.databases and spec.roles. It is not part of the digest, because an earlier topology has neither.
+	Accounts *Accounts `yaml:"accounts" json:"-"`
 }
 
 // FailoverSeconds limits spec.failoverTimeout.

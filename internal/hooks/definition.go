@@ -140,6 +140,7 @@ func (d Definition[C, T, R]) Validate() []error {
 		d.Hooks.validateParticipationHooks(d.SeedPort), d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
 	errs = slices.Concat(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort),
 		d.Endpoints.validate("endpoints", d.SeedPort), d.Import.validate("import", d.SeedPort, d.Hooks.Handover))
+	errs = slices.Concat(errs, d.Configuration.AccountRules().validate("configuration.accounts", d.SeedPort, d.Hooks.Handover))
 	errs = slices.Concat(errs, d.MemberName.validate("memberName"), validateValueRules("images", d.Images))
 	if g := d.Hooks.Gate; g != nil {
 		errs = append(errs, g.validate("hooks.healthCheck", d.SeedPort)...)

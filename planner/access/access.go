@@ -96,6 +96,8 @@ type TargetCluster struct {
 	LoadBalancers, ProbesHairpin bool
 	// GeneratesSecret is true if the profile has generatedSecrets, and ChecksImage if it has upgrade.imageCheck.
 	GeneratesSecret, ChecksImage bool
+	// ConnectionSecrets are those of spec.roles, and PasswordSecrets those that the roles name.
+	ConnectionSecrets, PasswordSecrets []string
 	// ImportSecret is the Secret of `quorate import`, if the profile supports that.
 	ImportSecret string
 	// ArchiveSecret is spec.archive.secret, if any.

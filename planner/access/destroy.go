@@ -63,6 +63,7 @@ func (b *requirementsBuilder) addStateDeletion() {
 	b.addNamespaced("to delete the state ConfigMap", coreGroup, "configmaps", stateName, "delete")
 	b.addMemberListAccess("delete")
 	b.addGeneratedSecretAccess("get", "delete")
+	b.addConnectionSecretAccess("get", "delete")
 	b.addNamespaced("to delete the deployment lock", coordinationGroup, "leases", stateName, "delete")
 	b.addNamespaced("to delete the leader election Lease of `quorate dns sync`", coordinationGroup, "leases",
 		regions.DNSSyncLeaseName(b.cluster.Deployment),

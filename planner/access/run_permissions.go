@@ -15,6 +15,10 @@ func (b *requirementsBuilder) addApplyPermissions() {
 	}
 	b.addCertificateManagement()
 	b.addGeneratedSecretAccess("create", "patch")
+	b.addConnectionSecretAccess("get", "create", "patch") // a role that only plans reads no application's password
+	for _, name := range b.cluster.PasswordSecrets {
+		b.addNamespaced("to read a password that spec.roles names", coreGroup, "secrets", name, "get")
+	}
 	b.addWebhookSecretAccess(false, "get", "create", "patch")
 	if name := b.cluster.ImportSecret; name != "" {
 		b.addVerbs("to pass the source's credentials to `quorate import`", true, coreGroup, "secrets", b.cluster.Namespace, name, "get")
@@ -37,6 +41,12 @@ func (b *requirementsBuilder) addGeneratedSecretAccess(verbs ...string) {
 	if b.cluster.GeneratesSecret {
 		b.addNamespaced("to manage the Secret that all replicas share", coreGroup, "secrets",
 			regions.GeneratedSecretName(b.cluster.Deployment), verbs...)
+	}
+}
+
+func (b *requirementsBuilder) addConnectionSecretAccess(verbs ...string) {
+	for _, name := range b.cluster.ConnectionSecrets {
+		b.addNamespaced("to manage the connection Secrets of spec.roles", coreGroup, "secrets", name, verbs...)
 	}
 }
 

@@ -24,6 +24,7 @@ type fakeDeclared struct {
 	leaderReports map[regions.ReplicaID]leaderReport
 	stored        dbconfig.Desired // the configuration
 	archive       fakeArchive
+	accounts      fakeAccounts
 	copyingUntil  time.Time // when the read replica that copies the data has finished
 	diagnosis     string    // the output of hooks.diagnosis in every replica
 	// haveAllCommits are the latest primary and its synchronous standby, if the profile has hooks.acknowledgements.

@@ -27,7 +27,7 @@ func simulatedConfiguration(declared *hooks.Configuration) *hooks.Configuration 
 	return &hooks.Configuration{
 		Compare: *simulatedHook(&declared.Compare, verbCompare, hooks.PlaceholderConfiguration),
 		Apply:   *simulatedHook(&declared.Apply, verbConfigure, hooks.PlaceholderConfiguration),
-		Restart: simulatedHook(declared.Restart, verbRestart),
+		Restart: simulatedHook(declared.Restart, verbRestart), Accounts: declared.Accounts,
 	}
 }
 

@@ -49,7 +49,7 @@ func (f *Simulator) databaseClient(in planner.Input) dbclient.Client {
 func (f *Simulator) newCollector(in planner.Input) collector.Collector {
 	db := f.databaseClient(in)
 	return collector.Collector{
-		Database: db, ProxyReport: f.proxyReport,
+		Database: db, ProxyReport: f.proxyReport, Accounts: accountsReader{f},
 		Quorum: func(ctx context.Context, in planner.Input, running []regions.ReplicaID) []answers.QuorumStatus {
 			return db.Quorum(ctx, in.EffectiveProfile().Hooks, running, func(ctx context.Context, id regions.ReplicaID,
 				hook kustomize.Hook,

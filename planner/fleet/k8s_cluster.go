@@ -17,6 +17,7 @@ import (
 // fakeCluster is one simulated Kubernetes cluster.
 type fakeCluster struct {
 	generatedSecret map[string]string
+	namedSecrets    map[string]map[string]string // the connection Secrets, and those of the user
 	proxies         fakeProxies
 	sim             *Simulator
 	fakeProvisioner

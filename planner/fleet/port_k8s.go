@@ -67,6 +67,7 @@ func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.Obj
 		}
 		c.finalizers.deleteObject(ref.Kind, ref.Name, func() {
 			delete(c.objects, ref)
+			delete(c.namedSecrets, ref.Name)
 			switch ref.Name { // the simulator stores their content separately
 			case regions.CertificatesName(p.sim.topology.Metadata.Name):
 				c.certificates = nil

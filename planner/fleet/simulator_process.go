@@ -76,7 +76,7 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 	}
 	ports.Workspaces, ports.Attacher = workspacesPort{r}, volumeAttacherPort{r}
 	ports.Planner, ports.ConfigMaps, ports.Strategies = r, r, statefulSetsPort{r}
-	ports.Secrets, ports.Images, ports.Proxies = profilePort{r}, profilePort{r}, proxiesPort{r}
+	ports.Secrets, ports.Images, ports.Proxies, ports.Accounts = profilePort{r}, profilePort{r}, proxiesPort{r}, accountsPort{r}
 	ports.Webhooks, ports.Lender = evictionsPort{r}, leasesPort{r}
 	ports.Services, ports.Hairpin = loadBalancersPort{r}, loadBalancersPort{r}
 	if r.isRecovery() {

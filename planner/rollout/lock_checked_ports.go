@@ -47,6 +47,9 @@ func (l lockCheckedPorts) wrapWriters() Ports {
 	if p.Secrets != nil {
 		p.Secrets = lockCheckedSecrets{p.Secrets, l}
 	}
+	if p.Accounts != nil {
+		p.Accounts = lockCheckedAccounts{p.Accounts, l}
+	}
 	if p.Strategies != nil {
 		p.Strategies = lockCheckedStatefulSets{l}
 	}

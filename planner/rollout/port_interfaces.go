@@ -183,6 +183,7 @@ type Ports struct {
 	ConfigMaps   ConfigMapReader           // if nil, the run warns that it has not checked them
 	Proxies      ProxyReader               // required with spec.endpoints
 	Imports      Importer                  // required for an import
+	Accounts     AccountStore              // required with spec.roles
 	Webhooks     WebhookInstaller          // required with spec.evictionWebhook
 	Lender       LockLender                // if nil, node drains wait until the run has finished
 	Journal      Journal

@@ -25,12 +25,13 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 		},
 		Members:       kustomize.Members{List: &kustomize.MemberTable{}, Drain: &hooks.Drain{}},
 		Upgrade:       kustomize.Upgrade{Finalization: &kustomize.Finalization{}, ImageCheck: &hooks.ImageCheck{}},
-		Configuration: &hooks.Configuration{}, Archive: &hooks.Archive{Check: &hooks.Hook{}}, Scripts: &hooks.Scripts{},
+		Configuration: &hooks.Configuration{Accounts: &hooks.Accounts{}},
+		Archive:       &hooks.Archive{Check: &hooks.Hook{}}, Scripts: &hooks.Scripts{},
 	}}}
 	x.Secrets, x.Images, x.ConfigMaps = struct{ GeneratedSecrets }{}, struct{ ImageRunner }{}, struct{ ConfigMapReader }{}
 	topology.Spec.Endpoints, x.Proxies = &regions.Endpoints{}, struct{ ProxyReader }{}
 	x.Profile.Import, x.Imports = &hooks.Import{}, struct{ Importer }{}
-	x.Webhooks = struct{ WebhookInstaller }{}
+	x.Webhooks, x.Accounts = struct{ WebhookInstaller }{}, struct{ AccountStore }{}
 	for _, kind := range planner.AllTraits() {
 		if kind.Kind == planner.KindHook && kind.Hook == "" {
 			continue // a hook of another quorate version

@@ -53,6 +53,7 @@ func ReplicaDNSNames(t *regions.Topology, c regions.Cluster) []string {
 			out = append(out, name, "*."+name) // clients of a headless Service may address a pod
 		}
 	}
+	out = append(out, t.Spec.TLS.HostNames...)
 	// The governing Service gives each pod its own cluster-local name.
 	return append(out, "*."+t.Metadata.Name+"."+c.Namespace+".svc."+c.DNSDomain())
 }

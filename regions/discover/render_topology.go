@@ -134,6 +134,11 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 	w.writeLinef("  resources:\n    requests: {cpu: %s, memory: %s}\n    limits: {cpu: %s, memory: %s}", cpu, memory, cpu, memory)
 	b.writeParameters(w, memory, c.Size)
 	b.writeSidecars(w)
+	if b.profile.Configuration.AccountRules() != nil {
+		w.writeComment(2, "A database and its owner. The Secret "+regions.ConnectionSecretName(c.Name, "app")+" in every cluster gets a "+
+			"generated password, the CA bundle and connection strings.")
+		w.writeLinef("  databases: [{name: app, owner: app}]\n  roles: [{name: app}]")
+	}
 	if e := b.profile.Endpoints; e != nil && b.profile.BringsManifests {
 		w.writeComment(2, "One address for applications in every cluster: the Service "+regions.EndpointServiceName(c.Name)+". Use the "+
 			"official image, or a copy of it in your registry.")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,10 +17,16 @@ import (
 	"quorate.dev/quorate/internal/yamlalias"
 )
 
-// loadKubeconfig reads a kubeconfig, or the default ones if the path is empty. source names the files, for messages.
+// loadKubeconfig reads a kubeconfig or a list of them, or the default ones if the path is empty. source names the files, for messages.
 func loadKubeconfig(path string) (config *clientcmdapi.Config, source string, err error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = path
+	if list := filepath.SplitList(path); len(missingFiles([]string{path})) > 0 && len(missingFiles(list)) < len(list) {
+		if missing := missingFiles(list); len(missing) > 0 && !mayHoldCredential(path, list) { // client-go would skip them
+			return nil, path, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(missing, ", "))
+		}
+		rules.ExplicitPath, rules.Precedence = "", list
+	}
 	rules.MigrationRules = nil // migration would write files
 	rules.WarnIfAllMissing = false
 	files := rules.GetLoadingPrecedence()

@@ -31,12 +31,17 @@ func (s certificateStore) ReadSecretData(ctx context.Context, scope Scope, name 
 
 // StoreGeneratedSecret creates or updates that Secret.
 func (s certificateStore) StoreGeneratedSecret(ctx context.Context, scope Scope, data map[string]string) error {
+	return s.StoreSecretData(ctx, scope, regions.GeneratedSecretName(scope.Deployment), data)
+}
+
+// StoreSecretData creates or updates a Secret in the deployment's namespace. It removes the keys that an earlier call has written.
+func (s certificateStore) StoreSecretData(ctx context.Context, scope Scope, name string, data map[string]string) error {
 	encoded := map[string]any{}
 	for key, value := range data {
 		encoded[key] = base64.StdEncoding.EncodeToString([]byte(value))
 	}
 	return s.forceApply(ctx, map[string]any{"apiVersion": "v1", "kind": "Secret", "data": encoded, "metadata": map[string]any{
-		"name": regions.GeneratedSecretName(scope.Deployment), "namespace": scope.Namespace,
+		"name": name, "namespace": scope.Namespace,
 		"labels": map[string]any{instanceLabel: scope.Deployment, managedByLabel: ManagerQuorate},
 	}})
 }

@@ -29,6 +29,16 @@ spec.sidecars:
 spec.profileRevision: {to: 2, with: *postgres, later: restarts}
 spec.parameters: {to: {max_connections: "200"}, with: *postgres, later: restarts, but: if a parameter needs it}
 spec.clientAuthentication: {to: [hostssl all all all cert], with: *postgres, later: free}
+spec.roles: {to: &roles [{name: shop}], with: *postgres, later: free}
+spec.roles[].name: {later: free, but: but the previous role stays}
+spec.roles[].memberOf: {later: free, but: but nothing is revoked}
+spec.roles[].connectionLimit: {later: free}
+spec.roles[].passwordSecret: {later: free}
+spec.roles[].database: {later: free}
+spec.databases: {to: [{name: shop, owner: shop}], with: {<<: *postgres, spec.roles: *roles}, later: free}
+spec.databases[].name: {later: free, but: but the previous database stays}
+spec.databases[].owner: {later: free}
+spec.databases[].extensions: {later: free}
 spec.failoverTimeout: {to: 45s, with: *postgres, later: free}
 spec.endpoints: {to: &endpoints {image: "registry.example.com/haproxy:3.2"}, with: *postgres, later: free}
 spec.endpoints.image:
@@ -65,6 +75,7 @@ spec.tls.issuer:
     but: unless all replicas trust both CAs (`tls.alsoTrust`)}
 spec.tls.files: {later: free}
 spec.tls.services: {later: free}
+spec.tls.hostNames: {to: [db.example.com], later: free}
 spec.tls.alsoTrust: {later: free}
 spec.tls.handOn: {to: enabled, with: {spec.tls.mode: cert-manager, spec.tls.issuer: {name: ca, kind: ClusterIssuer}}, later: free}
 spec.dataChecks: {to: enabled, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}

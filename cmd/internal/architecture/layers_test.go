@@ -103,6 +103,7 @@ func layerRules() []layerRule {
 		{"internal/dbconfig", layerPure, []string{"regions", "internal/hooks"}},
 		{"internal/archive", layerPure, []string{"regions", "internal/hooks", "internal/dbconfig"}},
 		{"internal/dbimport", layerPure, []string{"internal/hooks", "internal/dbconfig"}},
+		{"internal/accounts", layerPure, []string{"regions", "dns", "internal/dbconfig", "internal/endpoints"}},
 		{"internal/sharedsecret", layerPure, nil},
 		{"internal/endpoints", layerPure, []string{"regions", "internal/hooks", "internal/dbconfig"}},
 		{"internal/scripts", layerPure, []string{"regions", "internal/hooks", "internal/profiles"}},

@@ -29,7 +29,7 @@ func rootCommandGroups() []commandGroup {
 		{"Rollout Commands", []string{"history", "rollback", "pause", "resume", "approve", "finalize", "release"}},
 		{"Troubleshooting Commands", []string{"logs", "explain", "support-bundle"}},
 		{"Failure Testing and Recovery Commands", []string{"rehearse", "drill", "backup", "recover", "region", "lock", "unlock"}},
-		{"Database, Storage and Network Commands", []string{"sql", "profile", "volumes", "certs", "tokens", "dns"}},
+		{"Database, Storage and Network Commands", []string{"sql", "password", "profile", "volumes", "certs", "tokens", "dns"}},
 		{"Integration Commands", []string{"eviction-webhook", "monitor", "render", "rbac", "schema", "terraform"}},
 		{"Other Commands", []string{"completion", "version", "help"}},
 	}

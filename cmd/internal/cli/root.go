@@ -89,7 +89,7 @@ func (a *app) rootCommand() *cobra.Command {
 		sqlCommand(a), volumesCommand(a), profileCommand(a),
 		backupCommand(a), recoverCommand(a), monitorCommand(a), switchoverCommand(a), logsCommand(a), supportBundleCommand(a),
 		evictionWebhookCommand(a),
-		explainCommand(a), importCommand(a), tokensCommand(a),
+		explainCommand(a), importCommand(a), tokensCommand(a), passwordCommand(a),
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples
 	addFlagAliases(root)

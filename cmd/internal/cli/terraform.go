@@ -42,7 +42,9 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"    topology          path of the topology file (as --file)\n" +
 			"    kubeconfig        path of the kubeconfig file (as --kubeconfig)\n" +
 			"    offline           true to read no kubeconfig and contact no cluster\n" +
-			"    allow_missing     true to return empty values if the topology file is absent\n\n" +
+			"    allow_missing     true to return empty values if the topology file is absent\n" +
+			"    ca_bundle         true to add the key ca_bundle, even in offline mode. It has\n" +
+			"                      the CAs that most clusters trust, or is empty if unknown\n\n" +
 			"Result keys that depend only on the deployment's files (use digest in triggers_replace):\n\n" +
 			"    schema_version    1; later versions of quorate only add keys\n" +
 			"    deployment        name of the deployment\n" +
@@ -59,6 +61,8 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"    connection_string the profile's connection string for them, if any\n" +
 			"    service_connection_string\n" +
 			"                      the single-host string of spec.endpoints, if any\n" +
+			"    connection_secrets\n" +
+			"                      JSON object with the name of each role's connection Secret\n" +
 			"    port              the profile's port named client, otherwise its seedPort;\n" +
 			"                      if it has neither, endpoints are only host names\n" +
 			"    tls               true if the topology enables TLS; otherwise false\n\n" +
@@ -113,6 +117,9 @@ func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 		return err
 	}
 	result := terraform.DesiredState(d.OfflinePlanInput())
+	if query["ca_bundle"] == "true" {
+		result["ca_bundle"] = a.readCABundle(ctx)
+	}
 	if query["offline"] != "true" {
 		a.session.PlanOptions.ReadOnly = true
 		w, observed, err := a.session.ConnectAndObserve(ctx, d, true, func(w *session.Clusters) { w.Timeout = terraformClusterTimeout })
@@ -122,6 +129,16 @@ func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 		maps.Copy(result, terraform.LiveState(planner.Build(w.PlanInput(observed))))
 	}
 	return json.NewEncoder(a.out).Encode(result)
+}
+
+// readCABundle reports no error, because that would keep Terraform from planning, and so from destroying a deployment that is lost.
+func (a terraformCmd) readCABundle(ctx context.Context) string {
+	a.session.PlanOptions.ReadOnly = true
+	_, observed, err := a.session.LoadAndObserve(ctx, false, func(w *session.Clusters) { w.Timeout = terraformClusterTimeout })
+	if err != nil {
+		return ""
+	}
+	return terraform.CABundle(planner.ReachableStates(observed))
 }
 
 // readTerraformQuery reads all of the input, as the external data source protocol requires. A null value counts as unset.
@@ -137,13 +154,13 @@ func readTerraformQuery(in io.Reader) (map[string]string, error) {
 	if err := json.Unmarshal(regions.ToUTF8(text), &query); err != nil {
 		return nil, explainQueryDecodeError(err, text)
 	}
-	known := []string{"allow_missing", "kubeconfig", "offline", "topology"}
+	known := []string{"allow_missing", "ca_bundle", "kubeconfig", "offline", "topology"}
 	for _, key := range slices.Sorted(maps.Keys(query)) {
 		if !slices.Contains(known, key) {
 			return nil, fmt.Errorf("unknown key %q: %s", redact.Hide(key, key), regions.SuggestName(key, known))
 		}
 	}
-	for _, key := range []string{"allow_missing", "offline"} {
+	for _, key := range []string{"allow_missing", "ca_bundle", "offline"} {
 		if !slices.Contains([]string{"", "true", "false"}, query[key]) {
 			return nil, fmt.Errorf("the key %q must be \"true\" or \"false\", but is %q", key, redact.Hide(query[key], query[key]))
 		}

@@ -283,6 +283,6 @@ func (w *Clusters) enginePorts(dnsServer dnsservers.Client, lease leaseOptions) 
 		Own: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: objectDeletionPort{w}, Attacher: volumesPort{w},
 		Workspaces: w.newWorkspacesPort(), Services: loadBalancersPort{w}, Hairpin: loadBalancersPort{w},
 		Secrets: profilePort{w}, Images: profilePort{w}, Strategies: statefulSetsPort{w}, Proxies: proxiesPort{w},
-		Imports: w.NewImporter(), Webhooks: webhookPort{w}, Lender: leases,
+		Imports: w.NewImporter(), Webhooks: webhookPort{w}, Lender: leases, Accounts: accountsPort{w},
 	}
 }

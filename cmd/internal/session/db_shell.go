@@ -67,12 +67,16 @@ func (w *Clusters) FindExecTarget(ctx context.Context, cluster string) (ExecTarg
 	return ExecTarget{}, failure.WithHint(problems.ErrorOrNil(), "see `quorate status`")
 }
 
-// FindLeaderExecTarget returns the first replica that reports that it is the leader. It needs no permission to read pods.
-func (w *Clusters) FindLeaderExecTarget(ctx context.Context) (ExecTarget, error) {
-	id, err := w.database().FindLeader(ctx, dbclient.LeaderSearch{
+func (w *Clusters) findLeader(ctx context.Context) (regions.ReplicaID, error) {
+	return w.database().FindLeader(ctx, dbclient.LeaderSearch{
 		Query: w.Profile.Hooks.Handover.Ask, HostOf: w.currentAdvertisedHost,
 		Replicas: lists.Map(w.Topology.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
 	})
+}
+
+// FindLeaderExecTarget returns the first replica that reports that it is the leader. It needs no permission to read pods.
+func (w *Clusters) FindLeaderExecTarget(ctx context.Context) (ExecTarget, error) {
+	id, err := w.findLeader(ctx)
 	switch {
 	case err == nil:
 		return w.ExecTargetForReplica(ctx, id)

@@ -21,7 +21,7 @@ func (w *Clusters) collector() collector.Collector {
 	return collector.Collector{
 		Database: w.database(), ConfigMap: w.readConfigMap, Backup: w.findLatestBackup, DeniesVolumeAccess: w.deniesVolumeAccess,
 		FindRetainedVolumes: w.FindRetainedVolumes, Quorum: w.queryQuorum, GeneratedSecret: profilePort{w}.ReadSecret,
-		ProxyReport: proxiesPort{w}.Report,
+		ProxyReport: proxiesPort{w}.Report, Accounts: accountsPort{w},
 		DryRunWrites: func(ctx context.Context, cluster string, writes []regions.PlannedWrite) regions.Precheck {
 			c, scope := w.clientAndScope(cluster)
 			return c.Precheck(ctx, scope, writes)

@@ -124,12 +124,17 @@ func (i *Importer) execWithSecret(ctx context.Context, argv []string, needsSecre
 		secret[key] = fromWindowsText(value)
 	}
 	line, _ := json.Marshal(secret) // strings always encode
+	return i.w.execWithInput(ctx, i.leader, argv, line, "the import's command")
+}
+
+// execWithInput passes one line on standard input. Neither that nor the output is logged.
+func (w *Clusters) execWithInput(ctx context.Context, id regions.ReplicaID, argv []string, line []byte, what string) (string, error) {
+	c, scope := w.clientAndScope(id.Cluster)
 	var stdout, stderr strings.Builder
-	code, err := c.Attach(ctx, kube.ExecRequest{Namespace: scope.Namespace, Pod: i.leader.Pod(), Container: scope.Container, Argv: argv},
+	code, err := c.Attach(ctx, kube.ExecRequest{Namespace: scope.Namespace, Pod: id.Pod(), Container: scope.Container, Argv: argv},
 		kube.Streams{In: bytes.NewReader(append(line, '\n')), Out: &stdout, Err: &stderr})
 	if err == nil && code != 0 {
-		err = failure.WithHint(fmt.Errorf("the import's command failed in %s: %s", i.leader,
-			regions.SafeLine(strings.TrimSpace(stderr.String()))),
+		err = failure.WithHint(fmt.Errorf("%s failed in %s: %s", what, id, regions.SafeLine(strings.TrimSpace(stderr.String()))),
 			"see `quorate status`. After upgrading quorate, run `quorate apply` first")
 	}
 	return stdout.String(), err

@@ -41,8 +41,8 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 		Webhook:         d.Topology.Spec.EvictionWebhook != nil,
 		GeneratesSecret: len(d.Profile.GeneratedSecrets) > 0, ChecksImage: d.Profile.Upgrade.ImageCheck != nil,
 		ArchiveSecret: cmp.Or(d.Topology.Spec.Archive, &regions.Archive{}).Secret,
-		ImportSecret:  d.importSecret(),
-		Execs:         execs, UsesHTTP: usesHTTP, NeedsProfileApproval: d.Topology.UsesProfileDirectory(),
+		ImportSecret:  d.importSecret(), ConnectionSecrets: d.Topology.ConnectionSecretNames(), PasswordSecrets: d.passwordSecrets(),
+		Execs: execs, UsesHTTP: usesHTTP, NeedsProfileApproval: d.Topology.UsesProfileDirectory(),
 		LoadBalancers: d.Topology.MayHaveLoadBalancers(), ProbesHairpin: d.Topology.UsesLoadBalancers() && !inClusterDNS,
 		ClientUsesHTTP: client != nil && client.RunsOnLeader() && transfer != nil && transfer.Ask.HTTP != nil,
 	}

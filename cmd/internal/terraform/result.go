@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 )
 
 // DesiredState returns the result keys that depend only on the deployment's files. Call it before the clusters are observed, because
@@ -28,14 +29,33 @@ func DesiredState(in planner.Input) map[string]string {
 	result["namespace"], result["clusters"] = in.Topology.Spec.Namespace, string(clusters)
 	result["statefulsets"] = strings.Join(in.Topology.PoolNames(), ",")
 	maps.Copy(result, connectionDetails(in.Topology, in.Profile, in.Desired))
+	secrets := map[string]string{}
+	for i, name := range in.Topology.ConnectionSecretNames() {
+		secrets[in.Topology.Spec.Roles[i].Name] = name
+	}
+	text, _ := json.Marshal(secrets)
+	result["connection_secrets"] = string(text)
 	return result
+}
+
+// CABundle returns the CAs that the replicas trust in a majority of the clusters that were read, or "".
+func CABundle(states []regions.ClusterState) string {
+	counts := map[string]int{}
+	for _, state := range states {
+		if c := state.Certificates; c != nil {
+			if counts[c.Trusted]++; 2*counts[c.Trusted] > len(states) {
+				return c.Trusted
+			}
+		}
+	}
+	return ""
 }
 
 // MissingState returns the keys of DesiredState with empty values, for a topology file that does not exist.
 func MissingState() map[string]string {
 	result := map[string]string{"schema_version": "1"}
 	const keys = "deployment namespace clusters statefulsets digest wanted profile secret_keys endpoints region_endpoints port tls " +
-		"connection_string service_connection_string"
+		"connection_string service_connection_string connection_secrets"
 	for key := range strings.FieldsSeq(keys) {
 		result[key] = ""
 	}

@@ -29,8 +29,19 @@ variable "topology" {
 }
 
 variable "kubeconfig" {
-  description = "Path to a kubeconfig file with a context for each cluster. It is not read during terraform plan."
-  type        = string
+  description = "Path to a kubeconfig file with a context for each cluster, or a list of such paths. Only read_ca_bundle reads it in a plan."
+  type        = any
+
+  validation {
+    condition     = can(join(":", flatten([var.kubeconfig])))
+    error_message = "It must be a path, or a list of paths."
+  }
+}
+
+variable "read_ca_bundle" {
+  description = "Read the output ca_bundle from the clusters, also in every plan. By default, it is read if the topology has spec.roles."
+  type        = bool
+  default     = null
 }
 
 variable "quorate" {
@@ -108,14 +119,17 @@ data "external" "desired" {
 }
 
 locals {
+  kubeconfig         = join(":", flatten([var.kubeconfig]))
+  connection_secrets = try(jsondecode(local.desired.connection_secrets), {})
+
   desired  = data.external.desired.result
   identity = terraform_data.identity.input
-  target   = { clusters = local.desired.clusters, kubeconfig = var.kubeconfig, topology = var.topology }
+  target   = { clusters = local.desired.clusters, kubeconfig = local.kubeconfig, topology = var.topology }
 
   environment = {
     QUORATE            = var.quorate
     QUORATE_FILE       = var.topology
-    QUORATE_KUBECONFIG = var.kubeconfig
+    QUORATE_KUBECONFIG = local.kubeconfig
     OWNER              = terraform_data.identity.id
     DIGEST             = local.desired.digest
   }
@@ -183,7 +197,7 @@ resource "terraform_data" "deployment" {
   input = {
     quorate             = var.quorate
     topology            = var.topology
-    kubeconfig          = var.kubeconfig
+    kubeconfig          = local.kubeconfig
     name                = local.identity.name
     namespace           = local.identity.namespace
     owner               = terraform_data.identity.id
@@ -250,6 +264,16 @@ resource "terraform_data" "rollout" {
   }
 }
 
+# Without ca_bundle in its query, this contacts no cluster. An unreachable cluster does not fail it.
+data "external" "installed" {
+  program = [var.quorate, "terraform", "external"]
+  query = merge(
+    { topology = var.topology, offline = "true", allow_missing = "true" },
+    coalesce(var.read_ca_bundle, length(local.connection_secrets) > 0) ? { ca_bundle = "true", kubeconfig = local.kubeconfig } : {},
+  )
+  depends_on = [terraform_data.rollout]
+}
+
 # The outputs depend on the rollout, so resources that use them are created after the database is ready.
 
 output "deployment" {
@@ -286,6 +310,23 @@ output "service_connection_string" {
   description = "Connection string with the one address that every cluster has. Null without spec.endpoints."
   value       = lookup(local.desired, "service_connection_string", "") == "" ? null : lookup(local.desired, "service_connection_string", "")
   depends_on  = [terraform_data.rollout]
+}
+
+output "namespace" {
+  description = "Namespace of the deployment, unless a cluster overrides it."
+  value       = local.desired.namespace
+  depends_on  = [terraform_data.rollout]
+}
+
+output "connection_secrets" {
+  description = "Name of the connection Secret of each role in spec.roles. The passwords never reach the Terraform state."
+  value       = local.connection_secrets
+  depends_on  = [terraform_data.rollout]
+}
+
+output "ca_bundle" {
+  description = "PEM certificates of the CAs that clients must trust. Null if read_ca_bundle is off, or no cluster is reachable."
+  value       = try(coalesce(data.external.installed.result.ca_bundle), null)
 }
 
 output "port" {

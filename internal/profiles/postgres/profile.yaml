@@ -151,6 +151,31 @@ configuration:
   failoverSeconds: {min: 20, max: 300, recommended: 20} # Patroni raises a lower ttl to 20
   maxSynchronousStandbys: 2
   logicalReplication: true
+  accounts:
+    run:
+      argv: [python3, /scripts/admin.py, accounts]
+      timeout: 5m
+    roleNames:
+      - refuse: ^(pg_.*|postgres|public|none|certificate_users|(replicator|rewinder|quorate)(_[0-9a-f]{8}|_restorer)?)$
+        reason: PostgreSQL or quorate reserves it
+    databaseNames:
+      - refuse: ^(postgres|template[01])$
+        reason: PostgreSQL reserves it
+    # The script also checks indirect memberships.
+    memberships:
+      - refuse: ^(postgres|pg_(read|write)_server_files|pg_execute_server_program|(replicator|rewinder|quorate)(_[0-9a-f]{8}|_restorer)?)$
+        reason: its members can become superusers
+      - refuse: ^(public|none|pg_database_owner)$
+        reason: it cannot have members
+    defaultDatabase: postgres
+    secret:
+      host: "{hosts}"
+      port: "{port}"
+      read-only-port: "{port:read-only}"
+      dbname: "{database}"
+      user: "{user}"
+      uri: postgresql://{url:user}:{url:password}@{endpoints}/{url:database}?sslmode=verify-full&sslrootcert=/etc/database/ca.crt&target_session_attrs=read-write&connect_timeout=5&keepalives_idle=5&keepalives_interval=5&tcp_user_timeout=10000
+      jdbc-uri: jdbc:postgresql://{endpoints}/{url:database}?user={url:user}&password={url:password}&sslmode=verify-full&sslrootcert=/etc/database/ca.crt&targetServerType=primary&connectTimeout=5&socketTimeout=30
   sized:
     - {name: shared_buffers, memoryPercent: 25, unit: MB}
     - {name: effective_cache_size, memoryPercent: 75, unit: MB}

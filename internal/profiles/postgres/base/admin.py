@@ -21,6 +21,7 @@ COMMANDS = {
     "compare": ("configuration", 55),
     "configure": ("configuration", 55),
     "restart": ("configuration", 590),
+    "accounts": ("accounts", 290),
     "member": ("health", 14),
     "identify": ("health", 14),
     "progress": ("health", 25),

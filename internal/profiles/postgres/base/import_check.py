@@ -126,7 +126,9 @@ def check_source(source: Source, connection: Connection, found: Findings) -> Non
 
 def check_target(source: Source, connection: Connection, found: Findings) -> None:
     own, target = source.own, source.own.connection
-    if not own.record and own.connection_limit() is not None:
+    if not own.record and import_inventory.is_replaceable(own):
+        found.notes.append(f"database {own.database} of spec.databases is still empty. The import drops it, and disconnects its clients")
+    elif not own.record and own.connection_limit() is not None:
         found.refuse("target-exists", f"database {own.database} exists in this deployment",
                      "drop it, or import under another name with --source-database")
     try:

@@ -6,7 +6,9 @@ import json
 import subprocess
 import time
 
+import accounts
 import import_deferred
+import import_inventory
 import import_settings
 import import_tables
 import jobs
@@ -49,12 +51,32 @@ def copy_schema(source: Source, connection: Connection, progress: OnProgress) ->
     return schema_digests(source, connection, restore)
 
 
+def drop_empty_database(own: Import) -> None:
+    """It checks again once no client can write."""
+    database, limit = identifier(own.database), own.connection_limit()
+    query(own.connection, f"alter database {database} connection limit 0")
+    try:
+        wait_for("its clients to disconnect", lambda: not query(own.connection, f"""
+            select pg_terminate_backend(pid) from pg_stat_activity where datname = {literal(own.database)}
+              and backend_type = 'client backend'
+            union all select false from pg_locks l join pg_database d on (d.tableoid, d.oid) = (l.classid, l.objid)
+              where datname = {literal(own.database)}"""), 20)
+        if not import_inventory.is_replaceable(own):
+            raise Failure(f"database {own.database} is no longer empty. Import under another name with --source-database")
+        query(own.connection, f"drop database {database}")
+    except Failure:
+        query(own.connection, f"alter database {database} connection limit {limit or -1}")
+        raise
+
+
 def start(source: Source, progress: OnProgress) -> None:
     """A copy that was interrupted starts again."""
     own = source.own
     if own.record:
         progress("removing the earlier copy")
         remove(source, progress, keep_roles=True)
+    elif own.connection_limit() is not None:
+        drop_empty_database(own)
     with contextlib.closing(source.connect("control")) as connection:
         source.find_databases(connection)
         system, timeline = source.identify()
@@ -218,6 +240,7 @@ def remove(source: Source, progress: OnProgress, keep_roles: bool = False, skip_
     if not keep_roles:
         for role in own.record["roles"]:
             with contextlib.suppress(Failure):  # another database uses it
-                query(own.connection, f"drop role if exists {identifier(role)}")
+                if not accounts.is_declared(own.connection, role):
+                    query(own.connection, f"drop role if exists {identifier(role)}")
         own.forget()
     return left

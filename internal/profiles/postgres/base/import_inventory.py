@@ -4,12 +4,14 @@ from __future__ import annotations
 import contextlib
 import re
 
+import accounts
 from clients import Failure, query
 from import_exclusions import PG_CLASS, PG_EXTENSION
 from import_findings import Findings
 from import_schema import QUOTED, SUPERUSER_OBJECTS, unquoted
 from import_source import KEPT, Source
-from import_state import array, column, connect_target, identifier
+from import_state import Import, array, column, connect_target, identifier
+from import_tables import CONDITION
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -176,3 +178,15 @@ def compare_roles(source: Source, connection: Connection, pairs: list[tuple[Obje
     found.note([item["name"] for item in of_extensions], "these parts of extensions have other owners or grantees in the target")
     found.add("roles", [item["name"] for item in changed if item not in of_extensions], "these have other owners or grantees in the target",
               "undo any change to them since the start, or abort the import and start it again")
+
+
+def is_replaceable(own: Import) -> bool:
+    """Reports whether spec.databases has created the target's database, and it has nothing but extensions as they were installed."""
+    if not accounts.was_created(own.connection, own.database):
+        return False
+    with contextlib.closing(connect_target(own.database)) as target:
+        tables = query(target, f"select c.oid::regclass::text, {CONDITION} from {KEPT} and c.relkind = 'r'")
+        others = [item for item in read_objects(target) if not item["extension"] and item["catalog"] != PG_EXTENSION and
+                  not item["is_part"]]
+        return not others and not query(target, "select 1 from pg_largeobject_metadata limit 1") and not any(
+            query(target, f"select 1 from (select * from only {table} {condition}) t limit 1") for table, condition in tables)

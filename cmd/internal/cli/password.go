@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+func passwordCommand(a *app) *cobra.Command {
+	var approval approvalOptions
+	rotate := &cobra.Command{
+		Use: "rotate ROLE", Short: "Give a role a new password, and update its connection Secret",
+		Long: "Generate a password for a role of spec.roles, set it in the database, and update the role's connection Secret in every " +
+			"cluster. Open connections stay, but the previous password stops working at once.\n\nIf an earlier rotation was interrupted " +
+			"or skipped a cluster, the command finishes that one instead. See docs/guides/postgres-roles.md.",
+		Example: "  quorate password rotate shop",
+		Args:    exactlyOneArg("one role name"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.planAndRun(cmd.Context(), changeRequest{
+				approvalOptions: approval,
+				buildPlan:       func(ctx context.Context) (preparedPlan, error) { return planPasswordRotation(ctx, a, args[0]) },
+			})
+		},
+	}
+	addChangeFlags(rotate, &approval)
+	return newGroupCommand("password", "Rotate the passwords of the topology's roles", rotate)
+}
+
+func planPasswordRotation(ctx context.Context, a *app, role string) (preparedPlan, error) {
+	declared, err := a.session.ReadTopology(ctx)
+	if err != nil {
+		return preparedPlan{}, err
+	}
+	roles := declared.Topology.Spec.Roles
+	switch i := slices.IndexFunc(roles, func(r regions.DeclaredRole) bool { return r.Name == role }); {
+	case i < 0:
+		return preparedPlan{}, failure.WithHint(failure.InvalidInput(fmt.Errorf("role %q is not in spec.roles", role)),
+			"add it there, and run `quorate apply` first")
+	case roles[i].PasswordSecret != "":
+		return preparedPlan{}, failure.WithHint(failure.InvalidInput(fmt.Errorf("the password of role %q comes from your Secret %s", role,
+			roles[i].PasswordSecret)), "change that Secret in every cluster, and run `quorate apply`")
+	}
+	w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery)
+	if err != nil {
+		return preparedPlan{}, err
+	}
+	w.IsMaintenance = true
+	return preparePlan(ctx, w, observed, func(in planner.Input) *planner.Plan {
+		return planner.BuildPasswordRotation(in, planner.PasswordRotation{Role: role})
+	}), nil
+}

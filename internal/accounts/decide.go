@@ -1,0 +1,214 @@
+package accounts
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
+)
+
+// Summary is what a plan shows. It has no password.
+type Summary struct {
+	Changes         []dbconfig.Change
+	Problems, Notes []string
+	// OutdatedIn are the clusters in which a connection Secret is missing or differs, apart from its CA bundle.
+	OutdatedIn      []string
+	IsTrustOutdated bool
+	// Rotating are the roles whose password is in some clusters' Secrets, but is not yet the one that all of them offer.
+	Rotating []string
+}
+
+// IsEmpty reports whether the databases, roles and Secrets need no change, apart from the CA bundle.
+func (s Summary) IsEmpty() bool { return len(s.Changes)+len(s.OutdatedIn) == 0 }
+
+// passwordPlan is the decision for one role.
+type passwordPlan struct {
+	role regions.DeclaredRole
+	// password is empty if it is unknown, or is yet to be generated.
+	password string
+	// source is set if the database gets a new password, and says from where.
+	source string
+	// keepsSecrets is set if a Secret has a password that cannot be confirmed.
+	keepsSecrets bool
+}
+
+const generated = "generated"
+
+// Decision has passwords, so only its Summary may be stored or printed.
+type Decision struct {
+	Summary
+
+	o     *Observation
+	plans []passwordPlan
+}
+
+// Decide also gives the role rotate a new password, unless its previous rotation is unfinished.
+func (o *Observation) Decide(rotate string) *Decision {
+	d := &Decision{o: o, Summary: Summary{
+		Changes: slices.Clone(o.report.Changes), Problems: slices.Clone(o.report.Problems), Notes: slices.Clone(o.report.Notes),
+		IsTrustOutdated: o.IsTrustOutdated(),
+	}}
+	for _, role := range o.Topology.Spec.Roles {
+		plan := d.choosePassword(role)
+		if role.Name == rotate && !slices.Contains(d.Rotating, rotate) {
+			plan = passwordPlan{role: role, source: generated}
+		}
+		if d.plans = append(d.plans, plan); plan.source != "" {
+			d.Changes = append(d.Changes, o.passwordChange(role.Name, plan.source))
+		}
+		for _, w := range o.writesFor(plan, false) {
+			d.OutdatedIn = append(d.OutdatedIn, w.cluster)
+		}
+	}
+	d.OutdatedIn = lists.SortedUnique(d.OutdatedIn)
+	return d
+}
+
+func (o *Observation) passwordChange(role, source string) dbconfig.Change {
+	change := dbconfig.Change{Name: "role " + role + ": password", After: source}
+	if verifier, exists := o.report.Verifiers[role]; exists {
+		change.Before = map[bool]string{true: "none", false: "the current one"}[verifier == ""]
+	}
+	return change
+}
+
+// Describe formats a change as one line.
+func Describe(c dbconfig.Change) string { return c.Name + ": " + c.After }
+
+// RotationChange is the change that Decide reports for a rotation.
+func RotationChange(role string) dbconfig.Change {
+	return dbconfig.Change{Name: "role " + role + ": password", Before: "the current one", After: generated}
+}
+
+func (c copies) values(key string) (values []string) {
+	for _, cluster := range slices.Sorted(maps.Keys(c)) {
+		if value := c[cluster][key]; value != "" {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// majority returns the password in a majority of all clusters, including those that are unreachable, or "".
+func (o *Observation) majority(c copies) string {
+	values := c.values(KeyPassword)
+	for _, value := range values {
+		if 2*len(lists.Filter(values, func(other string) bool { return other == value })) > len(o.Topology.OrderedClusters()) {
+			return value
+		}
+	}
+	return ""
+}
+
+// choosePassword trusts the database first: a value that it accepts is the password, in however few Secrets it is.
+func (d *Decision) choosePassword(role regions.DeclaredRole) passwordPlan {
+	o, plan := d.o, passwordPlan{role: role}
+	name, verifier := regions.ConnectionSecretName(o.Topology.Metadata.Name, role.Name), o.report.Verifiers[role.Name]
+	offered := o.secrets[name].values(KeyPassword)
+	for _, value := range lists.SortedUnique(slices.Concat(offered, o.secrets[name].values(KeyNextPassword),
+		o.secrets[role.PasswordSecret].values(KeyPassword))) {
+		if Accepts(verifier, value) {
+			plan.password = value
+		}
+	}
+	isComplete, agreed := len(o.States) == len(o.Topology.OrderedClusters()), o.majority(o.secrets[name])
+	switch {
+	case role.PasswordSecret != "":
+		return d.chooseSupplied(plan)
+	case plan.password != "":
+		if slices.Contains(o.secrets[name].values(KeyNextPassword), plan.password) ||
+			slices.ContainsFunc(offered, func(value string) bool { return value != plan.password }) {
+			d.Rotating = append(d.Rotating, role.Name)
+		}
+	case agreed != "" && (isComplete || verifier == ""): // otherwise an unreachable cluster may have a newer one
+		plan.password, plan.source = agreed, "from Secret "+name
+	case verifier == "", isComplete && len(offered) == 0 && isSetByQuorate(verifier):
+		plan.source = generated
+	default:
+		plan.keepsSecrets = len(offered) > 0
+		d.Notes = append(d.Notes, fmt.Sprintf("role %s keeps its password, which no reachable copy of Secret %s has. Set passwordSecret, "+
+			"or run `quorate password rotate`", role.Name, name))
+	}
+	return plan
+}
+
+func (d *Decision) chooseSupplied(plan passwordPlan) passwordPlan {
+	name := plan.role.PasswordSecret
+	problem := fmt.Sprintf("no majority of clusters has the same key %q in Secret %s, for role %s", KeyPassword, name, plan.role.Name)
+	switch supplied := d.o.majority(d.o.secrets[name]); {
+	case strings.Contains(supplied, "\x00"):
+		d.Problems = append(d.Problems, "the password in Secret "+name+" has a zero byte, which no client can send. Save it as UTF-8")
+	case supplied == "" && plan.password == "":
+		d.Problems = append(d.Problems, problem)
+	case supplied == "":
+		d.Notes = append(d.Notes, problem+", so the role keeps its password")
+	case !Accepts(d.o.report.Verifiers[plan.role.Name], supplied):
+		plan.password, plan.source = supplied, "from Secret "+name
+	default:
+		plan.password = supplied
+	}
+	return plan
+}
+
+func (o *Observation) writesFor(plan passwordPlan, comparesTrust bool) (writes []write) {
+	name := regions.ConnectionSecretName(o.Topology.Metadata.Name, plan.role.Name)
+	for _, state := range o.States {
+		have, password := o.ownKeys(o.secrets[name][state.Cluster]), plan.password
+		if plan.keepsSecrets {
+			password = have[KeyPassword]
+		}
+		want := o.secretData(plan.role, password, state)
+		if next := have[KeyNextPassword]; next != "" && plan.password == "" { // the database may yet turn out to have it
+			want[KeyNextPassword] = next
+		}
+		if !comparesTrust || want[KeyCA] == "" {
+			if delete(want, KeyCA); have[KeyCA] != "" {
+				want[KeyCA] = have[KeyCA]
+			}
+		}
+		if plan.source == generated || !maps.Equal(have, want) {
+			writes = append(writes, write{state.Cluster, name, want})
+		}
+	}
+	return writes
+}
+
+// Apply stores a generated password in every Secret before the database has it, and offers it to clients only afterwards. So whenever the
+// run stops, the password that the database accepts is in a Secret. random returns a new value with at least 128 bits of entropy.
+func (d *Decision) Apply(ctx context.Context, s Store, random func() string) error {
+	request, o := d.o.request(), d.o
+	request.Apply, request.Verifiers = true, map[string]string{}
+	var staged, final []write
+	for _, plan := range d.plans {
+		if plan.source == generated {
+			staged = append(staged, d.stage(&plan, random())...)
+		}
+		if plan.source != "" {
+			request.Verifiers[plan.role.Name] = newVerifier(plan.password, random())
+		}
+		final = append(final, o.writesFor(plan, true)...)
+	}
+	if err := send(ctx, s, staged); err != nil {
+		return err
+	}
+	if err := s.ApplyAccounts(ctx, request); err != nil {
+		return fmt.Errorf("cannot update the databases and roles: %w", err)
+	}
+	return send(ctx, s, final)
+}
+
+func (d *Decision) stage(plan *passwordPlan, password string) (writes []write) {
+	name := regions.ConnectionSecretName(d.o.Topology.Metadata.Name, plan.role.Name)
+	for _, state := range d.o.States {
+		data := d.o.ownKeys(d.o.secrets[name][state.Cluster])
+		data[KeyNextPassword] = password
+		writes = append(writes, write{state.Cluster, name, data})
+	}
+	plan.password = password
+	return writes
+}

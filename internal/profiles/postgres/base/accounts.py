@@ -1,0 +1,180 @@
+"""Reconciles spec.databases and spec.roles. The package internal/accounts has the protocol. Nothing is ever dropped or revoked."""
+from __future__ import annotations
+
+import base64
+import contextlib
+import json
+import re
+import sys
+
+from clients import Failure, query
+from import_state import Import, column, commit, connect_target, identifier, literal, value
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import NotRequired, TypedDict
+
+    from clients import Connection
+
+    class Role(TypedDict):
+        name: str
+        memberOf: NotRequired[list[str]]
+        connectionLimit: NotRequired[int]
+
+    class Database(TypedDict):
+        name: str
+        owner: str
+        extensions: NotRequired[list[str]]
+
+    class Request(TypedDict):
+        format_version: str
+        apply: bool
+        databases: list[Database]
+        roles: list[Role]
+        verifiers: NotRequired[dict[str, str]]
+
+# The databases that this script has created. An import may replace one while it is empty.
+CREATED = "create table if not exists quorate.databases (oid oid primary key, name text not null)"
+
+# The members of these can read the keys or the data files, run programs, or write into quorate's own schema.
+DANGEROUS = r"pg_(read|write)_server_files|pg_execute_server_program|(replicator|rewinder|quorate)(_[0-9a-f]{8})?"
+
+# A statement with a verifier must reach neither the server's log nor pg_stat_statements.
+UNLOGGED = {"log_statement": "none", "log_min_error_statement": "panic", "log_min_duration_statement": "-1", "debug_print_parse": "off",
+            "log_min_duration_sample": "-1", "log_transaction_sample_rate": "0", "debug_print_rewritten": "off", "debug_print_plan": "off",
+            "track_activities": "off", "pg_stat_statements.track": "none", "pgaudit.log": "none", "lock_timeout": "20s"}
+SALT_MARK = b"quorate"
+
+
+def is_declared(connection: Connection, role: str) -> bool:
+    """Reports whether quorate has set the role's password."""
+    stored = value(connection, f"select rolpassword from pg_authid where rolname = {literal(role)}") or ""
+    salt = re.match(r"SCRAM-SHA-256\$\d+:([^$]+)\$", stored)
+    return bool(salt and base64.b64decode(salt[1]).startswith(SALT_MARK))
+
+
+def was_created(connection: Connection, database: str) -> bool:
+    statement = f"select 1 from quorate.databases join pg_database using (oid) where datname = {literal(database)} and name = datname"
+    return bool(value(connection, "select to_regclass('quorate.databases')") and query(connection, statement))
+
+
+class Plan:
+    def __init__(self, request: Request, connection: Connection) -> None:
+        self.request, self.connection = request, connection
+        self.changes: list[dict[str, str]] = []
+        self.problems: list[str] = []
+        self.notes: list[str] = []
+        self.role_statements: list[str] = []  # they are one transaction
+        self.database_statements: list[tuple[str, str]] = []  # with the database in which each runs
+        self.roles = {row[0]: row[1:] for row in query(connection, "select rolname, rolcanlogin, rolconnlimit, coalesce(rolpassword, ''), "
+                                                                   "rolsuper or rolreplication, rolvaliduntil < now() from pg_authid")}
+        self.memberships = set(query(connection, "select pg_get_userbyid(member), pg_get_userbyid(roleid) from pg_auth_members"))
+        for role in request["roles"]:
+            self.plan_role(role)
+        for role in request["roles"]:
+            self.plan_memberships(role)
+        for role in request["roles"]:
+            self.check_privileges(role["name"])
+        for database in request["databases"]:
+            self.plan_database(database)
+
+    def change(self, name: str, before: object, after: object) -> None:
+        self.changes.append({"name": name, "before": str(before), "after": str(after)})
+
+    def plan_role(self, role: Role) -> None:
+        name, quoted = role["name"], identifier(role["name"])
+        can_log_in, limit, _, _, has_expired = self.roles.get(name, (False, -1, "", False, False))
+        exists = name in self.roles
+        if not can_log_in:
+            self.change(f"role {name}", "NOLOGIN" * exists, "LOGIN")
+            self.role_statements.append(f"{'alter' if exists else 'create'} role {quoted} login")
+        if (wanted := role.get("connectionLimit", limit)) != limit:
+            self.change(f"role {name}: connection limit", limit if exists else "", wanted)
+            self.role_statements.append(f"alter role {quoted} connection limit {int(wanted)}")
+        if has_expired:
+            self.notes.append(f"the password of role {name} has expired, so it cannot log in. Change its VALID UNTIL in `quorate sql`")
+        if verifier := self.request.get("verifiers", {}).get(name):
+            self.role_statements.append(f"alter role {quoted} password {literal(verifier)}")
+
+    def plan_memberships(self, role: Role) -> None:
+        name = role["name"]
+        for group in role.get("memberOf", []):
+            if group not in self.roles and all(group != other["name"] for other in self.request["roles"]):
+                self.problems.append(f"role {name} cannot be a member of {group}, which does not exist")
+            elif (name, group) not in self.memberships:
+                self.memberships.add((name, group))
+                self.change(f"role {name}: member of {group}", "no" * (name in self.roles), "yes")
+                self.role_statements.append(f"grant {identifier(group)} to {identifier(name)}")
+
+    def check_privileges(self, name: str) -> None:
+        groups, pending = set[str](), [name]
+        while pending:
+            member = pending.pop()
+            pending += (new := {group for other, group in self.memberships if other == member} - groups)
+            groups |= new
+        if name in groups:
+            self.problems.append(f"role {name} would be a member of itself")
+        for group in sorted({name, *groups}):
+            if re.fullmatch(DANGEROUS, group) or group in self.roles and self.roles[group][3]:
+                self.problems.append(f"role {name} would have the privileges of a superuser or a replica" +
+                                     f", through {group}" * (group != name))
+
+    def plan_database(self, database: Database) -> None:
+        name, quoted, owner = database["name"], identifier(database["name"]), database["owner"]
+        if Import(name, self.connection).phase not in (None, "done"):
+            self.notes.append(f"database {name} is being imported, so it stays as it is")
+            return
+        found = query(self.connection, f"select pg_get_userbyid(datdba), datconnlimit, datallowconn from pg_database where "
+                                       f"datname = {literal(name)}")
+        if found and (found[0][1] in (0, -2) or not found[0][2]):  # such as the fenced source of an import
+            self.notes.append(f"database {name} accepts no connections, so it stays as it is")
+            return
+        if not found:
+            self.change(f"database {name}: owner", "", owner)
+            self.database_statements += [
+                ("postgres", f"create database {quoted} template template0 owner {identifier(owner)}"),
+                ("postgres", f"{CREATED}; insert into quorate.databases select oid, datname from pg_database where "
+                             f"datname = {literal(name)} on conflict (oid) do update set name = excluded.name")]
+        elif found[0][0] != owner:
+            self.change(f"database {name}: owner", found[0][0], owner)
+            self.database_statements.append(("postgres", f"alter database {quoted} owner to {identifier(owner)}"))
+        self.plan_extensions(database, bool(found))
+
+    def plan_extensions(self, database: Database, exists: bool) -> None:
+        name, missing = database["name"], database.get("extensions", [])
+        if missing and exists:
+            with contextlib.closing(connect_target(name)) as own:
+                present = column(own, "select extname from pg_extension")
+            missing = [extension for extension in missing if extension not in present]
+        for extension in missing:
+            if not query(self.connection, f"select 1 from pg_available_extensions where name = {literal(extension)}"):
+                self.problems.append(f"the image lacks the extension {extension} of database {name}")
+            self.change(f"database {name}: extension {extension}", "absent" * exists, "created")
+            self.database_statements.append(
+                (name, f"set search_path = public; create extension if not exists {identifier(extension)} cascade"))
+
+    def apply(self) -> None:
+        """The last commit waits for a standby, and so confirms every earlier one, also of an interrupted run."""
+        query(self.connection, "".join(f"set {name} = {literal(text)};" for name, text in UNLOGGED.items()))
+        try:
+            if self.role_statements:
+                query(self.connection, ";".join(self.role_statements))
+        except Failure as failure:
+            raise Failure(re.sub(r"SCRAM-SHA-256\S*", "...", str(failure).partition(" LINE 1: ")[0])) from None
+        for database, statement in self.database_statements:
+            with contextlib.closing(connect_target(database)) as connection:
+                query(connection, "set lock_timeout = '20s'")
+                query(connection, statement)
+        commit(self.connection, "select pg_logical_emit_message(true, 'quorate', '')")
+
+
+def accounts() -> None:
+    request: Request = json.loads(sys.stdin.readline())
+    connection = connect_target()
+    if value(connection, "select pg_is_in_recovery()"):
+        raise Failure("this replica is not the primary")
+    plan = Plan(request, connection)
+    if request["apply"] and not plan.problems:
+        plan.apply()
+    verifiers = {role["name"]: plan.roles[role["name"]][2] for role in request["roles"] if role["name"] in plan.roles}
+    print(json.dumps({"changes": plan.changes, "problems": plan.problems, "notes": plan.notes, "verifiers": verifiers}))
