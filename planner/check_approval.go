@@ -39,10 +39,10 @@ func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
 	}
 	// Without the live values, the user has approved the topology. That covers them unless another topology was applied since.
 	if s.lacksConfiguration() && (s.Basis.Applied == "" || s.Basis.Applied == ps.lastAppliedDigest(s.Digest)) {
-		return nil
+		return s.settingDrift(lists.Filter(fresh.Settings, isExistingAccount)) // the topology shows neither a password nor an adoption
 	}
 	return s.settingDrift(lists.Filter(s.settingsToCompare(fresh), func(c SettingChange) bool {
-		return c.Step == configureStep().ID || c.Step == accountsStepID && c.Before != "" ||
+		return c.Step == configureStep().ID || isExistingAccount(c) ||
 			slices.ContainsFunc(s.Settings, func(saved SettingChange) bool { return saved.Step == c.Step })
 	}))
 }

@@ -36,12 +36,12 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 	if ps.stage.IsInstalled() && b.plan.runsHook(HookCertificates) {
 		addTrustStep(b, "last", "it has the CAs that the replicas now trust")
 	}
-	if !ps.appliesDatabaseSettings {
-		return
-	}
 	switch result := ps.Evidence[evidence.Accounts]; {
+	case !ps.appliesDatabaseSettings, ps.GoesBack: // a rollback must not restore a password or an owner
 	case !ps.stage.IsInstalled():
-		b.chainStep(accountsStep("for "+ps.describeRoles()+"; the Secrets are the same in all clusters", true))
+		step := accountsStep("for "+ps.describeRoles()+"; the Secrets are the same in all clusters", true)
+		step.Payload.KeepsExisting = ps.restoreSource != nil
+		b.chainStep(step)
 	case result.Status == evidence.Failed && len(b.plan.Steps) > 0 && len(b.plan.Held) == 0:
 		b.chainStep(accountsStep("they could not be compared yet, so the step only creates what is missing", true))
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
@@ -50,13 +50,32 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 	case result.Status == evidence.Forbidden:
 		b.addNote("the databases, roles and connection Secrets were not compared with the topology: " + regions.SafeLine(result.Cause))
 	default:
-		if reportAccounts(ps, b); !ps.Accounts.IsEmpty() {
-			b.chainStep(accountsStep(describeOutdatedSecrets(ps.Accounts), false))
-		}
+		planComparedAccounts(ps, b)
 	}
 }
 
-// reconcileRecoveredAccounts gives a database that may be older than the Secrets their passwords.
+// planComparedAccounts refuses only a plan that has nothing else to do, so that a problem with a role blocks no repair.
+func planComparedAccounts(ps *planState, b *planBuilder) {
+	found := ps.Accounts
+	for _, note := range found.Notes {
+		b.addNote(regions.SafeLine(note))
+	}
+	switch problems := regions.SafeLine(strings.Join(found.Problems, "; ")); {
+	case problems != "" && len(b.plan.Steps) > 0:
+		b.deferStepUntil(accountsStep("", false), problems, "that is corrected")
+	case problems != "":
+		b.addRefusal(Refusal{Code: codeAccountRefused, Message: problems, Hint: "correct spec.roles, spec.databases, the Secret or the image"})
+	case !found.IsEmpty():
+		b.chainStep(accountsStep(describeOutdatedSecrets(found), false))
+	}
+	for _, role := range lists.Map(found.LockedOut, regions.SafeValue) {
+		b.deferStepUntil(Step{ID: "accounts/password/" + role, Summary: "Restore the password of role " + role},
+			"the database accepts the password of no reachable Secret, and no majority of Secrets agrees",
+			"all clusters are reachable, or you have run `quorate password rotate`")
+	}
+}
+
+// reconcileRecoveredAccounts needs no leader, because a recovered database may not commit yet.
 func reconcileRecoveredAccounts(ps *planState, b *planBuilder) {
 	if ps.hasAccounts() {
 		addTrustStep(b, "last", "the replicas may have a new CA")
@@ -65,7 +84,8 @@ func reconcileRecoveredAccounts(ps *planState, b *planBuilder) {
 }
 
 func (ps *planState) describeRoles() string {
-	return joinWithAnd(lists.Map(ps.Topology.Spec.Roles, func(r regions.DeclaredRole) string { return "role " + regions.SafeValue(r.Name) }))
+	describe := func(r regions.DeclaredRole) string { return "role " + regions.SafeValue(r.Name) }
+	return joinWithAnd(lists.Map(ps.Topology.Spec.Roles, describe))
 }
 
 func describeOutdatedSecrets(s accounts.Summary) string {
@@ -73,18 +93,6 @@ func describeOutdatedSecrets(s accounts.Summary) string {
 		return "nothing is dropped, and no server restarts"
 	}
 	return "writes the Secrets in " + strings.Join(s.OutdatedIn, ", ")
-}
-
-func reportAccounts(ps *planState, b *planBuilder) {
-	for _, problem := range ps.Accounts.Problems {
-		b.addRefusal(Refusal{
-			Code: codeAccountRefused, Message: regions.SafeLine(problem),
-			Hint: "correct spec.roles, spec.databases or the Secret. If an extension needs a new image, apply that first",
-		})
-	}
-	for _, note := range ps.Accounts.Notes {
-		b.addNote(regions.SafeLine(note))
-	}
 }
 
 // updateClientTrust precedes every step that can give a replica a certificate from another CA.
@@ -103,12 +111,14 @@ func addTrustStep(b *planBuilder, id, why string) {
 
 func accountsSettingChanges(ps *planState, p Payload) []SettingChange {
 	changes := ps.Accounts.Changes
-	if p.Role != "" && !slices.Contains(ps.Accounts.Rotating, p.Role) {
+	if (accounts.Rotation{Role: p.Role, Again: p.Asked}).Generates(ps.Accounts) {
 		rotation := accounts.RotationChange(p.Role)
 		changes = append(lists.Filter(changes, func(c dbconfig.Change) bool { return c.Name != rotation.Name }), rotation)
 	}
 	return lists.Map(changes, toSettingChange)
 }
+
+func isExistingAccount(c SettingChange) bool { return c.Step == accountsStepID && c.Before != "" }
 
 // UnapprovedAccounts describes the first change to a database or role that the plan does not show, or returns "". The roles of a new
 // database have no users yet.
@@ -123,7 +133,11 @@ func (p *Plan) UnapprovedAccounts(step Step, changes []dbconfig.Change) string {
 }
 
 // PasswordRotation is the request of `quorate password rotate`. Role must be in spec.roles, and have no passwordSecret.
-type PasswordRotation struct{ Role string }
+type PasswordRotation struct {
+	Role string
+	// Again generates a password although the previous rotation is unfinished.
+	Again bool
+}
 
 // BuildPasswordRotation builds the plan that gives a role a new password, or finishes an interrupted rotation. It restarts nothing.
 func BuildPasswordRotation(in Input, r PasswordRotation) *Plan {
@@ -143,22 +157,25 @@ func (r PasswordRotation) addSteps(ps *planState, b *planBuilder) {
 	switch {
 	case !ps.stage.IsInstalled(), len(others) > 0, len(ps.Accounts.Problems) > 0:
 		b.addRefusal(Refusal{
-			Code: codeAccountRefused, Message: "the databases and roles of the topology are not applied yet", Hint: "run `quorate apply` first",
+			Code: codeAccountRefused, Message: "the databases and roles of the topology are not applied yet",
+			Hint: "run `quorate apply` first",
 		})
 		return
 	case result.Status != evidence.Known && result.Status != evidence.NotQueried:
 		b.addRefusal(Refusal{
-			Code: codeAccountRefused, Message: "cannot read the role's password: " + regions.SafeLine(result.Cause), Hint: "see `quorate status`",
+			Code: codeAccountRefused, Message: "cannot read the role's password: " + regions.SafeLine(result.Cause),
+			Hint: "see `quorate status`",
 		})
 		return
 	}
 	step := Step{
 		ID: accountsStepID, Kind: KindHook, Summary: "Give role " + role + " a new password",
-		Why: "open connections stay, but new ones need the updated Secret", Payload: Payload{Hook: HookAccounts, Role: r.Role},
+		Why:     "open connections stay, but new ones need the updated Secret",
+		Payload: Payload{Hook: HookAccounts, Role: r.Role, Asked: r.Again},
 	}
-	if slices.Contains(ps.Accounts.Rotating, r.Role) {
+	if !accounts.Rotation(r).Generates(ps.Accounts) {
 		step.Summary, step.Why = "Finish the password rotation of role "+role, describeOutdatedSecrets(ps.Accounts)
-		b.addNote("some Secrets lack the role's current password, so this run generates no new one. For a new one, re-run the command")
+		b.addNote("the previous rotation has not reached every cluster, so this run generates no password. For a new one, add --again")
 	}
 	b.chainStep(step)
 	for _, s := range ps.clusters {

@@ -121,8 +121,10 @@ type Payload struct {
 	Archive *archive.Request `json:"archive,omitempty"`
 	// Import is the job to run (hook HookImport).
 	Import *dbimport.Job `json:"import,omitempty"`
-	// Role gets a new password (hook HookAccounts).
-	Role string `json:"role,omitempty"`
+	// Role gets a new password, with Asked even during an unfinished rotation. KeepsExisting leaves the databases and roles of a backup
+	// as they are, apart from their passwords (hook HookAccounts).
+	Role          string `json:"role,omitempty"`
+	KeepsExisting bool   `json:"keepsExisting,omitempty"`
 	// Recovers is the ID of the recovery whose survivors bootstrap (list).
 	Recovers string `json:"recovers,omitempty"`
 	// AcceptsOutage is set if the user accepts that the step loses quorum (fault, leave, any repair, or an installation).

@@ -22,6 +22,8 @@ type Request struct {
 	Apply     bool                       `json:"apply"`
 	Databases []regions.DeclaredDatabase `json:"databases"`
 	Roles     []regions.DeclaredRole     `json:"roles"`
+	// KeepsExisting turns the changes to existing databases and roles into notes, apart from their passwords.
+	KeepsExisting bool `json:"keeps_existing,omitempty"`
 	// Verifiers has the SCRAM verifier of each role whose password changes.
 	Verifiers map[string]string `json:"verifiers,omitempty"`
 }
@@ -66,12 +68,14 @@ type Deployment struct {
 	Desired  map[string][]map[string]any
 	// States has the reachable clusters.
 	States []regions.ClusterState
+	// KeepsExisting is that of the Request.
+	KeepsExisting bool
 }
 
 func (d Deployment) request() Request {
 	return Request{
 		FormatVersion: FormatVersion, Databases: append([]regions.DeclaredDatabase{}, d.Topology.Spec.Databases...),
-		Roles: d.Topology.Spec.Roles,
+		Roles: d.Topology.Spec.Roles, KeepsExisting: d.KeepsExisting,
 	}
 }
 

@@ -77,7 +77,7 @@ func reconcile(t *testing.T, s *store, rotate string, random func() string) (Sum
 			return regions.ClusterState{Cluster: name, Certificates: &regions.CertificatesState{Trusted: "PEM"}}
 		})})
 	assert.NilError(t, err)
-	d := o.Decide(rotate)
+	d := o.Decide(Rotation{Role: rotate})
 	return d.Summary, d.Apply(t.Context(), s, random)
 }
 

@@ -21,6 +21,8 @@ type Summary struct {
 	IsTrustOutdated bool
 	// Rotating are the roles whose password is in some clusters' Secrets, but is not yet the one that all of them offer.
 	Rotating []string
+	// LockedOut are the roles whose Secrets have no password that the database accepts, and none that a majority has.
+	LockedOut []string
 }
 
 // IsEmpty reports whether the databases, roles and Secrets need no change, apart from the CA bundle.
@@ -47,15 +49,26 @@ type Decision struct {
 	plans []passwordPlan
 }
 
-// Decide also gives the role rotate a new password, unless its previous rotation is unfinished.
-func (o *Observation) Decide(rotate string) *Decision {
+// Rotation gives a role a new password, unless its previous rotation is unfinished and Again is not set. The zero value rotates none.
+type Rotation struct {
+	Role  string
+	Again bool
+}
+
+// Generates reports whether the rotation needs a new password.
+func (r Rotation) Generates(s Summary) bool {
+	return r.Role != "" && (r.Again || !slices.Contains(s.Rotating, r.Role))
+}
+
+// Decide returns what brings the database and the Secrets in line with the topology, and with each other.
+func (o *Observation) Decide(rotate Rotation) *Decision {
 	d := &Decision{o: o, Summary: Summary{
 		Changes: slices.Clone(o.report.Changes), Problems: slices.Clone(o.report.Problems), Notes: slices.Clone(o.report.Notes),
 		IsTrustOutdated: o.IsTrustOutdated(),
 	}}
 	for _, role := range o.Topology.Spec.Roles {
 		plan := d.choosePassword(role)
-		if role.Name == rotate && !slices.Contains(d.Rotating, rotate) {
+		if role.Name == rotate.Role && rotate.Generates(d.Summary) {
 			plan = passwordPlan{role: role, source: generated}
 		}
 		if d.plans = append(d.plans, plan); plan.source != "" {
@@ -116,25 +129,36 @@ func (d *Decision) choosePassword(role regions.DeclaredRole) passwordPlan {
 			plan.password = value
 		}
 	}
-	isComplete, agreed := len(o.States) == len(o.Topology.OrderedClusters()), o.majority(o.secrets[name])
-	switch {
+	switch agreed := o.majority(o.secrets[name]); {
 	case role.PasswordSecret != "":
 		return d.chooseSupplied(plan)
 	case plan.password != "":
-		if slices.Contains(o.secrets[name].values(KeyNextPassword), plan.password) ||
-			slices.ContainsFunc(offered, func(value string) bool { return value != plan.password }) {
-			d.Rotating = append(d.Rotating, role.Name)
-		}
-	case agreed != "" && (isComplete || verifier == ""): // otherwise an unreachable cluster may have a newer one
+		d.noteDisagreement(plan, name)
+	case agreed != "":
 		plan.password, plan.source = agreed, "from Secret "+name
-	case verifier == "", isComplete && len(offered) == 0 && isSetByQuorate(verifier):
+	case verifier == "", o.isComplete() && len(offered) == 0 && isSetByQuorate(verifier):
 		plan.source = generated
+	case len(offered) > 0:
+		plan.keepsSecrets, d.LockedOut = true, append(d.LockedOut, role.Name)
 	default:
-		plan.keepsSecrets = len(offered) > 0
-		d.Notes = append(d.Notes, fmt.Sprintf("role %s keeps its password, which no reachable copy of Secret %s has. Set passwordSecret, "+
-			"or run `quorate password rotate`", role.Name, name))
+		d.Notes = append(d.Notes, fmt.Sprintf("role %s keeps its password, so Secret %s has none. Set passwordSecret, or run `quorate "+
+			"password rotate`", role.Name, name))
 	}
 	return plan
+}
+
+func (o *Observation) isComplete() bool { return len(o.States) == len(o.Topology.OrderedClusters()) }
+
+func (d *Decision) noteDisagreement(plan passwordPlan, name string) {
+	secrets := d.o.secrets[name]
+	isStaged := slices.Contains(secrets.values(KeyNextPassword), plan.password)
+	if isStaged || slices.ContainsFunc(secrets.values(KeyPassword), func(value string) bool { return value != plan.password }) {
+		d.Rotating = append(d.Rotating, plan.role.Name)
+	}
+	if agreed := d.o.majority(secrets); !isStaged && agreed != "" && agreed != plan.password {
+		d.Notes = append(d.Notes, fmt.Sprintf("the database rejects the password in most copies of Secret %s, so they get that of a "+
+			"minority. After a restore, this can be a password that you had replaced: if so, rotate it again", name))
+	}
 }
 
 func (d *Decision) chooseSupplied(plan passwordPlan) passwordPlan {
@@ -155,6 +179,17 @@ func (d *Decision) chooseSupplied(plan passwordPlan) passwordPlan {
 	return plan
 }
 
+// nextPasswordToKeep leaves the key in place while a cluster may lack the password, so that a re-run sees an unfinished rotation.
+func (o *Observation) nextPasswordToKeep(plan passwordPlan, next string) string {
+	switch {
+	case plan.password == "": // the database may yet turn out to have it
+		return next
+	case !o.isComplete() && (plan.source == generated || next == plan.password):
+		return plan.password
+	}
+	return ""
+}
+
 func (o *Observation) writesFor(plan passwordPlan, comparesTrust bool) (writes []write) {
 	name := regions.ConnectionSecretName(o.Topology.Metadata.Name, plan.role.Name)
 	for _, state := range o.States {
@@ -163,7 +198,7 @@ func (o *Observation) writesFor(plan passwordPlan, comparesTrust bool) (writes [
 			password = have[KeyPassword]
 		}
 		want := o.secretData(plan.role, password, state)
-		if next := have[KeyNextPassword]; next != "" && plan.password == "" { // the database may yet turn out to have it
+		if next := o.nextPasswordToKeep(plan, have[KeyNextPassword]); next != "" {
 			want[KeyNextPassword] = next
 		}
 		if !comparesTrust || want[KeyCA] == "" {

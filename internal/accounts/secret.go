@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The keys of a connection Secret that every profile has. KeyNextPassword exists only while a new password is being set.
+// The keys of a connection Secret that every profile has. KeyNextPassword exists only until every cluster has a new password.
 const (
 	KeyPassword     = "password"
 	KeyNextPassword = "next-password"

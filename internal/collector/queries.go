@@ -229,7 +229,7 @@ func (c Collector) accounts(ctx context.Context, in planner.Input, _ *planner.Pl
 	observed, err := accounts.Observe(ctx, c.Accounts,
 		accounts.Deployment{Topology: in.Topology, Desired: in.Desired, States: planner.ReachableStates(in.Observed)})
 	if err == nil {
-		summary = observed.Decide("").Summary
+		summary = observed.Decide(accounts.Rotation{}).Summary
 	} else if observed != nil {
 		summary.IsTrustOutdated = observed.IsTrustOutdated()
 	}

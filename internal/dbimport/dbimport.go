@@ -63,6 +63,8 @@ type Request struct {
 	Options Options `json:"options,omitzero"`
 	// SkipRefresh has the materialised views that a Cutover leaves unpopulated.
 	SkipRefresh []string `json:"skip_refresh,omitempty"`
+	// DeclaredRoles are those of spec.roles, which an Abort keeps.
+	DeclaredRoles []string `json:"declared_roles,omitempty"`
 	// StatementsDigest identifies the approved Proposal.Statements. A job runs no other statement that changes the source.
 	StatementsDigest string `json:"statements_digest,omitempty"`
 	// ID names the caller. A new one starts the job again if it has ended.

@@ -55,7 +55,9 @@ func TestNames(t *testing.T) {
 func TestOptions(t *testing.T) {
 	t.Parallel()
 	spec := &hooks.Import{Run: hooks.Hook{Argv: []string{hooks.PlaceholderRequest}}}
-	r := Request{Options: Options{ExcludeSchemas: []string{"b", "a", "b"}, ExcludeTables: []string{"s.t"}, ExcludeExtensions: []string{"e"}}}
+	r := Request{Options: Options{
+		ExcludeSchemas: []string{"b", "a", "b"}, ExcludeTables: []string{"s.t"}, ExcludeExtensions: []string{"e"},
+	}}
 	assert.NilError(t, r.Options.Normalise([]string{"old=new=er"}))
 	r.SkipRefresh = []string{"s.v"}
 	assert.DeepEqual(t, r.Hook(spec, Check).Command("", 1), []string{

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/regions"
 )
 
 // fakeAccounts are the databases and roles of a simulated database.
@@ -20,6 +22,13 @@ type fakeAccounts struct {
 type accountsReader struct{ sim *Simulator }
 
 func (r accountsReader) ReadNamedSecret(_ context.Context, cluster, name string) (map[string]string, error) {
+	isSupplied := slices.ContainsFunc(r.sim.topology.Spec.Roles, func(d regions.DeclaredRole) bool { return d.PasswordSecret == name })
+	for _, c := range r.sim.clusters {
+		isSupplied = isSupplied && c.namedSecrets[name] == nil
+	}
+	if isSupplied { // a rehearsal assumes that the user's Secret exists
+		return map[string]string{accounts.KeyPassword: "simulated"}, nil
+	}
 	return maps.Clone(r.sim.clusters[cluster].namedSecrets[name]), nil
 }
 

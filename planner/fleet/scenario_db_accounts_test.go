@@ -100,7 +100,9 @@ func TestDeclaredPasswords(t *testing.T) {
 			f.setVerifier("md5theirs")
 			f.setPassword(shopSecret, "", all...)
 			f.setPassword(shopSecret, "planted", "east")
-			f.mustApply(w, "adopt")
+			c := f.prepareApply(w, "adopt")
+			assert.Equal(f.t, len(c.plan.Held), 1)
+			_ = c.executePlan() // it reports the deferred step
 			assert.Equal(f.t, f.declaredDatabase().accounts.verifiers["shop"], "md5theirs")
 			f.mustRun(f.preparePasswordRotation(w, "rotate"))
 			assert.Assert(f.t, f.workingPassword() != "planted")
@@ -128,9 +130,23 @@ func TestDeclaredPasswords(t *testing.T) {
 			assert.Equal(f.t, len(c.plan.Held), 1)
 			_ = c.executePlan() // it reports the deferred step
 			verifier := f.declaredDatabase().accounts.verifiers["shop"]
+			_ = f.preparePasswordRotation(w, "still-partial").executePlan()
 			f.mutateLocked(func() { f.clusters[away].apiUnreachable = false })
 			f.mustRun(f.preparePasswordRotation(w, "finish"))
 			assert.Assert(f.t, f.workingPassword() != first && f.declaredDatabase().accounts.verifiers["shop"] == verifier)
+		},
+		"a problem with a role blocks no other change, and a rollback changes no password": func(f *testSimulator) {
+			first, supplied := apply(f, w, ""), postgresTopology().withShop("mine")
+			f.setPassword(shopSecret, "", all...)
+			f.setPassword("mine", "other", "east")
+			assert.Equal(f.t, f.prepareApply(supplied, "alone").plan.Refusals[0].Code, "account-refused")
+			plan := f.prepareApply(supplied.withParameter("200"), "with-parameter").plan
+			assert.Assert(f.t, len(plan.Refusals) == 0 && len(plan.Held) == 1 && len(plan.Steps) > 0)
+			f.setPassword("mine", "other", all...)
+			in := f.observeInput(supplied, "back")
+			in.GoesBack = true
+			assert.Assert(f.t, f.prepareWithEvidence(in, "back", planner.Build).plan.Empty())
+			assert.Assert(f.t, accounts.Accepts(f.declaredDatabase().accounts.verifiers["shop"], first))
 		},
 		"clients trust a new CA before the replicas use it": func(f *testSimulator) {
 			apply(f, w, "")

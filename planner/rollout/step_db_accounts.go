@@ -37,12 +37,13 @@ func (s accountsStep) observe(ctx context.Context) (observed *accounts.Observati
 			if err != nil {
 				return nil, err
 			}
-			observed, err = read(ctx, s.run.Accounts,
-				accounts.Deployment{Topology: s.run.Topology, Desired: s.run.Desired, States: seen.sortedStates()})
+			observed, err = read(ctx, s.run.Accounts, accounts.Deployment{
+				Topology: s.run.Topology, Desired: s.run.Desired, States: seen.sortedStates(), KeepsExisting: s.step.Payload.KeepsExisting,
+			})
 			if err == nil || errors.Is(err, ErrForbidden) {
 				return nil, err
 			}
-			return []string{"the roles and their Secrets to be readable (retrying after an error: " + regions.SafeLine(err.Error()) + ")"}, nil
+			return []string{"the roles and their Secrets (retrying after an error: " + regions.SafeLine(err.Error()) + ")"}, nil
 		},
 	})
 	return observed, err
@@ -55,7 +56,7 @@ func (s accountsStep) performStep(ctx context.Context) error {
 	}
 	apply := observed.UpdateTrust
 	if !s.step.Payload.Trust {
-		decision := observed.Decide(s.step.Payload.Role)
+		decision := observed.Decide(accounts.Rotation{Role: s.step.Payload.Role, Again: s.step.Payload.Asked})
 		if err := s.checkDecision(decision.Summary); err != nil {
 			return err
 		}
@@ -81,6 +82,9 @@ func (s accountsStep) checkDecision(d accounts.Summary) error {
 		return stalePlanError(unapproved)
 	}
 	if s.step.Payload.Provisional { // the plan could show none of this
+		for _, role := range d.LockedOut {
+			d.Notes = append(d.Notes, "warning: no Secret has the password of role "+role+". Run `quorate password rotate`")
+		}
 		for _, note := range append(lists.Map(d.Changes, accounts.Describe), d.Notes...) {
 			s.emitNote(regions.SafeLine(note))
 		}
@@ -94,7 +98,7 @@ func (s accountsStep) verifyStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if observed.IsTrustOutdated() || !s.step.Payload.Trust && !observed.Decide("").IsEmpty() {
+	if observed.IsTrustOutdated() || !s.step.Payload.Trust && !observed.Decide(accounts.Rotation{}).IsEmpty() {
 		return errors.New("a role, a database or a connection Secret differs again right after its update. Stop whatever else changes " +
 			"it, then run `quorate apply`")
 	}

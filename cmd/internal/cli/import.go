@@ -35,7 +35,8 @@ func importActionCommand(a *app, request *dbimport.Request, approval *approvalOp
 			}
 		}
 		if err := request.Options.Normalise(renames); err != nil {
-			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--rename-role: %w", err)), "write it as in --rename-role admin=shop_admin")
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--rename-role: %w", err)),
+				"write it as in --rename-role admin=shop_admin")
 		}
 		return a.planAndRun(cmd.Context(), changeRequest{
 			approvalOptions: *approval,
@@ -60,6 +61,9 @@ func planImport(ctx context.Context, a *app, request dbimport.Request) (prepared
 	w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery)
 	if err != nil {
 		return preparedPlan{}, err
+	}
+	for _, role := range w.Topology.Spec.Roles {
+		request.DeclaredRoles = append(request.DeclaredRoles, role.Name)
 	}
 	proposal, err := w.NewImporter().Check(ctx, request)
 	if err != nil {

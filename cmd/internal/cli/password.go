@@ -15,25 +15,27 @@ import (
 
 func passwordCommand(a *app) *cobra.Command {
 	var approval approvalOptions
+	var again bool
 	rotate := &cobra.Command{
 		Use: "rotate ROLE", Short: "Give a role a new password, and update its connection Secret",
 		Long: "Generate a password for a role of spec.roles, set it in the database, and update the role's connection Secret in every " +
 			"cluster. Open connections stay, but the previous password stops working at once.\n\nIf an earlier rotation was interrupted " +
-			"or skipped a cluster, the command finishes that one instead. See docs/guides/postgres-roles.md.",
+			"or skipped a cluster, the command finishes it, and generates no second password.",
 		Example: "  quorate password rotate shop",
 		Args:    exactlyOneArg("one role name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.planAndRun(cmd.Context(), changeRequest{
 				approvalOptions: approval,
-				buildPlan:       func(ctx context.Context) (preparedPlan, error) { return planPasswordRotation(ctx, a, args[0]) },
+				buildPlan:       func(ctx context.Context) (preparedPlan, error) { return planPasswordRotation(ctx, a, args[0], again) },
 			})
 		},
 	}
 	addChangeFlags(rotate, &approval)
+	rotate.Flags().BoolVar(&again, "again", false, "generate a password even if the previous rotation is unfinished")
 	return newGroupCommand("password", "Rotate the passwords of the topology's roles", rotate)
 }
 
-func planPasswordRotation(ctx context.Context, a *app, role string) (preparedPlan, error) {
+func planPasswordRotation(ctx context.Context, a *app, role string, again bool) (preparedPlan, error) {
 	declared, err := a.session.ReadTopology(ctx)
 	if err != nil {
 		return preparedPlan{}, err
@@ -53,6 +55,6 @@ func planPasswordRotation(ctx context.Context, a *app, role string) (preparedPla
 	}
 	w.IsMaintenance = true
 	return preparePlan(ctx, w, observed, func(in planner.Input) *planner.Plan {
-		return planner.BuildPasswordRotation(in, planner.PasswordRotation{Role: role})
+		return planner.BuildPasswordRotation(in, planner.PasswordRotation{Role: role, Again: again})
 	}), nil
 }

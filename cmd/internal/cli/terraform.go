@@ -43,8 +43,8 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"    kubeconfig        path of the kubeconfig file (as --kubeconfig)\n" +
 			"    offline           true to read no kubeconfig and contact no cluster\n" +
 			"    allow_missing     true to return empty values if the topology file is absent\n" +
-			"    ca_bundle         true to add the key ca_bundle, even in offline mode. It has\n" +
-			"                      the CAs that most clusters trust, or is empty if unknown\n\n" +
+			"    ca_bundle         true to add the key ca_bundle, even in offline mode: the\n" +
+			"                      CAs that most clusters trust, or empty if unknown\n\n" +
 			"Result keys that depend only on the deployment's files (use digest in triggers_replace):\n\n" +
 			"    schema_version    1; later versions of quorate only add keys\n" +
 			"    deployment        name of the deployment\n" +
@@ -131,14 +131,14 @@ func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 	return json.NewEncoder(a.out).Encode(result)
 }
 
-// readCABundle reports no error, because that would keep Terraform from planning, and so from destroying a deployment that is lost.
+// readCABundle leaves it to the caller whether an unknown bundle is an error.
 func (a terraformCmd) readCABundle(ctx context.Context) string {
 	a.session.PlanOptions.ReadOnly = true
 	_, observed, err := a.session.LoadAndObserve(ctx, false, func(w *session.Clusters) { w.Timeout = terraformClusterTimeout })
 	if err != nil {
 		return ""
 	}
-	return terraform.CABundle(planner.ReachableStates(observed))
+	return terraform.CABundle(planner.ReachableStates(observed), len(observed))
 }
 
 // readTerraformQuery reads all of the input, as the external data source protocol requires. A null value counts as unset.

@@ -38,12 +38,12 @@ func DesiredState(in planner.Input) map[string]string {
 	return result
 }
 
-// CABundle returns the CAs that the replicas trust in a majority of the clusters that were read, or "".
-func CABundle(states []regions.ClusterState) string {
+// CABundle returns the CAs that the replicas trust in a majority of all clusters, or "".
+func CABundle(states []regions.ClusterState, clusters int) string {
 	counts := map[string]int{}
 	for _, state := range states {
 		if c := state.Certificates; c != nil {
-			if counts[c.Trusted]++; 2*counts[c.Trusted] > len(states) {
+			if counts[c.Trusted]++; 2*counts[c.Trusted] > clusters {
 				return c.Trusted
 			}
 		}

@@ -264,7 +264,7 @@ resource "terraform_data" "rollout" {
   }
 }
 
-# Without ca_bundle in its query, this contacts no cluster. An unreachable cluster does not fail it.
+# Without ca_bundle in its query, this contacts no cluster.
 data "external" "installed" {
   program = [var.quorate, "terraform", "external"]
   query = merge(
@@ -325,8 +325,13 @@ output "connection_secrets" {
 }
 
 output "ca_bundle" {
-  description = "PEM certificates of the CAs that clients must trust. Null if read_ca_bundle is off, or no cluster is reachable."
-  value       = try(coalesce(data.external.installed.result.ca_bundle), null)
+  description = "PEM certificates of the CAs that clients must trust. Null if read_ca_bundle is off."
+  value       = try(data.external.installed.result.ca_bundle, null)
+
+  precondition {
+    condition     = try(data.external.installed.result.ca_bundle, "unread") != ""
+    error_message = "No majority of clusters reports the same CA bundle. See quorate status. To continue without it, set read_ca_bundle = false."
+  }
 }
 
 output "port" {

@@ -45,7 +45,8 @@ func (d *rolesTest) secret(role string) map[string]string {
 	var first map[string][]byte
 	for _, cluster := range d.clusters() {
 		var data map[string][]byte
-		assert.NilError(d.t, json.Unmarshal([]byte(d.mustKubectl(cluster, "get", "secret", "owned-role-"+role, "-o", "jsonpath={.data}")), &data))
+		text := d.mustKubectl(cluster, "get", "secret", "owned-role-"+role, "-o", "jsonpath={.data}")
+		assert.NilError(d.t, json.Unmarshal([]byte(text), &data))
 		if first == nil {
 			first = data
 		}
@@ -62,9 +63,10 @@ func (d *rolesTest) secret(role string) map[string]string {
 func (d *rolesTest) waitForCommits() (commits []string) {
 	d.t.Helper()
 	want := d.secret("shop")
-	d.mustKubectl("us1", "annotate", "pod", "application", "--overwrite", "refresh="+fmt.Sprint(d.output.Len())) // the kubelet then syncs it
+	d.mustKubectl("us1", "annotate", "pod", "application", "--overwrite", "refresh="+fmt.Sprint(d.output.Len())) // for a sync
 	eventually(d.t, "the pod has the current Secret", func() string {
-		r := d.sandbox.kubectl(d.t, "us1", "exec", "-n", "owned", "application", "--", "cat", "/etc/database/password", "/etc/database/ca.crt")
+		r := d.sandbox.kubectl(d.t, "us1", "exec", "-n", "owned", "application", "--", "cat", "/etc/database/password",
+			"/etc/database/ca.crt")
 		return map[bool]string{false: "not yet: " + r.Stderr}[r.Stdout == want["password"]+want["ca.crt"]]
 	})
 	read := func() []string {
@@ -137,7 +139,8 @@ func TestPostgresRolesWithTerraform(t *testing.T) {
 	d.waitForCommits()
 	run("password rotate shop --auto-approve --report " + filepath.Join(dir, "rotation.json"))
 	commits, last := d.waitForCommits(), d.secret("shop")
-	assert.Assert(t, last["password"] != first["password"] && !strings.Contains(last["ca.crt"], first["ca.crt"]) && last["next-password"] == "")
+	assert.Assert(t, last["password"] != first["password"] && !strings.Contains(last["ca.crt"], first["ca.crt"]))
+	assert.Equal(t, last["next-password"], "")
 	assert.Equal(t, len(lists.Difference(commits, strings.Fields(d.inShop("select n from commits")))), 0)
 	d.keep(tofu("apply -auto-approve"))
 	d.keep(tofu("plan -detailed-exitcode"))

@@ -1,7 +1,6 @@
 """Reconciles spec.databases and spec.roles. The package internal/accounts has the protocol. Nothing is ever dropped or revoked."""
 from __future__ import annotations
 
-import base64
 import contextlib
 import json
 import re
@@ -29,6 +28,7 @@ if TYPE_CHECKING:
     class Request(TypedDict):
         format_version: str
         apply: bool
+        keeps_existing: NotRequired[bool]
         databases: list[Database]
         roles: list[Role]
         verifiers: NotRequired[dict[str, str]]
@@ -43,14 +43,6 @@ DANGEROUS = r"pg_(read|write)_server_files|pg_execute_server_program|(replicator
 UNLOGGED = {"log_statement": "none", "log_min_error_statement": "panic", "log_min_duration_statement": "-1", "debug_print_parse": "off",
             "log_min_duration_sample": "-1", "log_transaction_sample_rate": "0", "debug_print_rewritten": "off", "debug_print_plan": "off",
             "track_activities": "off", "pg_stat_statements.track": "none", "pgaudit.log": "none", "lock_timeout": "20s"}
-SALT_MARK = b"quorate"
-
-
-def is_declared(connection: Connection, role: str) -> bool:
-    """Reports whether quorate has set the role's password."""
-    stored = value(connection, f"select rolpassword from pg_authid where rolname = {literal(role)}") or ""
-    salt = re.match(r"SCRAM-SHA-256\$\d+:([^$]+)\$", stored)
-    return bool(salt and base64.b64decode(salt[1]).startswith(SALT_MARK))
 
 
 def was_created(connection: Connection, database: str) -> bool:
@@ -78,23 +70,28 @@ class Plan:
         for database in request["databases"]:
             self.plan_database(database)
 
-    def change(self, name: str, before: object, after: object) -> None:
+    def change(self, name: str, before: object, after: object, *statements: str, database: str = "") -> None:
+        """The statements without a database are about roles."""
+        if before != "" and self.request.get("keeps_existing"):
+            self.notes.append(f"{name} differs from the topology. Review that with `quorate plan`")
+            return
         self.changes.append({"name": name, "before": str(before), "after": str(after)})
+        if database:
+            self.database_statements += [(database, statement) for statement in statements]
+        else:
+            self.role_statements += statements
 
     def plan_role(self, role: Role) -> None:
         name, quoted = role["name"], identifier(role["name"])
         can_log_in, limit, _, _, has_expired = self.roles.get(name, (False, -1, "", False, False))
         exists = name in self.roles
         if not can_log_in:
-            self.change(f"role {name}", "NOLOGIN" * exists, "LOGIN")
-            self.role_statements.append(f"{'alter' if exists else 'create'} role {quoted} login")
+            self.change(f"role {name}", "NOLOGIN" * exists, "LOGIN", f"{'alter' if exists else 'create'} role {quoted} login")
         if (wanted := role.get("connectionLimit", limit)) != limit:
-            self.change(f"role {name}: connection limit", limit if exists else "", wanted)
-            self.role_statements.append(f"alter role {quoted} connection limit {int(wanted)}")
+            self.change(f"role {name}: connection limit", limit if exists else "", wanted,
+                        f"alter role {quoted} connection limit {int(wanted)}")
         if has_expired:
             self.notes.append(f"the password of role {name} has expired, so it cannot log in. Change its VALID UNTIL in `quorate sql`")
-        if verifier := self.request.get("verifiers", {}).get(name):
-            self.role_statements.append(f"alter role {quoted} password {literal(verifier)}")
 
     def plan_memberships(self, role: Role) -> None:
         name = role["name"]
@@ -103,8 +100,8 @@ class Plan:
                 self.problems.append(f"role {name} cannot be a member of {group}, which does not exist")
             elif (name, group) not in self.memberships:
                 self.memberships.add((name, group))
-                self.change(f"role {name}: member of {group}", "no" * (name in self.roles), "yes")
-                self.role_statements.append(f"grant {identifier(group)} to {identifier(name)}")
+                self.change(f"role {name}: member of {group}", "no" * (name in self.roles), "yes",
+                            f"grant {identifier(group)} to {identifier(name)}")
 
     def check_privileges(self, name: str) -> None:
         groups, pending = set[str](), [name]
@@ -130,14 +127,12 @@ class Plan:
             self.notes.append(f"database {name} accepts no connections, so it stays as it is")
             return
         if not found:
-            self.change(f"database {name}: owner", "", owner)
-            self.database_statements += [
-                ("postgres", f"create database {quoted} template template0 owner {identifier(owner)}"),
-                ("postgres", f"{CREATED}; insert into quorate.databases select oid, datname from pg_database where "
-                             f"datname = {literal(name)} on conflict (oid) do update set name = excluded.name")]
+            self.change(f"database {name}: owner", "", owner, f"create database {quoted} template template0 owner {identifier(owner)}",
+                        f"{CREATED}; insert into quorate.databases select oid, datname from pg_database where datname = {literal(name)} "
+                        "on conflict (oid) do update set name = excluded.name", database="postgres")
         elif found[0][0] != owner:
-            self.change(f"database {name}: owner", found[0][0], owner)
-            self.database_statements.append(("postgres", f"alter database {quoted} owner to {identifier(owner)}"))
+            self.change(f"database {name}: owner", found[0][0], owner, f"alter database {quoted} owner to {identifier(owner)}",
+                        database="postgres")
         self.plan_extensions(database, bool(found))
 
     def plan_extensions(self, database: Database, exists: bool) -> None:
@@ -149,23 +144,22 @@ class Plan:
         for extension in missing:
             if not query(self.connection, f"select 1 from pg_available_extensions where name = {literal(extension)}"):
                 self.problems.append(f"the image lacks the extension {extension} of database {name}")
-            self.change(f"database {name}: extension {extension}", "absent" * exists, "created")
-            self.database_statements.append(
-                (name, f"set search_path = public; create extension if not exists {identifier(extension)} cascade"))
+            self.change(f"database {name}: extension {extension}", "absent" * exists, "created",
+                        f"set search_path = public; create extension if not exists {identifier(extension)} cascade", database=name)
 
     def apply(self) -> None:
-        """The last commit waits for a standby, and so confirms every earlier one, also of an interrupted run."""
-        query(self.connection, "".join(f"set {name} = {literal(text)};" for name, text in UNLOGGED.items()))
-        try:
-            if self.role_statements:
-                query(self.connection, ";".join(self.role_statements))
-        except Failure as failure:
-            raise Failure(re.sub(r"SCRAM-SHA-256\S*", "...", str(failure).partition(" LINE 1: ")[0])) from None
-        for database, statement in self.database_statements:
+        """The passwords come last, so that no other failure keeps the Secrets from following. That commit waits for a standby, and so
+        confirms every earlier one, also of an interrupted run."""
+        for database, statement in [("postgres", ";".join(self.role_statements)), *self.database_statements]:
             with contextlib.closing(connect_target(database)) as connection:
                 query(connection, "set lock_timeout = '20s'")
-                query(connection, statement)
-        commit(self.connection, "select pg_logical_emit_message(true, 'quorate', '')")
+                query(connection, statement or "select")
+        query(self.connection, "".join(f"set {name} = {literal(text)};" for name, text in UNLOGGED.items()))
+        passwords = [f"alter role {identifier(role)} password {literal(text)};" for role, text in self.request.get("verifiers", {}).items()]
+        try:
+            commit(self.connection, "".join(passwords) + "select pg_logical_emit_message(true, 'quorate', '')")
+        except Failure as failure:
+            raise Failure(re.sub(r"SCRAM-SHA-256\S*", "...", str(failure).partition(" LINE 1: ")[0])) from None
 
 
 def accounts() -> None:

@@ -6,7 +6,6 @@ import json
 import subprocess
 import time
 
-import accounts
 import import_deferred
 import import_inventory
 import import_settings
@@ -23,6 +22,8 @@ from lifecycle import wait_for
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from clients import Connection
     from import_state import Watch
     from jobs import OnProgress
@@ -217,7 +218,8 @@ def require_closed_target(own: Import) -> None:
         raise Failure(f"database {own.database} may have been opened to applications, so the source stays as it is")
 
 
-def remove(source: Source, progress: OnProgress, keep_roles: bool = False, skip_source: bool = False) -> list[str]:
+def remove(source: Source, progress: OnProgress, keep_roles: bool = False, skip_source: bool = False,
+           declared: Sequence[str] = ()) -> list[str]:
     """Removes what the import has created on both sides, and lifts its fence. Returns the statements that are left to the user."""
     own, left = source.own, []
     outside = None if skip_source else source.connect_outside("control")
@@ -238,9 +240,8 @@ def remove(source: Source, progress: OnProgress, keep_roles: bool = False, skip_
         outside.close()
     query(own.connection, f"drop database if exists {identifier(own.database)} with (force)")
     if not keep_roles:
-        for role in own.record["roles"]:
+        for role in set(own.record["roles"]) - set(declared):
             with contextlib.suppress(Failure):  # another database uses it
-                if not accounts.is_declared(own.connection, role):
-                    query(own.connection, f"drop role if exists {identifier(role)}")
+                query(own.connection, f"drop role if exists {identifier(role)}")
         own.forget()
     return left

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
         source_database: NotRequired[str]
         full_comparison: NotRequired[bool]
         skip_source: NotRequired[bool]
+        declared_roles: NotRequired[list[str]]
         options: NotRequired[Options]
         skip_refresh: NotRequired[list[str]]
         statements_digest: NotRequired[str]
@@ -268,7 +269,7 @@ def run(request: Request, secret: dict[str, str], progress: OnProgress) -> Point
     if not proposal["summary"]:
         pass
     elif action == "abort":
-        left = import_copy.remove(source, progress, skip_source=not source.approved)
+        left = import_copy.remove(source, progress, skip_source=not source.approved, declared=request.get("declared_roles", []))
     elif action == "cutover":
         import_cutover.cut_over(source, request.get("full_comparison", False), request.get("skip_refresh", []), progress)
     elif can_resume(source):

@@ -26,8 +26,9 @@ class AccountTests(import_case.TestCase):
         \\connect shop
         set role app; create table orders as select 1 n; grant select on orders to later"""
 
-    def accounts(self, roles, databases=(), apply=False, **verifiers):
-        request = {"format_version": "1.0", "apply": apply, "databases": list(databases), "roles": roles, "verifiers": verifiers}
+    def accounts(self, roles, databases=(), apply=False, keeps=False, **verifiers):
+        request = {"format_version": "1.0", "apply": apply, "databases": list(databases), "roles": roles, "verifiers": verifiers,
+                   "keeps_existing": keeps}
         return json.loads(self.expect_success(subprocess.run(self.leader().command("python3 /scripts/admin.py accounts"),
                                                              input=json.dumps(request) + "\n", capture_output=True, text=True)))
 
@@ -48,6 +49,7 @@ class AccountTests(import_case.TestCase):
         self.assertTrue(self.accounts(roles, [{**databases[1], "extensions": ["absent"]}])["problems"])
         self.assertEqual({change["name"] for change in self.accounts(roles, databases)["changes"] if change["before"]},
                          {"role old", "database adopted: owner"})
+        self.assertEqual([change for change in self.accounts(roles, databases, keeps=True)["changes"] if change["before"]], [])
         self.accounts(roles, databases, apply=True, **{ODD: verifier("new")})
         report = self.accounts(roles, databases)
         self.assertEqual((report["changes"], report["problems"], report["verifiers"][ODD]), ([], [], verifier("new")))
@@ -72,7 +74,7 @@ class AccountTests(import_case.TestCase):
         self.addCleanup(client.wait)
         self.perform("start")
         self.assertEqual(self.accounts([*roles, {"name": "later"}], databases, apply=True, later=verifier("own"))["changes"], [])
-        self.perform("abort")
+        self.perform("abort", declared_roles=["app", "later"])
         self.assertEqual((self.log_in("app", "secret", "postgres"), self.log_in("later", "own", "postgres")), ("app", "later"))
         self.accounts(roles, databases, apply=True)
         self.perform("start")
