@@ -47,6 +47,9 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
 		b.deferStepUntil(accountsStep("", false), "they could not be compared with the topology: "+regions.SafeLine(result.Cause),
 			"the leader can be queried")
+	case result.Status == evidence.Forbidden && ps.Evidence.IsKnown(evidence.Configuration): // the role is meant to apply
+		b.deferStepUntil(accountsStep("", false), regions.SafeLine(result.Cause),
+			"you have the permissions that `quorate rbac --mode apply` prints for this topology")
 	case result.Status == evidence.Forbidden:
 		b.addNote("the databases, roles and connection Secrets were not compared with the topology: " + regions.SafeLine(result.Cause))
 	default:
@@ -64,7 +67,9 @@ func planComparedAccounts(ps *planState, b *planBuilder) {
 	case problems != "" && len(b.plan.Steps) > 0:
 		b.deferStepUntil(accountsStep("", false), problems, "that is corrected")
 	case problems != "":
-		b.addRefusal(Refusal{Code: codeAccountRefused, Message: problems, Hint: "correct spec.roles, spec.databases, the Secret or the image"})
+		b.addRefusal(Refusal{
+			Code: codeAccountRefused, Message: problems, Hint: "correct spec.roles, spec.databases, the Secret or the image",
+		})
 	case !found.IsEmpty():
 		b.chainStep(accountsStep(describeOutdatedSecrets(found), false))
 	}

@@ -227,11 +227,8 @@ func (b *planBuilder) deleteAllData(ps *planState) {
 				add("Secret", s.spec.Namespace, name)
 			}
 		}
-		if len(ps.Profile.GeneratedSecrets) > 0 && s.state.NamespaceExists {
-			add("Secret", s.spec.Namespace, regions.GeneratedSecretName(b.plan.Deployment))
-			for _, name := range ps.Topology.ConnectionSecretNames() {
-				add("Secret", s.spec.Namespace, name)
-			}
+		for _, name := range ps.sharedSecretsIn(s) {
+			add("Secret", s.spec.Namespace, name)
 		}
 		if list := s.state.MemberList; list != nil && list.ResourceVersion != "" {
 			add("ConfigMap", s.spec.Namespace, regions.MemberListName(b.plan.Deployment))

@@ -13,6 +13,18 @@ func (ps *planState) generatedSecretEvidence() []evidence.Kind {
 	return onlyIf(len(ps.Profile.GeneratedSecrets) > 0, evidence.GeneratedSecret)
 }
 
+// sharedSecretsIn returns the names of the Secrets with generated values that a cluster may have.
+func (ps *planState) sharedSecretsIn(s *targetCluster) []string {
+	if !s.state.NamespaceExists {
+		return nil
+	}
+	names := ps.Topology.ConnectionSecretNames()
+	if len(ps.Profile.GeneratedSecrets) > 0 {
+		names = append(names, regions.GeneratedSecretName(ps.Topology.Metadata.Name))
+	}
+	return names
+}
+
 // repairGeneratedSecret restores the Secret where it is missing or differs, before a pod needs it.
 func repairGeneratedSecret(ps *planState, b *planBuilder) {
 	addGeneratedSecretStep(ps, b, "secret", func(s *targetCluster) bool {

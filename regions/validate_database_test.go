@@ -245,3 +245,28 @@ func TestEndpointsValidation(t *testing.T) {
 	other = strings.Replace(other, "sidecars: {etcd: {image: \"example.com/etcd:v3.6.16\"}}", "endpoints: {image: haproxy}", 1)
 	assert.Equal(t, errorCodesOf(other), "not-for-profile")
 }
+
+func TestDeclaredDatabasesAndRoles(t *testing.T) {
+	t.Parallel()
+	for want, entries := range map[string][]string{
+		"": {
+			`roles: [{name: "o'd D", memberOf: [pg_monitor], connectionLimit: -1, passwordSecret: mine, database: postgres}]`,
+			"roles: [{name: a}, {name: A}]\n  databases: [{name: a, owner: A, extensions: [uuid-ossp]}]",
+			`tls: {mode: builtin, hostNames: [db.example.org, "*.db.example.org"]}`,
+		},
+		"invalid-account": {
+			"roles: [{name: postgres}]", "roles: [{name: pg_x}]", "roles: [{name: replicator_0123abcd}]", "roles: [{name: a}, {name: a}]",
+			`roles: [{name: "a\nb"}]`, "roles: [{name: " + strings.Repeat("a", 64) + "}]", "roles: [{name: a, memberOf: [postgres]}]",
+			"roles: [{name: a, memberOf: [pg_execute_server_program]}]", "roles: [{name: a, memberOf: [a]}]",
+			"roles: [{name: a, connectionLimit: -2}]", "roles: [{name: a, passwordSecret: shop-role-a}]", "databases: [{name: a, owner: a}]",
+			"roles: [{name: a}]\n  databases: [{name: template1, owner: a}]",
+		},
+		"unknown-field":   {"roles: [{name: a, superuser: true}]", "roles: [{name: a, password: b}]"},
+		"invalid-name":    {"tls: {mode: builtin, hostNames: [\"db:5432\"]}", "tls: {mode: builtin, hostNames: [192.0.2.1]}"},
+		"not-for-profile": {"tls: {mode: secret, hostNames: [db.example.org]}"},
+	} {
+		for _, entry := range entries {
+			assert.Check(t, errorCodesOf(postgresTopology+"  "+entry+"\n") == want, entry)
+		}
+	}
+}

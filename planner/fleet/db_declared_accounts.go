@@ -3,9 +3,9 @@ package fleet
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/dbconfig"
@@ -50,10 +50,10 @@ func (r accountsReader) CompareAccounts(_ context.Context, request accounts.Requ
 		}
 	}
 	for _, role := range request.Roles {
-		compare("role "+role.Name, fmt.Sprint("member of ", role.MemberOf))
+		compare("role "+role.Name, strings.Join(append([]string{"LOGIN"}, role.MemberOf...), ", "))
 	}
 	for _, database := range request.Databases {
-		compare("database "+database.Name, fmt.Sprint("owned by ", database.Owner, ", with ", database.Extensions))
+		compare("database "+database.Name, strings.Join(append([]string{"owned by " + database.Owner}, database.Extensions...), ", "))
 	}
 	maps.Copy(d.accounts.verifiers, request.Verifiers)
 	return report, nil

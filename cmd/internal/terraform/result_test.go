@@ -231,3 +231,16 @@ func TestConnectionDetails(t *testing.T) {
 	assert.Equal(t, details["service_connection_string"], "postgresql://db-public."+
 		in.Topology.Spec.Namespace+".svc:5432/postgres?target_session_attrs=read-write&sslmode=verify-full&connect_timeout=5")
 }
+
+func TestCABundleNeedsAMajorityOfAllClusters(t *testing.T) {
+	t.Parallel()
+	for bundles, want := range map[string]string{"a a b": "a", "b a a": "a", "a a": "a", "a": "", "a b": ""} {
+		var states []regions.ClusterState
+		for bundle := range strings.FieldsSeq(bundles) {
+			states = append(states, regions.ClusterState{Certificates: &regions.CertificatesState{Trusted: bundle}})
+		}
+		if got := terraform.CABundle(states, 3); got != want {
+			t.Errorf("%s: got %q, want %q", bundles, got, want)
+		}
+	}
+}

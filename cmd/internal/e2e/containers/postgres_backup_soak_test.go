@@ -249,7 +249,8 @@ func (d *postgresDeployment) checkScheduledBackups() {
 
 // A table is dropped after a failover. It is restored beside the original, and its rows are copied back.
 func TestPostgresRestore(t *testing.T) {
-	d := newPostgresDeployment(t, "original")
+	d, declareRole := newPostgresDeployment(t, "original"), func(s *topologySettings) { s.ExtraSpec = "roles: [{name: shop}]" }
+	d.writeTopology(declareRole)
 	store := d.startRepository()
 	d.useRepository(store, "uploader")
 	d.install()
@@ -272,6 +273,7 @@ func TestPostgresRestore(t *testing.T) {
 	d.useRepository(store, "uploader")
 
 	c := newPostgresDeployment(t, "copy")
+	c.writeTopology(declareRole)
 	c.useRepository(store, "reader")
 	restore := []string{"backup", "restore", "--auto-approve", "--time"}
 	c.expectExit(exitInvalidInput, append(restore, "2020-01-01 00:00:00")...)
@@ -290,6 +292,8 @@ func TestPostgresRestore(t *testing.T) {
 	c.waitForSecret("uploader")
 	d.withRoles("apply").runGuideCommand(backupGuide, "quorate backup restore", "2026-03-02T04:00:00Z", "'"+target+"' --auto-approve")
 	c.expectEmptyPlan()
+	uri := c.mustKubectl("ap1", "get", "secret", "copy-role-shop", "-o", "go-template={{.data.uri | base64decode}}")
+	c.mustRunInPod("ap1", "psql -c 'select 1' '"+strings.Replace(uri, "/etc/database/", "/etc/quorate/certificates/", 1)+"'")
 	own := c.waitUntilRecoverable().DatabaseID
 	assert.Assert(t, own != source && store.files(own) != "")
 

@@ -128,9 +128,9 @@ func TestPostgresRolesWithTerraform(t *testing.T) {
 	run("plan --out " + saved)
 	run("apply " + saved)
 	report := d.secret("report")
-	d.mustRunInPod("us1", fmt.Sprintf(`psql -XAtc 'select 1' "$(base64 -d <<< %s)&hostaddr=127.0.0.1"`, base64.StdEncoding.EncodeToString([]byte(
-		strings.NewReplacer("/etc/database/", "/etc/quorate/certificates/", report["host"], "db.example.org", "read-write", "any").
-			Replace(report["uri"])))))
+	outside := strings.NewReplacer("/etc/database/", "/etc/quorate/certificates/", report["host"], "db.example.org", "read-write", "any").
+		Replace(report["uri"])
+	d.mustRunInPod("us1", `psql -XAtc 'select 1' '`+outside+`&hostaddr=127.0.0.1'`)
 
 	run("certs rotate --ca --auto-approve")
 	assert.Equal(t, strings.Count(d.secret("shop")["ca.crt"], "BEGIN"), 2)
