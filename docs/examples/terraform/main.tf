@@ -33,7 +33,7 @@ variable "kubeconfig" {
   type        = any
 
   validation {
-    condition     = can(join(":", flatten([var.kubeconfig])))
+    condition     = var.kubeconfig == null || can(join(":", flatten([var.kubeconfig])))
     error_message = "It must be a path, or a list of paths."
   }
 }
@@ -119,7 +119,7 @@ data "external" "desired" {
 }
 
 locals {
-  kubeconfig         = join(":", flatten([var.kubeconfig]))
+  kubeconfig         = var.kubeconfig == null ? null : join(":", flatten([var.kubeconfig]))
   connection_secrets = try(jsondecode(local.desired.connection_secrets), {})
 
   desired  = data.external.desired.result

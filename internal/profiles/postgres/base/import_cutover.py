@@ -96,6 +96,7 @@ def decide(source: Source, is_full: bool, skipped_views: list[str], progress: On
     own, connection, target = source.own, source.connect("control"), connect_target(source.own.database)
     if problem := import_copy.why_source_is_unusable(source, connection):
         raise Failure(f"{problem}, so the import must start again. Run `quorate import start {own.database}`")
+    import_copy.require_closed_target(own)  # the next steps drop constraints and replace rows
     import_deferred.withdraw(own, target, progress)
     import_copy.resume(source, connection)
     catch_up(source, connection, progress)

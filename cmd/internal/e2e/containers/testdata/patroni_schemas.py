@@ -80,6 +80,9 @@ class SchemaTests(import_case.TestCase):
         self.assertEqual((self.in_source(IDENTITIES), self.source.sql(TRACES).stdout), (identities, self.untouched))
 
         self.follow()
+        self.in_target("alter database shop connection limit -1; insert into scratch values (-1)")
+        self.perform("cutover", "failed")
+        self.assertEqual(self.in_target("alter database shop connection limit 0; select n from scratch"), "-1")
         self.kill_cutover_after("require_unchanged")  # every constraint is back by then
         self.assertEqual(self.obstacles("start"), {"state"})
         self.assertIn("The schemas match. ", self.perform("cutover"))
