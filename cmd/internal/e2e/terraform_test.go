@@ -24,6 +24,7 @@ func TestTerraformLifecycle(t *testing.T) {
 	tf := newTerraformSandboxExample(t)
 	d := tf.deployment
 	tf.expectPlan(map[string]string{
+		"data.external.installed": "read",
 		"terraform_data.clusters": "create", "terraform_data.deployment": "create", "terraform_data.rollout": "create",
 		"terraform_data.identity": "create", "terraform_data.claim": "create",
 		"terraform_data.owner_check": "create", "terraform_data.install": "create",
@@ -96,6 +97,7 @@ func (tf *terraformWorkspace) checkPatchRollsOutDespiteInterrupt() {
 	}
 	tf.editFile("patch.yaml", "payments", "lending")
 	tf.expectPlan(map[string]string{
+		"data.external.installed": "read",
 		"terraform_data.identity": "no-op", "terraform_data.claim": "no-op",
 		"terraform_data.owner_check": "no-op", "terraform_data.install": "no-op",
 		"terraform_data.clusters": "no-op", "terraform_data.deployment": "no-op", "terraform_data.rollout": "delete,create",
@@ -149,6 +151,7 @@ func (tf *terraformWorkspace) checkUpgradeFromReleasedModule() {
 	upgraded.mustRun("init")
 	upgraded.takeOver()
 	upgraded.expectPlan(map[string]string{
+		"data.external.installed": "read",
 		"terraform_data.identity": "create", "terraform_data.claim": "create",
 		"terraform_data.owner_check": "create", "terraform_data.install": "create",
 		"terraform_data.deployment": "update", "terraform_data.rollout": "delete,create",
@@ -164,6 +167,7 @@ func (tf *terraformWorkspace) checkUpgradeFromReleasedModule() {
 	const report = `-a "b" 'c' $(d) ;*.json`
 	upgraded.writeFile("main.tf", fmt.Sprintf(terraformGeneratedTopology, d.dir, d.sandbox.kubeconfig, report))
 	upgraded.expectPlan(map[string]string{
+		"data.external.installed": "read",
 		"terraform_data.topology": "create", "data.external.desired": "read",
 		"terraform_data.identity": "no-op", "terraform_data.claim": "no-op",
 		"terraform_data.owner_check": "delete,create", "terraform_data.install": "no-op",
@@ -174,6 +178,7 @@ func (tf *terraformWorkspace) checkUpgradeFromReleasedModule() {
 
 	upgraded.editFile("main.tf", "  report ", "  triggers = { password = 2 }\n  report ")
 	upgraded.expectPlan(map[string]string{
+		"data.external.installed": "read",
 		"terraform_data.identity": "no-op", "terraform_data.claim": "no-op",
 		"terraform_data.owner_check": "no-op", "terraform_data.install": "no-op",
 		"terraform_data.topology": "no-op", "terraform_data.deployment": "no-op", "terraform_data.rollout": "delete,create",
