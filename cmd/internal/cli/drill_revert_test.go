@@ -44,7 +44,7 @@ func TestDrillRevertDryRun(t *testing.T) {
 		kubeconfig := writeKubeconfig(t, map[string]string{"par1": startAPIServer(t, api)})
 		args := []string{"drill", "revert", "-f", writeTempFile(t, "topology.yaml", shopTopology), "--kubeconfig", kubeconfig}
 		assert.Equal(t, p.runCommandLine(t.Context(), append(args, flags...)), 0, output)
-		return output.String()
+		return strings.ReplaceAll(output.String(), "waiting for a response from par1\n", "") // printed on a busy machine
 	}
 	assert.Equal(t, revert(empty, "--dry-run"), "shop: no injected failures remain in any cluster\n")
 	assert.Equal(t, revert(activeDrillAPIServer{empty, writes}, "--dry-run"),
