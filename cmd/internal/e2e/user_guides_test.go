@@ -154,7 +154,7 @@ func assertAllGuidesCovered(t *testing.T) {
 		typed := slices.ContainsFunc(guidePages(), func(p guidePage) bool { return p.name == name }) ||
 			slices.Contains([]string{ // these need the real database, so the container tests run their commands
 				"postgres", "postgres-endpoints", "postgres-import", "postgres-logical-replication", "postgres-major-upgrade",
-				"postgres-read-replicas",
+				"postgres-read-replicas", "postgres-roles",
 			}, name)
 		if found := len(extractShellCommands(string(text))); found > 0 && !typed {
 			t.Errorf("%s has %d untested commands: add it to guidePages", name, found)
