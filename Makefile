@@ -288,6 +288,13 @@ bench-write-gap: ## measure the write gaps of real etcd and PostgreSQL during re
 		.ci/test-containers soak/write-gap -tags soak -count 1 -timeout 120m -run TestWriteGap
 	@cat bin/write-gap.md
 
+.PHONY: bench-throughput
+bench-throughput: ## compare pgbench on quorate's PostgreSQL with a plain one, and measure the CPU time of each part (needs root)
+	@rm -f bin/throughput.md
+	@QUORATE_ROUNDS=5 QUORATE_FIGURES=$(CURDIR)/bin/throughput.md \
+		.ci/test-containers soak/throughput -tags soak -count 1 -timeout 60m -run TestThroughput
+	@cat bin/throughput.md
+
 .PHONY: bench-build
 bench-build: ## time the demos, `make test` and .ci/run with cold and warm caches, and update docs/benchmarks.md: WHAT='demo postgres test ci', FETCH=1 (takes hours)
 	go build -o $(BIN)/bench ./cmd/devtools/bench

@@ -25,21 +25,23 @@ type postgresBenchmark struct {
 	commits map[string][]time.Duration // the median commit time of each run
 }
 
-func newPostgresBenchmark(t *testing.T, name string) *postgresBenchmark {
+// newPostgresBenchmark starts a client on the endpoint of a cluster that the benchmark does not stop.
+func newPostgresBenchmark(t *testing.T, name, clientCluster string) *postgresBenchmark {
 	d := newPostgresDeployment(t, name)
+	d.useEndpoints()
 	d.writeTopology(func(s *topologySettings) { s.Revision, s.FailoverTimeout = 2, "20s" })
 	d.install()
 	b := &postgresBenchmark{
-		postgresDeployment: d, client: d.startClient("application"),
+		postgresDeployment: d, client: d.startEndpointClient(clientCluster),
 		stages: map[string][][3]time.Duration{}, commits: map[string][]time.Duration{},
 	}
 	b.measureCommits("without latency")
-	d.addDistances("1gbit", "application")
+	d.addDistances("1gbit")
 	return b
 }
 
 func TestWriteGapOfPostgres(t *testing.T) {
-	b := newPostgresBenchmark(t, "pggap")
+	b := newPostgresBenchmark(t, "pggap", "eu1")
 	deletePod := func(cluster string) { b.mustKubectl(cluster, "-n", "pggap", "delete", "pod", b.firstPodName()) }
 	for range benchmarkRounds(t) {
 		b.measure("kubectl delete pod on the primary", func() { deletePod("eu1") })
@@ -62,7 +64,7 @@ func TestWriteGapOfPostgres(t *testing.T) {
 }
 
 func TestWriteGapOfPostgresLosses(t *testing.T) {
-	b := newPostgresBenchmark(t, "pgloss")
+	b := newPostgresBenchmark(t, "pgloss", "ap1")
 	lose := func(name, cluster string, before func()) {
 		b.measure(name, func() {
 			before()
@@ -92,13 +94,17 @@ func (b *postgresBenchmark) settle() {
 		b.expectExit(0, "switchover", "eu-central", "--auto-approve")
 		b.waitUntilHealthy()
 	}
-	eventually(b.t, "only the nearest standby is synchronous", func() string {
-		if names := b.query("eu1", "show synchronous_standby_names"); names != `"`+b.firstPodName()+`.us1"` {
+	b.waitForNearestStandby()
+	time.Sleep(11 * time.Second)
+}
+
+func (d *postgresDeployment) waitForNearestStandby() {
+	eventually(d.t, "only the nearest standby is synchronous", func() string {
+		if names := d.query("eu1", "show synchronous_standby_names"); names != `"`+d.firstPodName()+`.us1"` {
 			return "it is " + names
 		}
 		return ""
 	})
-	time.Sleep(11 * time.Second)
 }
 
 func (b *postgresBenchmark) measure(operation string, action func()) {
@@ -126,9 +132,9 @@ func (b *postgresBenchmark) measure(operation string, action func()) {
 }
 
 // eventsBetween returns the log lines of the pods that still run, each after its time and cluster.
-func (b *postgresBenchmark) eventsBetween(from, to time.Time) (events []string) {
-	for _, cluster := range b.clusters() {
-		log := b.sandbox.kubectl(b.t, cluster, "-n", b.settings.Name, "logs", b.firstPodName(), "--timestamps", "--request-timeout=3s")
+func (d *postgresDeployment) eventsBetween(from, to time.Time) (events []string) {
+	for _, cluster := range d.clusters() {
+		log := d.sandbox.kubectl(d.t, cluster, "-n", d.settings.Name, "logs", d.firstPodName(), "--timestamps", "--request-timeout=3s")
 		for line := range strings.Lines(log.Stdout) {
 			text, message, _ := strings.Cut(line, " ")
 			if at, err := time.Parse(time.RFC3339Nano, text); err == nil && at.After(from) && at.Before(to) {

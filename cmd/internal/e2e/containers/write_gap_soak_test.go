@@ -109,7 +109,7 @@ func (d *etcdDeployment) podUIDs() []string {
 	})
 }
 
-func median(values []time.Duration) time.Duration {
+func median[T cmp.Ordered](values []T) T {
 	return slices.Sorted(slices.Values(values))[len(values)/2]
 }
 
