@@ -1,6 +1,7 @@
 package kustomize
 
 import (
+	"cmp"
 	"path"
 	"slices"
 
@@ -13,7 +14,7 @@ const endpointsDir = "endpoints"
 // proxyValues are the settings of one cluster's proxies. They are zero without spec.endpoints.
 type proxyValues struct {
 	Name, Service, Image string
-	Port                 int
+	Port, Threads        int
 	// Near are the members in the cluster's region, Far the others, and Readers the region's read replicas. All are sorted, so that
 	// reordering regions reloads nothing.
 	Near, Far, Readers []proxyServer
@@ -28,7 +29,7 @@ func proxyTemplateValues(t *regions.Topology, p Profile, region string) proxyVal
 	}
 	v := proxyValues{
 		Name: regions.ProxyName(t.Metadata.Name), Service: regions.EndpointServiceName(t.Metadata.Name), Image: t.Spec.Endpoints.Image,
-		Port: p.Endpoints.Port,
+		Port: p.Endpoints.Port, Threads: cmp.Or(t.Spec.Endpoints.Threads, 2),
 	}
 	replicas := regions.WithoutRemovedClusters(t).Replicas()
 	slices.SortFunc(replicas, func(a, b regions.Replica) int { return a.ID.Compare(b.ID) })

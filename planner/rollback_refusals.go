@@ -60,8 +60,11 @@ func RollbackDigest(t *regions.Topology, desired map[string][]map[string]any) st
 	if t.UsesLogicalReplication() {
 		digest = digestOf([]any{digest, t.Spec.LogicalReplication})
 	}
-	if t.Spec.Endpoints != nil {
-		digest = digestOf([]any{digest, t.Spec.Endpoints.Image})
+	if e := t.Spec.Endpoints; e != nil {
+		digest = digestOf([]any{digest, e.Image})
+		if e.Threads != 0 {
+			digest = digestOf([]any{digest, e.Threads})
+		}
 	}
 	if t.Spec.EvictionWebhook != nil {
 		digest = digestOf([]any{digest, *t.Spec.EvictionWebhook})

@@ -4,6 +4,9 @@ package regions
 type Endpoints struct {
 	// Image is the proxies' container image, with a tag or digest. Changing it restarts them, which closes their connections.
 	Image string `yaml:"image" json:"image"`
+	// Threads is the number of threads of each proxy, from 1 to 16; 2 if unset. One thread needs the least CPU time per query, but cannot
+	// use more than one core. Changing it closes no connection.
+	Threads int `yaml:"threads,omitempty" json:"threads,omitempty"`
 }
 
 // ProxyComponent is the app.kubernetes.io/component label of the proxies' objects.

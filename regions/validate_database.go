@@ -54,6 +54,7 @@ func databaseCodeDocs() []CodeDoc {
 		{codeImageOfOtherDatabase, SeverityWarning, "the image's name is that of another built-in database than the profile's"},
 		{codeUnsupportedVersion, SeverityError, "the profile does not support the image of a sidecar or of the proxies"},
 		{CodeEndpointNotServed, SeverityWarning, "a patch or component keeps the connection string of spec.endpoints from working"},
+		{codeInvalidThreads, SeverityError, "the proxies cannot have that number of threads"},
 		{codeEndpointNamespaces, SeverityError, "spec.endpoints requires the same namespace in all clusters"},
 	}
 }

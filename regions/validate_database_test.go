@@ -216,6 +216,14 @@ func TestFailoverTimeoutAndSynchronousStandbys(t *testing.T) {
 	}
 }
 
+func TestProxyThreads(t *testing.T) {
+	t.Parallel()
+	const invalid = "invalid-proxy-threads"
+	for threads, want := range map[string]string{"1": "", "16": "", "0": invalid, "-1": invalid, "17": invalid} {
+		assert.Check(t, errorCodesOf(postgresTopology+"  endpoints: {image: haproxy:3.2, threads: "+threads+"}\n") == want, threads)
+	}
+}
+
 func TestEndpointsValidation(t *testing.T) {
 	t.Parallel()
 	with := func(image, rule string) string {

@@ -7,7 +7,11 @@ import (
 	"quorate.dev/quorate/internal/hooks"
 )
 
-const codeEndpointNamespaces = "endpoint-namespaces"
+const (
+	codeEndpointNamespaces = "endpoint-namespaces"
+	codeInvalidThreads     = "invalid-proxy-threads"
+	maxProxyThreads        = 16
+)
 
 // CodeEndpointNotServed is the code of the warning that a cluster's built Service does not serve the connection string.
 const CodeEndpointNotServed = "endpoint-not-served"
@@ -32,6 +36,7 @@ func (c databaseValidator) validateEndpoints() {
 		workloadValidator(c).validateImage(path+".image", own.Image)
 		c.warnIfDoubtful(path+".image", rules.Images, own.Image)
 	}
+	c.validateProxyThreads(own.Threads)
 	for i, rule := range c.t.Spec.ClientAuthentication {
 		reason := hooks.RefusalReason(rules.ClientAuthentication, strings.ReplaceAll(rule, "\t", " "))
 		if at := indexPath("spec.clientAuthentication", i); reason != "" && !networkValidator(c).hasErrorAt(at) {
@@ -42,5 +47,12 @@ func (c databaseValidator) validateEndpoints() {
 	if slices.ContainsFunc(clusters, func(other Cluster) bool { return other.Namespace != clusters[0].Namespace }) {
 		c.errorf(path, codeEndpointNamespaces, "use one namespace in all clusters, or remove "+path, "the clusters have different "+
 			"namespaces, so a replica's certificate would not cover the Service's name in the other clusters")
+	}
+}
+
+func (c databaseValidator) validateProxyThreads(threads int) {
+	const path = "spec.endpoints.threads"
+	if threads < 0 || threads > maxProxyThreads || threads == 0 && c.isSet(path) {
+		c.errorf(path, codeInvalidThreads, "correct or remove the field", "%s must be from 1 to %d", path, maxProxyThreads)
 	}
 }

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -83,6 +84,15 @@ func TestEndpoints(t *testing.T) {
 				assert.Equal(f.t, hasNote(c.plan, "proxies-restart"), i == 1)
 				f.mustRun(c)
 				f.assertProxies(next, i+1, rolloutOrder...)
+			}
+		},
+		"a change of their threads only reloads them": func(f *testSimulator) {
+			f.installWithLeader(w)
+			next := w.withEdit(func(t *regions.Topology) { t.Spec.Endpoints.Threads = 1 })
+			f.mustApply(next, "threads")
+			f.assertProxies(next, 1, rolloutOrder...)
+			for text, topology := range map[string]testTopology{"nbthread 2\n": w, "nbthread 1\n": next} {
+				assert.Assert(f.t, strings.Contains(fmt.Sprint(desiredObjects(topology.buildTopology(f.t), f.opts)["east"]), text), text)
 			}
 		},
 		"they know a new replica before it starts": func(f *testSimulator) {

@@ -141,8 +141,8 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 	}
 	if e := b.profile.Endpoints; e != nil && b.profile.BringsManifests {
 		w.writeComment(2, "One address for applications in every cluster: the Service "+regions.EndpointServiceName(c.Name)+". Use the "+
-			"official image, or a copy of it in your registry.")
-		w.writeLinef("  endpoints: {image: %q}", b.officialImage(e.Image))
+			"official image, or a copy of it in your registry. Add threads if a proxy needs more than one core.")
+		w.writeLinef("  endpoints: {image: %q, threads: 1}", b.officialImage(e.Image))
 	}
 	if b.profile.Archive != nil {
 		w.writeComment(2, "Backups and point-in-time recovery. Create the Secret in every cluster, then enable this block.")

@@ -43,6 +43,7 @@ spec.failoverTimeout: {to: 45s, with: *postgres, later: free}
 spec.endpoints: {to: &endpoints {image: "registry.example.com/haproxy:3.2"}, with: *postgres, later: free}
 spec.endpoints.image:
   {to: "registry.example.com/haproxy:3.3", with: {<<: *postgres, spec.endpoints: *endpoints}, later: free, but: but it restarts the proxies}
+spec.endpoints.threads: {to: 4, with: {<<: *postgres, spec.endpoints: *endpoints}, later: free}
 spec.synchronousStandbys: {to: 2, with: *postgres, later: free}
 spec.evictionWebhook: {to: &webhook {image: "registry.example.com/quorate:v0.1.0"}, later: free}
 spec.evictionWebhook.image: {to: "registry.example.com/quorate:v0.2.0", with: {spec.evictionWebhook: *webhook}, later: free}

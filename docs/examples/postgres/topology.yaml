@@ -9,7 +9,7 @@ spec:
   image: quorate.test/postgres-patroni:17
   sidecars:
     etcd: {image: quorate.test/etcd:v3.6.16}
-  endpoints: {image: quorate.test/haproxy:3.2}
+  endpoints: {image: quorate.test/haproxy:3.2, threads: 1}
   storage: {size: 1Gi, className: standard}
   resources: {requests: {cpu: 300m, memory: 256Mi}, limits: {memory: 1Gi}}
   parameters:

@@ -79,7 +79,7 @@ type topologySettings struct {
 	// Template replaces topologyTemplate. The other fields are for postgresTemplate.
 	Template, Tag, Parameters, Authentication, MemoryLimit, Archive, FailoverTimeout string
 	ProxyTag, ExtraSpec                                                              string
-	Revision, SynchronousStandbys                                                    int
+	Revision, SynchronousStandbys, ProxyThreads                                      int
 }
 
 // clusterSettings describes one cluster. The IPv6 fields are empty for an IPv4-only deployment.

@@ -43,7 +43,7 @@ spec:
   synchronousStandbys: {{.}}
 {{- end}}
 {{- with .ProxyTag}}
-  endpoints: {image: "quorate.test/haproxy:{{.}}"}
+  endpoints: {image: "quorate.test/haproxy:{{.}}"{{with $.ProxyThreads}}, threads: {{.}}{{end}}}
 {{- end}}
 {{- with .ExtraSpec}}
   {{.}}

@@ -79,8 +79,10 @@ haproxy -W -db -S 127.0.0.1:8405 -f $state/haproxy.cfg &
 haproxy=$!
 # The official image's stop signal is USR1. New connections arrive until the Service has dropped the pod.
 trap 'stopping=${stopping:-$((SECONDS + 5))}' TERM USR1
+# Waiting for a pipe that stays empty starts no process.
+[[ -p $state/idle ]] || mkfifo $state/idle
 while kill -0 $haproxy 2> /dev/null; do
-  sleep 1
+  read -r -t 1 <> $state/idle || (($? > 128)) || sleep 1
   if [[ $stopping ]]; then
     ((SECONDS < stopping)) || kill -USR1 $haproxy
   elif [[ $(< $configuration)$(< $trusted) != "$seen" ]] && ((SECONDS >= retry)); then

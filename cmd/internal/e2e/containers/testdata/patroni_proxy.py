@@ -141,7 +141,7 @@ class TestProxy(patroni_cluster.TestCase):
 
     def test_silent_loss_closes_connections_from_before_and_after_a_reload(self):
         sessions = [self.open_session()]
-        self.update(self.configuration, self.configuration.read_text() + "# another version\n")
+        self.update(self.configuration, self.configuration.read_text().replace("nbthread 2", "nbthread 1"))
         sessions.append(self.open_session())
         sh("ip link set eu1 down")
         wait_for("the sessions to end", lambda: all(session.poll() is not None for session in sessions), 40)
@@ -155,7 +155,7 @@ class TestProxy(patroni_cluster.TestCase):
         client = threading.Thread(target=lambda: [routes.add(self.route(5432)) for _ in iter(done.is_set, True)])
         client.start()
         self.update(self.configuration, self.without(self.members[2]))
-        self.update(self.configuration, original)
+        self.update(self.configuration, original.replace("nbthread 2", "nbthread 1"))
         self.update(self.trusted, self.trusted.read_text() * 2, "trusted")
         time.sleep(35)  # longer than HAProxy's default hold periods
         done.set()
