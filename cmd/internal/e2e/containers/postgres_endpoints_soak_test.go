@@ -60,11 +60,13 @@ func TestPostgresEndpoints(t *testing.T) {
 	d.mustRunAndLog("apply", "--auto-approve")
 	d.expectBrokenEndpoints()
 
-	c.beginPhase("the proxies of ap1 lose the primary")
+	// etcd's leader is with the synchronous standby, so cutting that one off could demote the primary.
+	c.beginPhase("the proxies of the asynchronous standby's cluster lose the primary")
+	cutOff := strings.TrimPrefix(d.query("eu1", "select application_name from pg_stat_replication where sync_state = 'async'"), "served-0.")
 	waitForAlerts := d.startAlerting("Endpoint")
-	d.sandbox.mustRunSandboxCLI(t, "partition", "ap1", "eu1")
-	d.expectBrokenEndpoints("ap1 down")
-	waitForAlerts("EndpointDown ap1")
+	d.sandbox.mustRunSandboxCLI(t, "partition", cutOff, "eu1")
+	d.expectBrokenEndpoints(cutOff + " down")
+	waitForAlerts("EndpointDown " + cutOff)
 	d.sandbox.mustRunSandboxCLI(t, "heal")
 	d.expectBrokenEndpoints()
 	expectNoLostCommit(c)
