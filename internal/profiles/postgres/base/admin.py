@@ -1,9 +1,8 @@
 """The entry point of the pod's containers and of the commands in profile.yaml: admin.py COMMAND [ARGUMENT...]."""
+import _socket
 import _thread
 import gc
-import importlib
 import os
-import signal
 import sys
 import time
 
@@ -11,6 +10,7 @@ import time
 COMMANDS = {
     "check-volumes": ("lifecycle", 0),
     "start": ("lifecycle", 0),
+    "serve-commands": ("command_server", 0),
     "clone": ("clones", 0),
     "initialise": ("lifecycle", 290),
     "reload": ("lifecycle", 10),
@@ -47,6 +47,9 @@ READER_MODULES = {
     **{name: COMMANDS[name][0] for name in ("identify", "progress", "database-id", "probe-endpoint", "self-test")},
 }
 
+# command_server.py runs these, with a fraction of the CPU time. So this file imports the slower modules only where it needs them.
+SERVED, SOCKET = ("member", "diagnose"), "/dev/shm/commands.sock"
+
 
 class Timeout(BaseException):
     """The command's deadline has passed. Code that tolerates a Failure does not catch it."""
@@ -64,6 +67,8 @@ def exit_after(delay: int, message: str) -> None:
 
 def self_test() -> None:
     """Loads every script, and tries the changes to Patroni. It needs neither etcd nor a server, so that a sick replica passes."""
+    import importlib
+
     directory = os.path.dirname(os.path.abspath(__file__))
     for name in sorted(os.listdir(directory)):
         if name.endswith(".py") and name != "admin.py":
@@ -75,6 +80,8 @@ def self_test() -> None:
 
 def load(module: str) -> object:
     """Imports create little garbage. Not searching it, now and at the exit, saves more time than unpacking the scripts takes."""
+    import importlib
+
     gc.disable()
     try:
         return importlib.import_module(module)
@@ -83,13 +90,39 @@ def load(module: str) -> object:
         gc.enable()
 
 
+def delegate(command: str, deadline: float) -> None:
+    """Exits with the result of the command server. It returns instead if that is absent, busy or killed, or the time is up."""
+    connection, response = _socket.socket(_socket.AF_UNIX), b""
+    try:
+        connection.settimeout(0.5)
+        connection.connect(SOCKET)
+        connection.sendall(f"{command}\n".encode())
+        while not response.endswith(b"\0") and (part := connection.recv(65536)):
+            response += part
+            connection.settimeout(max(deadline - time.monotonic(), 0))
+    except OSError:
+        return
+    finally:
+        connection.close()
+    if response.endswith(b"\0"):
+        code = int(response[1:2])
+        print(response[2:-1].decode(), end="", file=sys.stderr if code else sys.stdout, flush=True)
+        os._exit(code)
+
+
 def main(command: str, *arguments: str) -> None:
     module, seconds = COMMANDS[command]
     if os.environ.get("QUORATE_READ_REPLICA") and not (module := READER_MODULES.get(command, "")):
         raise SystemExit(f"a read replica cannot run {command}; use a member")
+    message = f"{command} timed out after {seconds}s"
+    if command in SERVED and not arguments:
+        delegate(command, deadline := time.monotonic() + seconds)
+        if (seconds := round(deadline - time.monotonic())) <= 0:
+            exit_after(0, message)
+    import signal
+
     signal.signal(signal.SIGALRM, time_out)
     signal.alarm(seconds)
-    message = f"{command} timed out after {seconds}s"
     if seconds:  # the handler cannot run while libpq waits for a server
         _thread.start_new_thread(exit_after, (seconds + 5, message))
     try:

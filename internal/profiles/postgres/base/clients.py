@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import base64
 import datetime
+import functools
 import glob
 import hmac
 import http.client
@@ -241,6 +242,12 @@ def api_headers() -> dict[str, str]:
 
 
 def tls_context() -> ssl.SSLContext:
+    """Loading the files takes longer than a request, so a context is kept until one of them changes."""
+    return load_tls_context(*((found.st_ino, found.st_ctime_ns) for found in map(os.stat, (CA, CERT, KEY))))
+
+
+@functools.lru_cache(maxsize=1)
+def load_tls_context(*_versions: tuple[int, int]) -> ssl.SSLContext:
     context = ssl.create_default_context(cafile=CA)
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # a CA from the user may lack extensions that Go does not require
     context.load_cert_chain(CERT, KEY)

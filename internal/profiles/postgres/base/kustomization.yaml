@@ -21,7 +21,7 @@ configMapGenerator:
     # edit a script in this directory and build it without quorate, remove packed/ from its entry.
     files:
       [admin.py, run_patroni.py, packed/_packed.py, packed/_packed.txt, packed/accounts.py,
-       packed/archive.py, packed/clients.py, packed/clones.py,
+       packed/archive.py, packed/catch_up.py, packed/clients.py, packed/clones.py, packed/command_server.py,
        packed/configuration.py, packed/diagnosis.py, packed/eligibility.py, packed/endpoint_probe.py, packed/etcd_leader.py,
        packed/fitness.py, packed/health.py, packed/import_check.py, packed/import_compare.py, packed/import_copy.py,
        packed/import_cutover.py, packed/import_deferred.py, packed/import_exclusions.py, packed/import_findings.py,

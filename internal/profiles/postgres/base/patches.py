@@ -29,6 +29,7 @@ from patroni.postgresql.rewind import Rewind
 from patroni.postgresql.slots import SlotsHandler
 from patroni.postgresql.sync import parse_sync_standby_names
 
+import catch_up
 import eligibility
 import fitness
 import logical
@@ -325,6 +326,7 @@ WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (write_pgpass, ConfigHandler, "write_pgpass", "_write_recovery_params"),
     (primary.process_multisync_replication, Ha, "_process_multisync_replication", "process_sync_replication"),
     (primary.process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", "enforce_primary_role"),
+    (catch_up.process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", ""),
     (logical.process_sync_replication_prepromote, Ha, "process_sync_replication_prepromote", ""),
     (waits.until_next_leader, Ha, "process_unhealthy_cluster", "_run_cycle"),
     (waits.is_failover_possible, Ha, "is_failover_possible", "process_manual_failover_from_leader"),

@@ -24,13 +24,17 @@ from waits import POLL_SECONDS, Method, poll
 NO_STANDBY = '"no synchronous standby: commits wait until Patroni has selected one"'
 
 # A standby that has diverged streams the old timeline for a moment, and reports its own position. That would acknowledge commits.
+# So would one that confirms a partial record, which this server had received and sent on before its promotion discarded it. A standby has
+# left that timeline once it has replayed past the promotion, or has received more than this server had.
 # The last column is true if its replay would delay a promotion.
 STANDBYS = """
 select application_name, pid, (least(flush_lsn, case when applies then replay_lsn end) - '0/0')::bigint,
   extract(epoch from case when applies then replay_lag else flush_lag end)::float,
   replay_lsn < flush_lsn and replay_lag - coalesce(flush_lag, '0s') > '10s'
-from pg_catalog.pg_stat_replication, (select pg_catalog.current_setting('synchronous_commit') = 'remote_apply' as applies) mode
-where state = 'streaming' and flush_lsn <= sent_lsn and usename ~ '^replicator_[0-9a-f]{8}$' order by flush_lsn
+from pg_catalog.pg_stat_replication, (select pg_catalog.current_setting('synchronous_commit') = 'remote_apply' as applies) mode,
+  pg_catalog.pg_last_wal_replay_lsn() promoted, pg_catalog.pg_last_wal_receive_lsn() received
+where state = 'streaming' and flush_lsn <= sent_lsn and usename ~ '^replicator_[0-9a-f]{8}$'
+  and ((received > promoted) is not true or replay_lsn > promoted or flush_lsn > received) order by flush_lsn
 """
 
 # For how long a switchover's request holds, and a new primary polls for its first standby.
@@ -160,7 +164,8 @@ def process_multisync_replication(original: Method, ha: Ha) -> None:
     requested = term.request[0] if now < term.request[1] else ""
     current = recorded or term.handover.names  # a new primary keeps its first standby, which it has yet to record
     term.handover.advance(server, recorded, term.selector.select(current, global_config.synchronous_node_count, requested))
-    if had_changed or term.selector.needs_wal():
+    # An idle standby reports its replay only every ten seconds.
+    if had_changed or term.selector.needs_wal() or now < term.polls_until:
         server.write_wal()
 
 

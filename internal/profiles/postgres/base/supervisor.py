@@ -39,6 +39,7 @@ def run(argv: list[str], store: Store) -> NoReturn:
 
         ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     child = os.posix_spawnp(argv[0], argv, {**os.environ, "QUORATE_WATCHDOG": "on"})
+    os.posix_spawnp("python3", ["python3", "/scripts/admin.py", "serve-commands"], os.environ)
     for number in signal.SIGHUP, signal.SIGINT, signal.SIGTERM:
         signal.signal(number, forward)
     watchdog, is_released = Watchdog(store), threading.Event()

@@ -27,7 +27,7 @@ os.environ.update(QUORATE_POD="db-0", QUORATE_CLUSTER="eu1", QUORATE_DNS_ZONE="d
                   QUORATE_MEMBER_STATE="bootstrapping", QUORATE_JOINER="", QUORATE_LISTEN="0.0.0.0", QUORATE_MEMORY_LIMIT=str(1 << 30))
 # admin.py is a program. The others need the real Patroni, with which patroni_*.py of the container tests run them.
 MODULES = [importlib.import_module(path.stem) for path in sorted(SCRIPTS.glob("*.py"))
-           if path.stem not in ("admin", "eligibility", "logical", "patches", "primary", "read_slots", "waits")]
+           if path.stem not in ("admin", "catch_up", "eligibility", "logical", "patches", "primary", "read_slots", "waits")]
 
 
 def lsn(segment, offset=0):
@@ -253,7 +253,7 @@ class TestCase(unittest.TestCase):
         self.root = self.enterContext(tempfile.TemporaryDirectory())
         for module in MODULES:
             for name, value in list(vars(module).items()):
-                if name.isupper() and isinstance(value, str) and value.startswith(("/data", "/tmp/", "/dev/shm/", "/etc/quorate/archive")):
+                if name.isupper() and isinstance(value, str) and value.startswith(("/data", "/tmp/", "/dev/shm/", "/etc/quorate/")):
                     self.enterContext(mock.patch.object(module, name, self.root + value))
             if hasattr(module, "binary_directory"):
                 self.enterContext(mock.patch.object(module, "binary_directory", lambda: "/usr/lib/postgresql/17/bin"))
@@ -262,6 +262,8 @@ class TestCase(unittest.TestCase):
         os.mkdir(f"{self.root}/tmp")
         os.makedirs(f"{self.root}/dev/shm")
         write(f"{self.root}/etc/quorate/archive/s3-key", "key\n")
+        for name in "ca.crt", "member.crt", "member.key":
+            write(f"{self.root}/etc/quorate/certificates/{name}")
 
         self.etcd, self.patroni, self.sql, self.pgbackrest, self.postgres = Etcd(), Patroni(), Psycopg2(), PgBackRest(), Postgres()
         self.now, self.free_bytes, self.detached = EPOCH + 1000, 1 << 30, []

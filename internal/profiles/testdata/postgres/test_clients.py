@@ -1,3 +1,5 @@
+import os
+
 import pod
 from pod import STANDBY
 
@@ -11,6 +13,14 @@ class Clients(pod.TestCase):
         self.assertEqual((clients.role("quorate"), clients.role("quorate", "db-ffffffff")), ("quorate_0123abcd", "quorate_ffffffff"))
         clients.write_json(clients.IDENTITY, {"generation": "db-ffffffff"})
         self.assertNotEqual(clients.api_password(), password)
+
+    def test_tls_context_is_kept_until_a_file_is_replaced(self):
+        for path in clients.CA, clients.CERT, clients.KEY:
+            context = clients.tls_context()
+            self.assertIs(clients.tls_context(), context)
+            pod.write(f"{path}.new")
+            os.replace(f"{path}.new", path)
+            self.assertIsNot(clients.tls_context(), context)
 
     def test_missing_or_truncated_file_is_empty(self):
         self.assertEqual(clients.read_identity(), {})

@@ -64,6 +64,8 @@ class Volume(unittest.TestCase):
             return process.stdout.readline().strip()
         return evaluate
 
+
+class Packed(Volume):
     def test_packed_modules_define_what_their_sources_define(self):
         names = [module.__name__ for module in MODULES]
         program = (f"import importlib; print([(name, key, getattr(getattr(value, '__code__', 0), 'co_firstlineno', 0)) for name in {names} "

@@ -174,21 +174,83 @@ class Nearest(Distant):
             self.lose(self.primary)
         self.assertTrue(self.near.is_primary())
 
-    def test_standby_that_is_ahead_acknowledges_nothing_until_it_is_rewound(self):
-        """It streams the old timeline for a moment, and reports a position that covers the new primary's commits."""
+    def lose_primary_with_far_standby_ahead(self, size=200000):
+        """The nearest standby remains synchronous, because it takes seconds to replace it."""
+        self.stall_replication(self.near)
+        self.primary.psql(f"set synchronous_commit = local; select pg_logical_emit_message(true, '', repeat('x', {size}))")
+        time.sleep(0.4)
+        self.lose(self.primary)
+        self.firewall(self.near, "-F")
+
+    def test_successor_fetches_the_wal_of_a_standby_that_is_ahead(self):
         wait_for("etcd's leader to leave the primary", lambda: self.etcd_leader() == self.near)
+        with self.pause("loss of the primary, with the other standby ahead"):
+            self.lose_primary_with_far_standby_ahead()
+        self.assertTrue(self.near.is_primary())
+        self.assertIn(f"WAL from {self.far.name}", self.near.log())
+        self.assertNotIn("pg_rewind", self.far.log())
+        self.bring_back(self.primary)
+
+    def test_successor_does_not_fetch_wal_that_differs_from_its_own(self):
+        """Streaming would overwrite the start of its segment."""
+        wait_for("etcd's leader to leave the primary", lambda: self.etcd_leader() == self.near)
+        self.primary.psql("select pg_logical_emit_message(true, '', repeat('intact', 100))")
+        self.primary.psql("checkpoint")
+        segment = self.primary.query("select pg_walfile_name(pg_current_wal_lsn())")
+        with self.pause("loss of the primary, with damaged WAL on the other standby"):
+            self.lose_primary_with_far_standby_ahead()
+            with open(f"{self.far.root}/data/pgdata/pg_wal/{segment}", "r+b") as file:
+                file.seek(file.read().index(b"intactintact"))
+                file.write(b"BROKEN")
+        files = list(pathlib.Path(self.near.root, "data/pgdata/pg_wal").glob(f"*{segment[8:]}*"))
+        self.assertEqual({b"BROKEN" in file.read_bytes() for file in files}, {False})
+        self.assertIn("Promoting without that WAL", self.near.log())
+
+    def test_standby_that_is_ahead_acknowledges_nothing_until_it_is_rewound(self):
+        """It streams the old timeline for a moment, and reports a position that covers the new primary's commits. It answers
+        queries but cannot send WAL, so the successor waits for that in vain."""
+        wait_for("etcd's leader to leave the primary", lambda: self.etcd_leader() == self.near)
+        self.firewall(self.far, "-A OUTPUT -p tcp --sport 5432 -m connbytes --connbytes 30000 --connbytes-dir reply --connbytes-mode bytes "
+                                "-j DROP")
         with self.pause("loss of the primary, with a rewind"):
-            self.stall_replication(self.near)
-            self.primary.psql("set synchronous_commit = local; select pg_logical_emit_message(true, '', repeat('x', 200000))")
-            time.sleep(0.4)
-            self.lose(self.primary)
-            self.firewall(self.near, "-F")
+            self.lose_primary_with_far_standby_ahead()
             wait_for("the promotion", self.near.is_primary, 120)
             self.assertEqual(self.near.report("diagnose")["cause"]["code"], "no-standby")
         self.assertIn("running pg_rewind", self.far.log())
         rewound = max(line[:23] for line in self.far.log().splitlines() if "running pg_rewind" in line)
         required = min(line[:23] for line in self.near.log().splitlines() if f"Synchronous standbys: {self.far.name}" in line)
         self.assertGreater(required, rewound)
+
+    def test_successor_without_space_fetches_nothing(self):
+        wait_for("etcd's leader to leave the primary", lambda: self.etcd_leader() == self.near)
+        self.near.run("fallocate -l $(($(df --output=avail -B1 /data | tail -1) - (150 << 20))) /data/filler")
+        with self.pause("loss of the primary, whose successor has little space"):
+            self.lose_primary_with_far_standby_ahead(1 << 20)
+        self.assertIn("running pg_rewind", self.far.log())
+        self.assertNotIn("Fetching", self.near.log())
+
+    def test_partial_record_of_the_old_timeline_acknowledges_nothing(self):
+        """The other standby receives it from the successor, and is still confirming it after the promotion has discarded it."""
+        def received(member):
+            return int(member.query("select pg_last_wal_receive_lsn() - '0/0'"))
+
+        wait_for("etcd's leader to leave the primary", lambda: self.etcd_leader() == self.near)
+        self.stall_replication(self.far)
+        sh(f"tc -n {self.primary.cluster} qdisc add dev far root tbf rate 60mbit burst 256k latency 100ms")
+        start = received(self.near)
+        self.primary.run_in_background("""psql -U postgres -c "select pg_logical_emit_message(true, '', repeat('x', 60 << 20))" """)
+        wait_for("a part of the record", lambda: received(self.near) > start + (8 << 20))
+        self.lose(self.primary)
+        self.firewall(self.far, "-F")
+        sh(f"tc -n {self.near.cluster} qdisc add dev far root tbf rate 6mbit burst 64k latency 200ms")
+        startup = self.near.query("select pid from pg_stat_activity where backend_type = 'startup'")
+        self.near.run(f"kill -STOP {startup}")  # as if its replay delayed the promotion
+        wait_for("the other standby to receive some of it", lambda: received(self.far) > start + (1 << 20))
+        self.near.run(f"kill -CONT {startup}")
+        self.wait_for_commit(self.near)
+        self.stall_replication(self.far)
+        self.assertFalse(self.commit(self.near, 3))
+        self.firewall(self.far, "-F")
 
     def test_isolated_primary_demotes_itself_before_its_successor_is_promoted(self):
         self.cut_off(self.primary)
