@@ -32,7 +32,9 @@ var (
 		{"connections, 4 clients", "--builtin=select-only --client=4 --connect"},
 	}
 	pgbenchRoutes = []string{"baseline", "direct", "endpoint"}
-	cpuParts      = []string{"pgbench", "primary", "standbys", "Patroni", "sidecars", "proxies", "baseline", otherProcesses}
+	cpuParts      = []string{
+		"pgbench", "primary", "standbys", "Patroni", "sidecars", "proxies", "plain-primary", "plain-standby", otherProcesses,
+	}
 )
 
 // throughputBenchmark compares a deployment with a physical copy of its primary, which runs with one standby on hosts outside the clusters.
@@ -53,7 +55,7 @@ func TestThroughputOfPostgres(t *testing.T) {
 	d := newPostgresDeployment(t, "rate")
 	d.useEndpoints()
 	d.writeTopology(func(s *topologySettings) {
-		s.Revision, s.FailoverTimeout, s.Storage, s.Parameters = 2, "20s", "10Gi", "shared_buffers: 256MB"
+		s.Revision, s.FailoverTimeout, s.ProxyThreads, s.Storage, s.Parameters = 2, "20s", 1, "10Gi", "shared_buffers: 256MB"
 	})
 	d.install()
 	d.mustRunInPod("eu1", `pgbench -U postgres --initialize --scale=10 --quiet && psql -U postgres -c "grant pg_read_all_data, `+
@@ -136,7 +138,8 @@ func (b *throughputBenchmark) startBaseline() {
 		b.firstReplicaDNSName("eu1"), address, replicator, files))
 	b.sandbox.setLink(b.t, "plain-primary", "plain-standby", 20*time.Millisecond, "1gbit")
 	query := func(statement string) string {
-		return strings.TrimSpace(subprocess.Run(b.t, b.inImage("plain-primary", primary, "psql", "-AtU", "postgres", "-c", statement)).Stdout)
+		psql := b.inImage("plain-primary", primary, "psql", "-AtU", "postgres", "-c", statement)
+		return strings.TrimSpace(subprocess.Run(b.t, psql).Stdout)
 	}
 	eventually(b.t, "the baseline has a synchronous standby", func() string {
 		if state := query("select sync_state from pg_stat_replication"); state != "sync" {
@@ -149,7 +152,7 @@ func (b *throughputBenchmark) startBaseline() {
 }
 
 func (b *throughputBenchmark) startServer(host, directory, setting string) {
-	b.meter[b.mustOutput(b.onHost(host, "readlink", "/proc/self/ns/net"))] = func(string) string { return "baseline" }
+	b.meter[b.mustOutput(b.onHost(host, "readlink", "/proc/self/ns/net"))] = func(string) string { return host }
 	server := subprocess.Start(b.t, b.inImage(host, directory, "postgres", "-D", "/data/pgdata", setting))
 	b.t.Cleanup(func() {
 		_ = server.Signal(syscall.SIGTERM) // it may have exited
@@ -163,7 +166,9 @@ func (b *throughputBenchmark) startServer(host, directory, setting string) {
 // reportOverhead measures an idle deployment, and then the commands that quorate runs in its primary.
 func (b *throughputBenchmark) reportOverhead() {
 	const runs = 40
-	inPods := func(used cpuTimes) time.Duration { return used["primary"] + used["standbys"] + used["Patroni"] + used["sidecars"] }
+	inPods := func(used cpuTimes) time.Duration {
+		return used["primary"] + used["standbys"] + used["Patroni"] + used["sidecars"]
+	}
 	figures := map[string][]float64{}
 	for range benchmarkRounds(b.t) {
 		idle, idleTime := b.meter.measure(b.t, func() { time.Sleep(20 * time.Second) })
@@ -204,9 +209,12 @@ func (b *throughputBenchmark) parseFloat(text string) float64 {
 
 func (b *throughputBenchmark) runPgbench(load pgbenchLoad, route string, seconds int) pgbenchResult {
 	var out string
-	cmd := b.inImage("eu1-n0", b.client, append(strings.Fields(fmt.Sprint("pgbench --no-vacuum --jobs=2 --time=", seconds, " ", load.flags)),
-		b.routes[route])...)
-	used, _ := b.meter.measure(b.t, func() { out = b.mustOutput(cmd) })
+	argv := strings.Fields(fmt.Sprintf("pgbench --no-vacuum --jobs=2 --time=%d %s", seconds, load.flags))
+	cmd := b.inImage("eu1-n0", b.client, append(argv, b.routes[route])...)
+	used, _ := b.meter.measure(b.t, func() {
+		out = b.mustOutput(cmd)
+		time.Sleep(200 * time.Millisecond) // the meter would miss a backend that is just exiting
+	})
 	found := regexp.MustCompile(`(?s)processed: (\d+)\nnumber of failed transactions: 0 .*\ntps = ([\d.]+)`).FindStringSubmatch(out)
 	assert.Assert(b.t, found != nil && found[1] != "0", out)
 	used["pgbench"] = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
@@ -236,8 +244,9 @@ func (b *throughputBenchmark) reportThroughput() {
 	table := "| Load | Route | Per second | Of the baseline | " + strings.Join(cpuParts, ", µs | ") + ", µs |\n" +
 		strings.Repeat("|---", 4+len(cpuParts)) + "|\n"
 	for _, load := range pgbenchLoads {
+		baseline := results[[2]string{load.name, "baseline"}]
 		for _, route := range pgbenchRoutes {
-			table += "| " + load.name + " | " + route + formatRuns(results[[2]string{load.name, route}], results[[2]string{load.name, "baseline"}])
+			table += "| " + load.name + " | " + route + formatRuns(results[[2]string{load.name, route}], baseline)
 		}
 	}
 	reportFigures(b.t, fmt.Sprintf("%s\nThe distant standby was synchronous for %s of %s.\n", table, b.timeWithDistantStandby(began),

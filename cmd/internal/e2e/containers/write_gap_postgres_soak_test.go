@@ -29,7 +29,7 @@ type postgresBenchmark struct {
 func newPostgresBenchmark(t *testing.T, name, clientCluster string) *postgresBenchmark {
 	d := newPostgresDeployment(t, name)
 	d.useEndpoints()
-	d.writeTopology(func(s *topologySettings) { s.Revision, s.FailoverTimeout = 2, "20s" })
+	d.writeTopology(func(s *topologySettings) { s.Revision, s.FailoverTimeout, s.ProxyThreads = 2, "20s", 1 })
 	d.install()
 	b := &postgresBenchmark{
 		postgresDeployment: d, client: d.startEndpointClient(clientCluster),
@@ -78,7 +78,7 @@ func TestWriteGapOfPostgresLosses(t *testing.T) {
 	for range benchmarkRounds(t) {
 		lose("loss of the primary's region", "eu1", func() {})
 		lose("loss of the synchronous standby's region", "us1", func() {})
-		lose("loss of the primary's region, with a rewind", "eu1", func() {
+		lose("loss of the primary's region, with the other standby ahead", "eu1", func() {
 			b.sandbox.mustRunSandboxCLI(t, "partition", "eu1", "us1")
 			b.query("eu1", "select pg_logical_emit_message(false, '', repeat('x', 20000), true), pg_sleep(0.2)") // reaches only ap1
 			b.sandbox.mustRunSandboxCLI(t, "partition", "eu1", "ap1")
@@ -128,7 +128,9 @@ func (b *postgresBenchmark) measure(operation string, action func()) {
 	promoted, required := lastEvent(events, "received promote request", from), lastEvent(events, "Synchronous standbys:", to)
 	b.stages[operation] = append(b.stages[operation], [3]time.Duration{promoted.Sub(from), required.Sub(promoted), to.Sub(required)})
 	b.t.Logf("%s: no commits for %s from %s\n%s", operation, to.Sub(from), from, strings.Join(events, ""))
-	assert.Check(b.t, strings.Contains(operation, "rewind") == strings.Contains(strings.Join(events, ""), "running pg_rewind"), operation)
+	log := strings.Join(events, "")
+	assert.Check(b.t, strings.Contains(operation, "ahead") == strings.Contains(log, "bytes of WAL from"), operation)
+	assert.Check(b.t, !strings.Contains(log, "running pg_rewind"), operation)
 }
 
 // eventsBetween returns the log lines of the pods that still run, each after its time and cluster.
