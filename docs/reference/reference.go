@@ -7,6 +7,7 @@ import (
 )
 
 //go:embed refusals.md problems.md states.md safety-checks.md manifest-checks.md preflight.md exit-codes.md topology.md
+//go:embed notes.md drills.md profiles.md
 var pages embed.FS
 
 // Pages returns the Markdown files.

@@ -130,6 +130,7 @@ func layerRules() []layerRule {
 
 		{"docs/schema", layerPure, nil},
 		{"docs/reference", layerPure, nil},
+		{"docs/guides", layerPure, nil},
 		{"cmd/quorate", layerCommand, []string{"cmd/internal/cli"}},
 		{"cmd/internal/architecture", layerTestSupport, nil},
 		{"cmd/devtools/*", layerTestSupport, []string{"..."}},
@@ -139,7 +140,7 @@ func layerRules() []layerRule {
 		{"cmd/internal/clusterdns", layerCommand, []string{"regions", "regions/kube", "dns", "dns/stub", "planner/preflight"}},
 		{"cmd/internal/drillprobe", layerCommand, append(slices.Clone(running), "dns/query", "cmd/internal/extcommand")},
 		{"cmd/internal/failure", layerCommand, nil},
-		{"cmd/internal/explain", layerCommand, []string{"docs/reference"}},
+		{"cmd/internal/explain", layerCommand, []string{"docs/reference", "docs/guides"}},
 		{"cmd/internal/podlogs", layerCommand, []string{"regions", "cmd/internal/failure"}},
 		{"cmd/internal/gitsync", layerCommand, []string{"regions"}},
 		{"cmd/internal/certissuer", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/failure")},

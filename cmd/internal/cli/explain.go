@@ -17,9 +17,9 @@ func explainCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain CODE|FIELD",
 		Short: "Explain a code or a topology field",
-		Long: "Print the reference entry for a topology field, or for the code of a refusal, validation problem, state or check. A " +
-			"number " +
-			"is an exit code.\n\nThe reference is built into quorate, so the command needs no topology file, cluster or network.",
+		Long: "Print the reference entry for a topology field, or for the code of a refusal, validation problem, state, check, " +
+			"warning or obstacle. A number is an exit code.\n\nThe reference is built into quorate, so the command needs no " +
+			"topology file, cluster or network.",
 		Example: "  quorate explain breaks-promise\n  quorate explain spec.rollout.soak\n  quorate explain spec\n  quorate explain 17",
 		Args:    exactlyOneArg("one code or topology field"),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {

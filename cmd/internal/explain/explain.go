@@ -1,4 +1,4 @@
-// Package explain looks up codes and topology fields in the tables of the reference pages.
+// Package explain looks up codes and topology fields in the tables of the manual.
 package explain
 
 import (
@@ -9,14 +9,12 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/docs/guides"
 	"quorate.dev/quorate/docs/reference"
 	"quorate.dev/quorate/internal/lists"
 )
 
-const (
-	directory = "docs/reference"
-	kindField = "field"
-)
+const kindField = "field"
 
 // Entry is one row of a table.
 type Entry struct {
@@ -43,8 +41,7 @@ type Entries []Entry
 
 // Load reads the embedded pages.
 func Load() (Entries, error) {
-	var all Entries
-	for _, t := range []table{
+	inReference, err := readTables(reference.Pages(), "docs/reference", []table{
 		{"refusals.md", "Code", "refusal"},
 		{"problems.md", "Code", "validation problem"},
 		{"states.md", "Code", "state"},
@@ -53,20 +50,43 @@ func Load() (Entries, error) {
 		{"manifest-checks.md", "Code", "manifest check"},
 		{"preflight.md", "Check", "preflight check"},
 		{"preflight.md", "Code", "preflight result"},
+		{"notes.md", "Note", "note"},
+		{"notes.md", "Drift", "drift of a saved plan"},
+		{"drills.md", "Code", "restore drill result"},
+		{"profiles.md", "Refusal", "profile test refusal"},
 		{"exit-codes.md", "Code", "exit code"},
 		{"topology.md", "Field", kindField},
-	} {
-		text, err := fs.ReadFile(reference.Pages(), t.page)
+	})
+	if err != nil {
+		return nil, err
+	}
+	inGuides, err := readTables(guides.Pages(), "docs/guides", []table{
+		{"*.md", "Warning", "replica warning"},
+		{"*.md", "Obstacle", "import obstacle"},
+		{"*.md", "Code", "restore or recovery error"},
+	})
+	return append(inReference, inGuides...).withNestedFields(), err
+}
+
+// table selects tables by a pattern for their page's name, and by the header of their first column.
+type table struct{ pages, header, kind string }
+
+func readTables(pages fs.FS, directory string, tables []table) (all Entries, err error) {
+	for _, t := range tables {
+		names, err := fs.Glob(pages, t.pages)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, t.parse(string(text))...)
+		for _, name := range names {
+			text, err := fs.ReadFile(pages, name)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, t.parse(path.Join(directory, name), string(text))...)
+		}
 	}
-	return all.withNestedFields(), nil
+	return all, nil
 }
-
-// table selects the tables of a page by the header of their first column.
-type table struct{ page, header, kind string }
 
 var (
 	namePattern      = regexp.MustCompile("`([^`]+)`|^([0-9]+)$")
@@ -75,7 +95,7 @@ var (
 	subscriptPattern = regexp.MustCompile(`\[[0-9*]*\]`)
 )
 
-func (t table) parse(text string) (out Entries) {
+func (t table) parse(source, text string) (out Entries) {
 	var header []string
 	prefix := ""
 	for line := range strings.Lines(text) {
@@ -87,8 +107,7 @@ func (t table) parse(text string) (out Entries) {
 			header = cells
 		case header[0] == t.header:
 			for _, name := range namePattern.FindAllStringSubmatch(cells[0], -1) {
-				entry := Entry{Name: prefix + name[1] + name[2], Kind: t.kind, Details: t.details(header, cells), Source: directory +
-					"/" + t.page}
+				entry := Entry{Name: prefix + name[1] + name[2], Kind: t.kind, Details: details(source, header, cells), Source: source}
 				if link := sectionPattern.FindStringSubmatch(cells[len(cells)-1]); link != nil {
 					entry.section, entry.Details = subscriptPattern.ReplaceAllString(link[1], ""), entry.Details[:len(entry.Details)-1]
 				}
@@ -110,17 +129,18 @@ func splitRow(line string) []string {
 	})
 }
 
-func (t table) details(header, cells []string) (out []Detail) {
+func details(source string, header, cells []string) (out []Detail) {
+	plain := func(link string) string { return plainLink(path.Dir(source), link) }
 	for i := 1; i < min(len(header), len(cells)); i++ {
 		if cells[i] != "" {
-			out = append(out, Detail{header[i], linkPattern.ReplaceAllStringFunc(strings.ReplaceAll(cells[i], "**", ""), plainLink)})
+			out = append(out, Detail{header[i], linkPattern.ReplaceAllStringFunc(strings.ReplaceAll(cells[i], "**", ""), plain)})
 		}
 	}
 	return out
 }
 
 // plainLink keeps the target of a link to another page, as a path in the repository.
-func plainLink(link string) string {
+func plainLink(directory, link string) string {
 	parts := linkPattern.FindStringSubmatch(link)
 	switch text, target := parts[1], parts[2]; {
 	case strings.HasPrefix(target, "#"):
@@ -171,7 +191,10 @@ func (all Entries) Find(query string) Entries {
 	if m := mapKeyPattern.FindStringSubmatch(query); m != nil {
 		return all.Find(m[1] + m[2])
 	}
-	return nil
+	return lists.Filter(all, func(e Entry) bool {
+		start, isFamily := strings.CutSuffix(normalise(e.Name), "…")
+		return isFamily && strings.HasPrefix(query, start)
+	})
 }
 
 // mapKeyPattern matches the path of an entry in a map, whose key the user or the profile chooses.

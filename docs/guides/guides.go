@@ -1,0 +1,13 @@
+// Package guides embeds the guides, whose tables of codes `quorate explain` prints from.
+package guides
+
+import (
+	"embed"
+	"io/fs"
+)
+
+//go:embed *.md
+var pages embed.FS
+
+// Pages returns the Markdown files.
+func Pages() fs.FS { return pages }
