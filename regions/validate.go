@@ -23,6 +23,7 @@ func (c validator) validateAll() {
 	nameValidator{c}.validate()
 	identityValidator{c}.validate()
 	rolloutValidator{c}.validate()
+	databaseValidator{c}.validateRequiredLayout()
 	survivalValidator{c}.validate()
 	databaseValidator{c}.validate()
 }

@@ -77,7 +77,6 @@ func (c databaseValidator) validate() {
 	c.validateAccounts()
 	c.validateHostNames()
 	c.validateSidecars()
-	c.validateRequiredLayout()
 	c.validateCommonNames()
 	c.validateArchive()
 	c.validateEndpoints()

@@ -156,6 +156,12 @@ func TestProfileRestrictsTopology(t *testing.T) {
 	}
 }
 
+func TestUnsupportedLayoutIsTheOnlyError(t *testing.T) {
+	t.Parallel()
+	text := strings.NewReplacer("name: a, replicas: 1", "name: a, replicas: 2", "  dns:", "  survive: {voters: 3}\n  dns:")
+	assert.Equal(t, errorCodesOf(text.Replace(postgresTopology)), regions.CodeUnsupportedLayout)
+}
+
 func TestStartupStateWithInitialState(t *testing.T) {
 	t.Parallel()
 	topology, _ := regions.Parse([]byte(postgresTopology), "topology.yaml")

@@ -98,6 +98,8 @@ func (c survivalValidator) validateVoterCount(total int) bool {
 		ofVotingPools = " of a voting pool"
 	}
 	switch {
+	case c.hasCode(CodeUnsupportedLayout): // no number of voters would help
+		return false
 	case s.Model == ModelQuorumGroup && s.Voters != total:
 		c.errorf(path, codeVotersMismatch, "remove survive.voters, or set it to "+fmt.Sprint(total),
 			"with `survive.model: %s`, every replica%s votes, so survive.voters must be %d, not %d", ModelQuorumGroup, ofVotingPools,
