@@ -329,10 +329,15 @@ generate: ## regenerate all generated files, including the reference in docs/
 generate-check: ## fail if a generated file is stale
 	@.ci/unchanged $(MAKE) --no-print-directory generate
 
+.PHONY: docs
+docs: ## build the manual as a searchable site in bin/site, and check its links (needs micromamba or MkDocs)
+	@.ci/docs
+
 .PHONY: pictures
-pictures: needs-terminal needs-browser build sandbox-binaries ## regenerate the terminal captures and screenshots in docs/ from real runs (needs tmux, Chromium)
+pictures: needs-terminal needs-browser build sandbox-binaries ## regenerate the terminal captures and screenshots in docs/ from real runs (needs tmux, Chromium, root)
 	go build -o $(BIN)/pictures ./cmd/devtools/pictures
 	bash docs/terminal/capture.sh
+	QUORATE_SAMPLES=1 $(MAKE) --no-print-directory soak/postgres-readme
 
 .PHONY: clean
 clean: ## remove bin/ and dist/ (the sandbox's binaries stay in the cache)

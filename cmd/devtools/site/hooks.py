@@ -1,0 +1,95 @@
+"""Lets MkDocs build the repository's Markdown, which is written for GitHub. The site keeps the repository's layout, so links still work."""
+from __future__ import annotations
+
+import pathlib
+import posixpath
+import re
+from typing import Any
+
+from mkdocs.structure.files import File, Files
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+INDEX, RUNBOOKS = "docs/README.md", "docs/runbooks"
+IMAGES = (".png", ".svg")
+
+# It matches code too, so that links inside code are left alone.
+LINK = re.compile(r"(?ms:^ *```.*?^ *```)|`[^`\n]*`|\]\((?P<target>[^)\s#:]+)(?P<anchor>#[^)\s]*)?\)")
+LIST_ITEM = re.compile(r"(-|\d+\.) +")
+
+
+def linked_paths(page: str, text: str) -> list[str]:
+    return [resolve(page, found["target"]) for found in LINK.finditer(text) if found["target"]]
+
+
+def resolve(page: str, target: str) -> str:
+    return posixpath.normpath(posixpath.join(posixpath.dirname(page), target))
+
+
+def on_config(config: Any) -> None:
+    """Each table of the index becomes a section."""
+    sections: list[Any] = ["README.md", INDEX]
+    for table in re.findall(r"(?m)^(?:\|.*\n)+", (ROOT / INDEX).read_text()):
+        sections.append({table.split("|")[1].strip(): list(dict.fromkeys(linked_paths(INDEX, table)))})
+    runbooks = sorted(f"{RUNBOOKS}/{path.name}" for path in (ROOT / RUNBOOKS).glob("*.md"))
+    sections.insert(4, {"Runbooks": ["docs/guides/troubleshooting.md", *runbooks]})
+    config.nav = sections
+
+
+def on_files(files: Files, config: Any) -> Files:
+    """Publishes what the README leads to. A linked source file or directory becomes a page, because a browser would download it."""
+    site = Files(file for file in files if file.src_dir != config.docs_dir)
+    pending, seen = ["README.md"], set()
+    while pending:
+        if (path := pending.pop()) in seen or not (ROOT / path).exists():  # MkDocs reports the broken link
+            continue
+        seen.add(path)
+        if is_published(path):
+            site.append(File(path, str(ROOT), config.site_dir, config.use_directory_urls))
+            text = (ROOT / path).read_text() if path.endswith(".md") else ""
+        else:
+            site.append(File.generated(config, page_of(path), content=(text := describe(path))))
+        pending += linked_paths(page_of(path), text)
+    return site
+
+
+def is_published(path: str) -> bool:
+    return path.endswith((".md", *IMAGES))
+
+
+def page_of(path: str) -> str:
+    return path if is_published(path) else f"{path}.md"
+
+
+def describe(path: str) -> str:
+    source, heading = ROOT / path, f"---\nsearch: {{exclude: true}}\n---\n# `{path}`\n\n"
+    if source.is_dir():
+        return heading + "".join(f"- [`{entry.name}`]({source.name}/{entry.name})\n" for entry in sorted(source.iterdir()))
+    return f"{heading}``````{source.suffix[1:] or 'text'}\n{source.read_text()}``````\n"
+
+
+def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
+    def redirect(found: re.Match[str]) -> str:
+        return f"]({page_of(found['target'].rstrip('/'))}{found['anchor'] or ''})" if found["target"] else found[0]
+
+    if page.file.src_uri.startswith("docs/decisions/"):
+        page.meta["search"] = {"boost": 0.3}
+    return markdown if "``````" in markdown else indent_lists(LINK.sub(redirect, markdown))
+
+
+def indent_lists(markdown: str) -> str:
+    """Python-Markdown needs four spaces for each level of a list, and a blank line before an item that follows a paragraph."""
+    lines: list[str] = []
+    columns: list[int] = []  # at which the text of each open list item begins
+    is_code = False
+    for line in markdown.split("\n"):
+        text = line.lstrip(" ")
+        indent, item = len(line) - len(text), None if is_code else LIST_ITEM.match(text)
+        while text and not is_code and columns and indent < columns[-1]:
+            columns.pop()
+        if item:
+            lines.append("")
+        lines.append(" " * (4 * len(columns) + indent - (columns[-1] if columns else 0)) + text if text else "")
+        if item:
+            columns.append(indent + item.end())
+        is_code ^= text.startswith("```")
+    return "\n".join(lines)
