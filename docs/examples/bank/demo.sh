@@ -91,11 +91,15 @@ building=$!
 
 rm -rf "$work"
 mkdir -p "$work"
-cp "$here/topology.yaml" "$work/topology.yaml"
+cp "$here/demo.yaml" "$work/topology.yaml"
 cd "$work"
 
 say "Validate the topology: nine replicas in three regions, which must tolerate the loss of one region"
 run quorate validate
+
+say "Render a kustomize overlay for each cluster. This one sets the replicas' DNS names and their locality"
+run quorate render -o rendered
+run sed -n '/^apiVersion/,/--locality/p' rendered/overlays/use1/statefulset.yaml
 
 say "Simulate the rollout (no cluster required)"
 run quorate rehearse

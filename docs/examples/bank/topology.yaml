@@ -1,5 +1,5 @@
-# Nine CockroachDB replicas across three regions. `make demo` applies this file
-# to a local sandbox with three real Kubernetes control planes.
+# Nine CockroachDB replicas across three regions, for the sample output in
+# docs/terminal. Its DNS settings work only in the sandbox.
 apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata:

@@ -50,7 +50,8 @@ func TestDemoFallsBackWhenControlPlaneDoesNotStart(t *testing.T) {
 		"/my dir": "/my dir\n", "/conda": "/my dir\n/conda\n", "newest": "/my dir\n/conda\nnewest\n",
 	} {
 		bin := writeScripts(t, map[string]string{
-			"go": "", "make": "", "sleep": "", "quorate": "echo 'usw1 IN  A'",
+			"go": "", "make": "", "sleep": "",
+			"quorate":  `echo 'usw1 IN  A'; mkdir -p rendered/overlays/use1; : > rendered/overlays/use1/statefulset.yaml`,
 			"prebuilt": `case "$*" in *"-failed $4 -failed /conda") ;; *"-failed $4") echo v1.34.3 /conda ;; *) echo "v1.35.0 $4" ;; esac`,
 			"sandbox":  `[ "$1" = up ] || exit 0; shift; echo "$4" >> "$BIN/attempts"; [ "$4" = "$STARTS" ]`,
 		})
