@@ -60,14 +60,6 @@ image() { pictures -command "$2" <"$work/frame" >"$images/$1"; }
 # piped FILE COMMAND... saves a command's piped output.
 piped() { local file=$1; shift; { printf '$ %s\n' "$*"; "$@" 2>&1 | cat; } >"$here/$file"; }
 
-# The README's picture needs no cluster.
-mkdir example && cd example
-quorate init --example postgres >/dev/null
-sed 's/patroni:17$/patroni:17.12/' topology.yaml >upgraded.yaml
-terminal 120 60 'quorate rehearse --from topology.yaml -f upgraded.yaml'
-wait_for_exit; image rehearse.svg 'quorate rehearse --from topology.yaml -f upgraded.yaml'
-cd ..
-
 piped apply-pipe.txt quorate apply --auto-approve
 
 sed -i 's/v25.4.0/v25.4.1/' topology.yaml

@@ -1,0 +1,121 @@
+//go:build soak
+
+package containers
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/internal/lists"
+)
+
+const readme = "../../../../README.md"
+
+func firstYAMLBlock(page string) string {
+	return regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(page)[1]
+}
+
+// The README's topology is installed, and produces the manual's sample output.
+func TestPostgresReadme(t *testing.T) {
+	d := startReadmeClusters(t)
+	d.mustRunAndLog("apply", "--auto-approve")
+	d.waitUntilHealthy()
+	d.recordSample(postgresGuide, "status-healthy", 0, "quorate status --check")
+
+	d.runInShell("sed -i.before s/patroni:17.11/patroni:17.12/ topology.yaml")
+	plan := d.recordSample("../../../../docs/guides/upgrading.md", "plan", 0, "quorate plan")
+	restarts := regexp.MustCompile(`(?m)^ +(\S+ +Update .*, soak \S+) +(fault tolerance: .*?\))`).FindAllStringSubmatch(plan, -1)
+	d.writeSample(readme, "plan-steps", strings.Join(lists.Map(restarts, func(m []string) string { return m[1] + "  " + m[2] }), "\n"))
+	d.runInShell("mv topology.yaml.before topology.yaml")
+
+	d.startImportSource()
+	d.recordSample(importGuide, "import-check", 12, "quorate import check shop")
+
+	d.sandbox.setLink(t, "euw1", "use1", 80*time.Millisecond, "1gbit")
+	d.expectExit(0, "switchover", "europe-west1", "--auto-approve")
+	d.waitUntilHealthy()
+	drill := regexp.MustCompile(`(?m)^quorate drill run .*`).FindString(mustReadFile(t, readme))
+	result := d.runInShell(drill + " --auto-approve")
+	d.writeSample("../../../../docs/guides/drills.md", "drill", result[max(strings.Index(result, "The drill passed"), 0):])
+
+	d.waitUntilHealthy()
+	d.stopClusters("use1")
+	d.waitForDiagnosis("one region is lost", func(s diagnosedStatus) bool { return s.State == "silent" && len(s.Followers) == 1 })
+	d.recordSample(postgresGuide, "status-degraded", 19, "quorate status --check")
+}
+
+// startReadmeClusters gives the clusters and images the README's names, and replaces its other placeholders.
+func startReadmeClusters(t *testing.T) *postgresDeployment {
+	skipUnlessConfigured(t)
+	stopSharedSandbox()
+	f := newContainerSandbox("readme")
+	t.Cleanup(f.stop)
+	f.mustRunSandboxCLI(t, "up", "--runtime", "containers", "--light", "--kubernetes", os.Getenv("QUORATE_KUBERNETES"), "--nodes", "1",
+		"--cluster", "use1=us-east1", "--cluster", "usw1=us-west1", "--cluster", "euw1=europe-west1")
+	f.kubeconfig = strings.TrimSpace(f.mustRunSandboxCLI(t, "kubeconfig"))
+	f.mustRunSandboxCLI(t, "load-image", "registry.example.com/quorate:v1.0.0", binaryPaths.quorate)
+	for image, rootfs := range map[string]string{"postgres-patroni:17.11": postgresRoot(t, ""), "haproxy:3.2": debianRoot(t, "proxy")} {
+		f.mustRunSandboxCLI(t, "load-image", "--timeout", "10m", "--rootfs", rootfs, "registry.example.com/"+image, "/bin/bash")
+	}
+	d := &postgresDeployment{etcdDeployment: &etcdDeployment{workspace: newWorkspaceIn(t, f), settings: topologySettings{Name: "bank"}}}
+	topology := strings.NewReplacer("registry.example.com/etcd", "quorate.test/etcd", "fast-ssd", sizedStorageClass,
+		"registry.example.com/coredns", "quorate.test/coredns").Replace(firstYAMLBlock(mustReadFile(t, readme)))
+	for i, cluster := range []string{"use1", "usw1", "euw1"} {
+		assert.NilError(t, f.connectToCluster(cluster))
+		topology = strings.Replace(topology, fmt.Sprintf("[10.%d.0.0/16], dnsServers: [10.96.0.53]", i+1),
+			fmt.Sprintf("[%s], dnsServers: [%s]", f.podCIDRs[cluster][0], f.serviceIPs(cluster, 11)[0]), 1)
+		d.settings.Clusters = append(d.settings.Clusters, clusterSettings{Name: cluster})
+	}
+	assert.NilError(t, os.WriteFile(d.topologyPath(), []byte(topology), 0o600))
+	t.Cleanup(d.printLogsIfFailed)
+	return d
+}
+
+// startImportSource starts a server with one obstacle, a large object.
+func (d *postgresDeployment) startImportSource() {
+	d.mustKubectl("use1", "run", "source", "--image=registry.example.com/postgres-patroni:17.11",
+		`--overrides={"spec": {"securityContext": {"runAsUser": 999}}}`, "--command", "--", "bash", "-ec",
+		`PATH=/usr/lib/postgresql/17/bin:$PATH; cd /tmp; initdb -D data -U postgres --no-sync --encoding=UTF8
+		echo 'host all all all scram-sha-256' >> data/pg_hba.conf
+		pg_ctl start -D data -o "-k /tmp --listen_addresses='*' --wal_level=logical --max_slot_wal_keep_size=1GB"
+		psql -h /tmp -U postgres -v ON_ERROR_STOP=1 -c 'create role shop login' -c 'create database shop owner shop' \
+			-c "create role importer login replication password 'secret' in role shop, pg_read_all_data, pg_signal_backend, pg_read_all_stats" \
+			-c '\connect shop shop' -c 'create table orders (id serial primary key, invoice oid)' \
+			-c "insert into orders (invoice) values (lo_from_bytea(0, 'x'))"
+		touch ready; sleep infinity`)
+	eventually(d.t, "the source runs", func() string {
+		return failureOf(d.sandbox.kubectl(d.t, "use1", "-n", "bank", "exec", "source", "--", "test", "-e", "/tmp/ready"))
+	})
+	address := d.mustKubectl("use1", "get", "pod", "source", "-o", "jsonpath={.status.podIP}")
+	for _, cluster := range d.clusters() {
+		d.mustKubectl(cluster, "create", "secret", "generic", "bank-import", "--from-literal=host="+address, "--from-literal=user=importer",
+			"--from-literal=password=secret", "--from-literal=sslmode=disable")
+	}
+}
+
+// recordSample runs a command as a user would, without flags for the topology and the kubeconfig.
+func (d *postgresDeployment) recordSample(page, name string, code int, command string) string {
+	d.t.Helper()
+	output := d.runInShell(fmt.Sprintf("%s 2>&1; [ $? = %d ]", command, code))
+	d.writeSample(page, name, "$ "+command+"\n"+output)
+	return output
+}
+
+// writeSample replaces the code block after a page's comment `sample: NAME`, if `make pictures` runs the test.
+func (d *postgresDeployment) writeSample(page, name, text string) {
+	d.t.Helper()
+	d.t.Logf("sample %s:\n%s", name, text)
+	start := "<!-- sample: " + name + " -->\n```text\n"
+	before, rest, hasStart := strings.Cut(mustReadFile(d.t, page), start)
+	_, after, hasEnd := strings.Cut(rest, "```")
+	assert.Check(d.t, hasStart && hasEnd && text != "", "sample %s of %s", name, page)
+	if hasEnd && os.Getenv("QUORATE_SAMPLES") != "" {
+		assert.NilError(d.t, os.WriteFile(page, []byte(before+start+strings.TrimSpace(text)+"\n```"+after), 0o600))
+	}
+}
