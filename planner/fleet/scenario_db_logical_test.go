@@ -41,6 +41,18 @@ func TestDisruptionsWaitForSlots(t *testing.T) {
 			time.Sleep(time.Minute)
 			f.mustRun(f.prepareReplace(w, north0, "replace"))
 		},
+		"the fault tolerance is known after the last step has waited": func(f *testSimulator) {
+			f.installWithLeader(w)
+			preferring := w.withEdit(func(t *regions.Topology) {
+				t.Spec.LogicalReplication, t.Spec.PreferredLeaderRegions = "enabled", []string{"r-north"}
+			})
+			c, waited := f.prepareApply(preferring, "run"), false
+			c.onEvent = func(e rollout.Event) { waited = waited || e.Health != nil && e.Health.HealthCheckFailed }
+			f.endangerSlot(true)
+			time.AfterFunc(time.Minute, func() { f.endangerSlot(false) })
+			f.mustRun(c)
+			assert.Assert(f.t, waited && !c.lastHealth().Unsure, "%+v", c.lastHealth())
+		},
 	}
 	for name, prepare := range map[string]func(*testSimulator, string) *preparedRun{
 		"restart":    func(f *testSimulator, id string) *preparedRun { return f.prepareRestart(w, west0.String(), id) },

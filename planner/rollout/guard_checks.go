@@ -69,6 +69,7 @@ type stepPermit struct {
 	settled      bool
 	loans        int       // how often the step has lent the lock to a node drain
 	blockedSince time.Time // when a retried result first blocked the step
+	wasBlocked   bool      // the last evaluation had a refusal or such a result
 }
 
 // stepPermits has the permit of each step, by ID.
@@ -187,6 +188,7 @@ func (b stepBase) evaluateChecks(check planner.StepCheck, in planner.Input) ([]s
 	}
 	result := check.Evaluate(in)
 	if len(result.Refusals) > 0 {
+		b.updatePermit(func(p *stepPermit) { p.wasBlocked = true })
 		b.run.recordHealthCheck(false)
 	}
 	switch {
@@ -203,11 +205,11 @@ func (b stepBase) evaluateChecks(check planner.StepCheck, in planner.Input) ([]s
 // retryOrStop returns a result that is not safe as pending for checkRetryWindow, and then as an error.
 func (b stepBase) retryOrStop(result planner.CheckResult) ([]string, error) {
 	missing, now := describeBlockers(result), b.run.Now()
-	if wasBlocked := !b.updatePermit(nil).blockedSince.IsZero(); wasBlocked || len(missing) > 0 {
+	if b.updatePermit(nil).wasBlocked || len(missing) > 0 {
 		b.run.recordHealthCheck(len(missing) == 0) // the plan's fault tolerance may no longer hold
 	}
 	permit := b.updatePermit(func(p *stepPermit) {
-		if len(missing) == 0 {
+		if p.wasBlocked = len(missing) > 0; !p.wasBlocked {
 			p.blockedSince = time.Time{}
 		} else if p.blockedSince.IsZero() {
 			p.blockedSince = now
