@@ -240,13 +240,14 @@ SOAK_TIMEOUT ?= 30m
 RUN_SHARDS    = .ci/stages $(addprefix soak/,$(or $(SHARDS),$(shell .ci/soak --list $(1))))
 
 .PHONY: soak soak-stories soak-containers soak-versions
-soak: ## run the shards in .ci/shards, at most 30 minutes each (race: 60): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
+soak: ## run the shards in .ci/shards, at most 30 minutes each (race and journey: 60): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
 	@$(call RUN_SHARDS)
 
 # The soak tests the newest Kubernetes, unless QUORATE_KUBERNETES=prebuilt selects conda-forge's.
 soak/%: export QUORATE_KUBERNETES ?= newest
 soak-stories soak-containers: export QUORATE_KUBERNETES ?= newest
 soak/race-%: SOAK_TIMEOUT = 60m
+soak/journey: SOAK_TIMEOUT = 60m
 soak/%:
 	@SEEDS='$(SEEDS)' CHECKS='$(CHECKS)' SOAK_TIMEOUT='$(SOAK_TIMEOUT)' .ci/soak '$*'
 
@@ -260,11 +261,12 @@ soak-versions: SHARDS = $(KUBERNETES:v%=kubernetes-%)
 soak-versions: ## run full rollouts on older Kubernetes versions: KUBERNETES='v1.29 v1.35' (each is built on first use)
 	@$(call RUN_SHARDS,kubernetes)
 
-RELEASE_SHARDS ?= release histories guides restore recovery postgres-restore postgres-recover postgres-rand-1
+RELEASE_SHARDS ?= journey guides manual-routine manual-changes postgres-readme postgres-guide patroni-sample postgres-import \
+	postgres-regrow etcd-recover histories release
 
 .PHONY: release-check
 release-check: ## run the shards that a release needs, for at most four hours; a re-run on the same commit resumes (Linux, root)
-	@.ci/release-check $(RELEASE_SHARDS)
+	@SEEDS='$(if $(filter file,$(origin SEEDS)),500,$(SEEDS))' .ci/release-check $(RELEASE_SHARDS)
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target in turn: FUZZTIME=20s

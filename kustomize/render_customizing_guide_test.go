@@ -14,6 +14,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
+var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+
 func TestCustomizingGuideExamplesBuild(t *testing.T) {
 	guide, err := os.ReadFile("../docs/guides/customizing.md")
 	assert.NilError(t, err)
@@ -23,7 +25,7 @@ func TestCustomizingGuideExamplesBuild(t *testing.T) {
 		"patches/sidecar.yaml": textFile("apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: bank}\nspec: {template: {spec: " +
 			"{containers: [{name: sidecar, image: 'a:1'}]}}}\n"),
 	}
-	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(guide, -1)
+	blocks := yamlBlock.FindAllSubmatch(guide, -1)
 	assert.Assert(t, len(blocks) >= 5)
 	for _, block := range blocks {
 		top := mergeIntoExampleTopology(t, block[1])
@@ -40,19 +42,18 @@ func TestCustomizingGuideExamplesBuild(t *testing.T) {
 	}
 }
 
-// mergeIntoExampleTopology overrides the spec fields of an example topology with those in part.
+// mergeIntoExampleTopology overrides the spec fields of the README's topology with those in part.
 func mergeIntoExampleTopology(t *testing.T, part []byte) *regions.Topology {
 	t.Helper()
-	example, err := os.ReadFile("../docs/examples/bank/topology.yaml")
+	readme, err := os.ReadFile("../README.md")
 	assert.NilError(t, err)
-	var full, overrides map[string]map[string]any
 	var whole map[string]any
-	assert.NilError(t, yaml.Unmarshal(example, &whole))
+	var overrides struct{ Spec map[string]any }
+	assert.NilError(t, yaml.Unmarshal(yamlBlock.FindSubmatch(readme)[1], &whole))
 	assert.NilError(t, yaml.Unmarshal(part, &overrides))
-	full = map[string]map[string]any{"spec": whole["spec"].(map[string]any)}
-	delete(full["spec"], "rollout")
-	delete(full["spec"], "survive")
-	maps.Copy(full["spec"], overrides["spec"])
+	spec := whole["spec"].(map[string]any)
+	delete(spec["dns"].(map[string]any), "publish") // the part may define other clusters
+	maps.Copy(spec, overrides.Spec)
 	text, err := yaml.Marshal(whole)
 	assert.NilError(t, err)
 	top, problems := regions.Parse(text, "")

@@ -17,7 +17,7 @@ jobs:
       matrix:
         include:
           - {name: unit, targets: test-python test-unit test-wide}
-          - {name: lint, targets: lint generate-check}
+          - {name: lint, targets: lint generate-check docs}
           - {name: race, targets: test-race test-lock test-browser}
           - {name: integration, targets: test-integration test-names}
           - {name: containers, targets: test-containers}

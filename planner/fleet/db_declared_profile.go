@@ -210,19 +210,14 @@ func assumedBehaviour(t *regions.Topology, p kustomize.Profile) []string {
 		text    string
 	}{
 		{p.Hooks.Gate == nil, "a ready replica is healthy, because the profile has no health check"},
-		{p.Hooks.Gate != nil, "the health check fails until a restarted replica has caught up, which takes seconds"},
-		{p.Hooks.Handover != nil, "there is one leader"},
+		{p.Hooks.Gate != nil, "a restarted replica catches up within seconds"},
+		{p.Hooks.Handover != nil && p.Hooks.Acknowledgements == nil, "there is one leader"},
 		{p.Hooks.Acknowledgements != nil, "a commit needs the leader and one follower"},
-		{t.HasDynamicMembership(), "a replica with an empty volume starts only if quorate admits it"},
 		{p.Members.PreAdd == nil && p.Members.PostAdd == nil, "a new replica joins by itself"},
 		{p.Upgrade.Version != nil || p.Upgrade.Finalization != nil, "the data has the version of the oldest replica's image"},
-		{p.Configuration != nil, "the parameters are valid, and each needs a restart"},
-		{p.Upgrade.ImageCheck != nil, "the image passes its check"},
-		{p.Scripts != nil, "new scripts pass their self-test"},
-		{t.Spec.Endpoints != nil, "the proxies start, and reach the leader"},
-		{t.Spec.Archive != nil, "the repository responds, and a backup takes seconds"},
+		{p.Configuration != nil, "each changed parameter needs a restart"},
+		{t.Spec.Archive != nil, "a backup takes seconds"},
 		{p.Members.Drain != nil, "draining a member takes about a minute"},
-		{p.Members.CanRemove(), "removing a member takes effect at once"},
 		{p.Members.KeepsMemberOnReplace(), "a member with an empty volume catches up from the others"},
 	} {
 		if assumption.applies {

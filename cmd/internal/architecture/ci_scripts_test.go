@@ -179,6 +179,24 @@ func TestFullRunHasEveryTargetOfThePullRequestWorkflow(t *testing.T) {
 	assert.DeepEqual(t, slices.Sorted(slices.Values(targets)), slices.Sorted(maps.Keys(want)))
 }
 
+// The soak workflow runs the rows of .ci/shards, so a stage or a release check that names another shard would never run.
+func TestNamedShardsExist(t *testing.T) {
+	t.Parallel()
+	makefile, err := os.ReadFile(filepath.Join(repoRoot, "Makefile"))
+	assert.NilError(t, err)
+	named := strings.Fields(strings.ReplaceAll(regexp.MustCompile(`RELEASE_SHARDS \?=((?:.*\\\n)*.*)`).FindStringSubmatch(string(makefile))[1],
+		`\`, ""))
+	for _, row := range readStageTable(t, "gate") {
+		if row[1] == "shard" {
+			named = append(named, row[2])
+		}
+	}
+	shards := readStageTable(t, "shards")
+	for _, name := range named {
+		assert.Check(t, slices.ContainsFunc(shards, func(row []string) bool { return row[0] == name }), name)
+	}
+}
+
 func TestEveryEndToEndTestHasAStageAndAShard(t *testing.T) {
 	t.Parallel()
 	declaration := regexp.MustCompile(`(?m)^func Test(\w+)\(t \*testing\.T\)`)

@@ -91,7 +91,7 @@ func rehearseCommand(a *app) *cobra.Command {
 			"  git show main:topology.yaml > before.yaml\n  quorate rehearse --from before.yaml\n\n" +
 			"  # Simulate the same change with an outage of region eu at the worst step\n" +
 			"  quorate rehearse --from before.yaml --lose eu\n\n  # Simulate a saved plan\n  quorate rehearse bank.plan\n\n" +
-			"  # Simulate replacing a replica that has lost its volume\n  quorate rehearse --replace use1/bank-2\n\n" +
+			"  # Simulate replacing a replica that has lost its volume\n  quorate rehearse --replace use1/bank-0\n\n" +
 			"  # Simulate recovering from the loss of two regions\n  quorate rehearse --recover --lost eu,us-west\n\n" +
 			"  # Simulate every failure in steady state\n  quorate rehearse --from topology.yaml --every-loss",
 		Args: atMostOneArg("at most one saved plan"),

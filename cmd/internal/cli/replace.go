@@ -28,7 +28,7 @@ func replaceCommand(a *app) *cobra.Command {
 			"interruption or crash, re-run the command to resume.\n\nWith --all, replace migrates the database to a new StorageClass or " +
 			"volume size, after `quorate apply --new-volumes-only`. It replaces one replica at a time, and waits for the data to be " +
 			"fully replicated before it continues.",
-		Example: "  quorate replace use1/bank-2 --dry-run\n  quorate replace use1/bank-2\n  quorate replace --all",
+		Example: "  quorate replace use1/bank-0 --dry-run\n  quorate replace use1/bank-0\n  quorate replace --all",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if all && len(args) == 0 || !all && len(args) == 1 && strings.Contains(args[0], "/") {
 				return nil

@@ -27,7 +27,7 @@ func restartCommand(a *app) *cobra.Command {
 			"restart deletes one pod at a time. As in an update, it transfers leadership first, and waits for the database to be " +
 			"healthy before it restarts the next replica. After an interruption or crash, re-run the command: replicas that have " +
 			"already restarted are skipped.",
-		Example: "  quorate restart\n  quorate restart use1 --dry-run\n  quorate restart use1/bank-2",
+		Example: "  quorate restart\n  quorate restart use1 --dry-run\n  quorate restart use1/bank-0",
 		Args:    atMostOneArg("at most one cluster or replica name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.restartReplicas(cmd.Context(), args, abandonPrevious, approval)

@@ -11,7 +11,31 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+	"gotest.tools/v3/assert"
 )
+
+var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+
+// writeReadmeTopology changes only the deployment's name.
+func (d *testDeployment) writeReadmeTopology(name string) {
+	d.t.Helper()
+	readme, err := os.ReadFile("../../../README.md")
+	assert.NilError(d.t, err)
+	topology := strings.ReplaceAll(yamlBlock.FindStringSubmatch(string(readme))[1], "bank", name)
+	assert.NilError(d.t, os.WriteFile(d.topologyPath(), []byte(topology), 0o600))
+}
+
+// The soak also runs this test on the oldest supported Kubernetes. With the namespace, the plan sends every object as a dry run.
+func TestReadmeTopologyPlans(t *testing.T) {
+	t.Parallel()
+	const name = "readme"
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), name)
+	d.writeReadmeTopology(name)
+	for _, cluster := range clusterNames {
+		d.sandbox.kubectl(t, "", "--context", cluster, "create", "namespace", name)
+	}
+	t.Log(d.expectExit(2, "plan", "--detailed-exitcode").stdout)
+}
 
 // A real API server accepts the guide's examples, including those for each cloud. The container tests cover the dual-stack example, which
 // needs a dual-stack cluster.
@@ -38,11 +62,11 @@ func TestCustomizingGuideExamplesPassDryRun(t *testing.T) {
 	}
 	d.sandbox.kubectl(t, "", "--context", "use1", "create", "namespace", name)
 	accepted := 0
-	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(guide), -1) {
+	for _, block := range yamlBlock.FindAllStringSubmatch(string(guide), -1) {
 		if strings.Contains(block[1], "RequireDualStack") {
 			continue
 		}
-		d.writeTopology(func(*topologySettings) {})
+		d.writeReadmeTopology(name)
 		d.mergeIntoTopologySpec(block[1])
 		rendered := filepath.Join(t.TempDir(), "rendered")
 		d.expectExit(0, "render", "-o", rendered)
@@ -77,8 +101,7 @@ func (d *testDeployment) mergeIntoTopologySpec(fragment string) {
 		d.t.Fatal(err)
 	}
 	spec := whole["spec"].(map[string]any)
-	delete(spec, "rollout") // the fragment may define other regions
-	delete(spec, "survive")
+	delete(spec["dns"].(map[string]any), "publish") // the fragment may define other clusters
 	maps.Copy(spec, over.Spec)
 	if text, err = yaml.Marshal(whole); err != nil {
 		d.t.Fatal(err)

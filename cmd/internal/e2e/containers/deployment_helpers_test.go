@@ -78,7 +78,7 @@ type topologySettings struct {
 	Clusters        []clusterSettings
 	// Template replaces topologyTemplate. The other fields are for postgresTemplate.
 	Template, Tag, Parameters, Authentication, MemoryLimit, Archive, FailoverTimeout string
-	ProxyTag, ExtraSpec                                                              string
+	ProxyTag, QuorateTag, ExtraSpec                                                  string
 	Revision, SynchronousStandbys, ProxyThreads                                      int
 }
 

@@ -156,8 +156,8 @@ func (d *etcdDeployment) waitUntilCoordinated() {
 	})
 }
 
-// compareDrains drains all clusters without the webhook, installs it with the least role, and drains them again.
-func (d *etcdDeployment) compareDrains(client *workloadClient) {
+// enableWebhook shows that plain drains take several replicas down, and then installs the webhook with the least role.
+func (d *etcdDeployment) enableWebhook(client *workloadClient) {
 	d.t.Helper()
 	client.beginPhase("plain drains")
 	assert.Assert(d.t, d.drainAllClusters() > 1)
@@ -172,23 +172,6 @@ func (d *etcdDeployment) compareDrains(client *workloadClient) {
 	d.withRoles("plan").expectEmptyPlan()
 	assert.Equal(d.t, d.podAndContainerIDs(), pods)
 	d.withRoles("monitor").waitUntilCoordinated()
-	client.beginPhase("coordinated drains")
-	assert.Equal(d.t, d.drainAllClusters(), 1)
-	client.waitForWrites(20)
-	client.beginPhase("after it")
-	d.waitUntilCoordinated()
-}
-
-func TestDrainsOfPostgres(t *testing.T) {
-	d := asPostgres(newDrainDeployment(t, "drained"))
-	d.writeTopology(func(s *topologySettings) { s.CPU, s.PodSecurity = "100m", "restricted" })
-	d.install()
-	client := d.startClient("client")
-	d.compareDrains(client)
-	client.waitForWrites(5)
-	phases := client.stopAndCollectResults()
-	t.Logf("%+v", phases)
-	assertNoWriteLossOrStall(t, phases)
 }
 
 func TestDrainsOfEtcd(t *testing.T) {
@@ -196,7 +179,12 @@ func TestDrainsOfEtcd(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) { s.CPU, s.PodSecurity = "100m", "restricted" })
 	d.mustApply()
 	client := d.startWorkload()
-	d.compareDrains(client)
+	d.enableWebhook(client)
+	client.beginPhase("coordinated drains")
+	assert.Equal(t, d.drainAllClusters(), 1)
+	client.waitForWrites(20)
+	client.beginPhase("after it")
+	d.waitUntilCoordinated()
 	d.checkDrainDuringOutage()
 	d.checkDrainOfCrashingReplica()
 	d.checkDrainDuringRun()

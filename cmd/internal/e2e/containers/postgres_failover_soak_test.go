@@ -55,11 +55,19 @@ func TestPatroniMatrixSynchronous(t *testing.T)  { runPatroniMatrix(t, "synchron
 func TestPatroniMatrixAsynchronous(t *testing.T) { runPatroniMatrix(t, "other") }
 func TestPatroniMatrixRandom(t *testing.T)       { runPatroniMatrix(t, "random") }
 
-func runPatroniMatrix(t *testing.T, prefix string) {
+// The release check's sample has each role, and each kind of fault.
+func TestPatroniMatrixSample(t *testing.T) {
+	runPatroniMatrix(t, "primary_network_killed", "primary_data_volume_frozen", "primary_server_cut_inbound", "synchronous_network_slow",
+		"synchronous_patroni_cut_outbound", "other_sidecar_frozen")
+}
+
+func runPatroniMatrix(t *testing.T, prefixes ...string) {
 	skipUnlessConfigured(t)
 	const file = "testdata/patroni_matrix.py"
 	list := subprocess.Run(t, exec.CommandContext(t.Context(), "python3", "-B", file, "--list"))
-	runNamedPatroniTests(t, file, "", regexp.MustCompile(`test_`+prefix+`_\w+`).FindAllString(list.Stdout, -1))
+	tests := regexp.MustCompile(`test_(`+strings.Join(prefixes, "|")+`)\w*`).FindAllString(list.Stdout, -1)
+	assert.Assert(t, len(tests) >= len(prefixes), list.Stdout)
+	runNamedPatroniTests(t, file, "", tests)
 }
 
 // runPatroniTests runs each test of a file in namespaces of its own, without Kubernetes.

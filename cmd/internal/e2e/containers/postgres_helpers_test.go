@@ -65,7 +65,8 @@ spec:
   dns:
     zone: {{.Name}}.db.example.com
     ttl: 5s
-    publish: [{serve: {inCluster: {image: "quorate.test/quorate:test", forwarder: "quorate.test/coredns:v1.15.0"}}}]
+    publish:
+      - serve: {inCluster: {image: "quorate.test/quorate:{{or .QuorateTag "test"}}", forwarder: "quorate.test/coredns:v1.15.0"}}
   rollout: {soak: 1s, gateInterval: 1s, timeout: {{or .Timeout "5m" -}} }
   regions:
 {{- range .Clusters}}
@@ -224,11 +225,13 @@ func (d *postgresDeployment) clusterDNS(cluster string) string {
 	return d.sandbox.serviceIPs(cluster, 10)[0].String()
 }
 
+const clientScript = "../../../../docs/examples/postgres/client.sh"
+
 func (d *postgresDeployment) startClientAt(host, connectionString, dnsServer string) *workloadClient {
 	d.t.Helper()
 	c := &workloadClient{etcdDeployment: d.etcdDeployment, dir: d.t.TempDir()}
 	d.expectExit(0, "certs", "client", "app", "--output-dir", c.dir)
-	script, err := filepath.Abs("../../../../docs/examples/postgres/client.sh")
+	script, err := filepath.Abs(clientScript)
 	assert.NilError(d.t, err)
 	c.process = d.sandbox.startOnExternalHost(d.t, host, "sh", script, d.rootfs, c.dir, connectionString, dnsServer)
 	c.waitForWrites(5)

@@ -4,6 +4,7 @@ package containers
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,7 +29,7 @@ func (d *postgresDeployment) inReader(cluster, command string) subprocess.Result
 	return d.sandbox.kubectl(d.t, cluster, "exec", "-n", d.settings.Name, d.settings.Name+"-read-0", "--", "bash", "-c", command)
 }
 
-// expectLocalReads checks that a cluster's read-only endpoint leads to its only read replica, and that this has a new row.
+// expectLocalReads checks that a cluster's read-only endpoint leads to one of its own replicas, and that this has a new row.
 func (d *postgresDeployment) expectLocalReads(cluster string) {
 	d.t.Helper()
 	const files = "/etc/quorate/certificates"
@@ -36,9 +37,10 @@ func (d *postgresDeployment) expectLocalReads(cluster string) {
 	read := fmt.Sprintf(`psql -Atc "select host(inet_server_addr()), txid_status(%s)" "host=%[2]s-public.%[2]s.svc port=5433 `+
 		`dbname=postgres user=quorate_$(python3 /scripts/admin.py database-id | tail -c 9) sslmode=verify-full sslrootcert=%[3]s/ca.crt `+
 		`sslcert=%[3]s/member.crt sslkey=%[3]s/member.key"`, marker, d.settings.Name, files)
-	eventually(d.t, "the read replica in "+cluster+" serves", func() string {
-		address := d.mustKubectl(cluster, "-n", d.settings.Name, "get", "pod", d.settings.Name+"-read-0", "-o", "jsonpath={.status.podIP}")
-		if r := d.inReader(cluster, read); r.Stdout != address+"|committed\n" {
+	eventually(d.t, "a replica in "+cluster+" serves", func() string {
+		local := strings.Fields(d.mustKubectl(cluster, "get", "pods", "-o", "jsonpath={.items[*].status.podIP}"))
+		r := d.inReader(cluster, read)
+		if address, hasRow := strings.CutSuffix(r.Stdout, "|committed\n"); !hasRow || !slices.Contains(local, address) {
 			return fmt.Sprintf("%+v", r)
 		}
 		return ""

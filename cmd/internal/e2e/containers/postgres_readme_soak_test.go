@@ -23,12 +23,14 @@ func firstYAMLBlock(page string) string {
 
 // The README's topology is installed, and produces the manual's sample output.
 func TestPostgresReadme(t *testing.T) {
-	d := startReadmeClusters(t)
+	skipUnlessConfigured(t)
+	d := startManualClusters(t, "registry.example.com", "v1.0.0", 1)
+	d.writeReadmeTopology()
 	d.mustRunAndLog("apply", "--auto-approve")
 	d.waitUntilHealthy()
 	d.recordSample(postgresGuide, "status-healthy", 0, "quorate status --check")
 
-	d.runInShell("sed -i.before s/patroni:17.11/patroni:17.12/ topology.yaml")
+	d.runGuideCommand("../../../../docs/guides/upgrading.md", "sed")
 	plan := d.recordSample("../../../../docs/guides/upgrading.md", "plan", 0, "quorate plan")
 	restarts := regexp.MustCompile(`(?m)^ +(\S+ +Update .*, soak \S+) +(fault tolerance: .*?\))`).FindAllStringSubmatch(plan, -1)
 	d.writeSample(readme, "plan-steps", strings.Join(lists.Map(restarts, func(m []string) string { return m[1] + "  " + m[2] }), "\n"))
@@ -48,38 +50,54 @@ func TestPostgresReadme(t *testing.T) {
 	d.stopClusters("use1")
 	d.waitForDiagnosis("one region is lost", func(s diagnosedStatus) bool { return s.State == "silent" && len(s.Followers) == 1 })
 	d.recordSample(postgresGuide, "status-degraded", 19, "quorate status --check")
+
+	d.startClusters("use1")
+	d.waitUntilHealthy()
+	for _, cluster := range lists.Difference(d.clusters(), []string{d.primaryCluster()}) {
+		d.mustRunInPod(cluster, "chmod 0 /data/pgdata/global/pg_control; "+killServer)
+	}
+	d.waitForDiagnosis("commits wait", func(s diagnosedStatus) bool { return s.Cause != nil && s.Cause.Code == "no-standby" })
+	d.recordSample("../../../../docs/runbooks/quorum-lost.md", "status-unavailable", 19, "quorate status --check")
 }
 
-// startReadmeClusters gives the clusters and images the README's names, and replaces its other placeholders.
-func startReadmeClusters(t *testing.T) *postgresDeployment {
-	skipUnlessConfigured(t)
+// startManualClusters gives the clusters and PostgreSQL's images the manual's names, in a registry of any name.
+func startManualClusters(t *testing.T, registry, quorateTag string, nodes int) *postgresDeployment {
 	stopSharedSandbox()
-	f := newContainerSandbox("readme")
+	f := newContainerSandbox("manual")
 	t.Cleanup(f.stop)
-	f.mustRunSandboxCLI(t, "up", "--runtime", "containers", "--light", "--kubernetes", os.Getenv("QUORATE_KUBERNETES"), "--nodes", "1",
-		"--cluster", "use1=us-east1", "--cluster", "usw1=us-west1", "--cluster", "euw1=europe-west1")
+	f.nodes = nodes
+	f.mustRunSandboxCLI(t, "up", "--runtime", "containers", "--light", "--kubernetes", os.Getenv("QUORATE_KUBERNETES"), "--nodes",
+		fmt.Sprint(nodes), "--cluster", "use1=us-east1", "--cluster", "usw1=us-west1", "--cluster", "euw1=europe-west1")
 	f.kubeconfig = strings.TrimSpace(f.mustRunSandboxCLI(t, "kubeconfig"))
-	f.mustRunSandboxCLI(t, "load-image", "registry.example.com/quorate:v1.0.0", binaryPaths.quorate)
-	for image, rootfs := range map[string]string{"postgres-patroni:17.11": postgresRoot(t, ""), "haproxy:3.2": debianRoot(t, "proxy")} {
-		f.mustRunSandboxCLI(t, "load-image", "--timeout", "10m", "--rootfs", rootfs, "registry.example.com/"+image, "/bin/bash")
+	f.mustRunSandboxCLI(t, "load-image", registry+"/quorate:"+quorateTag, binaryPaths.quorate)
+	for image, rootfs := range map[string]string{
+		"postgres-patroni:17.12": postgresRoot(t, ""), "postgres-patroni:17.13": postgresRoot(t, ""), "haproxy:3.2": debianRoot(t, "proxy"),
+	} {
+		f.mustRunSandboxCLI(t, "load-image", "--timeout", "10m", "--rootfs", rootfs, registry+"/"+image, "/bin/bash")
 	}
 	d := &postgresDeployment{etcdDeployment: &etcdDeployment{workspace: newWorkspaceIn(t, f), settings: topologySettings{Name: "bank"}}}
-	topology := strings.NewReplacer("registry.example.com/etcd", "quorate.test/etcd", "fast-ssd", sizedStorageClass,
-		"registry.example.com/coredns", "quorate.test/coredns").Replace(firstYAMLBlock(mustReadFile(t, readme)))
-	for i, cluster := range []string{"use1", "usw1", "euw1"} {
+	for _, cluster := range []string{"use1", "usw1", "euw1"} {
 		assert.NilError(t, f.connectToCluster(cluster))
-		topology = strings.Replace(topology, fmt.Sprintf("[10.%d.0.0/16], dnsServers: [10.96.0.53]", i+1),
-			fmt.Sprintf("[%s], dnsServers: [%s]", f.podCIDRs[cluster][0], f.serviceIPs(cluster, 11)[0]), 1)
 		d.settings.Clusters = append(d.settings.Clusters, clusterSettings{Name: cluster})
 	}
-	assert.NilError(t, os.WriteFile(d.topologyPath(), []byte(topology), 0o600))
 	t.Cleanup(d.printLogsIfFailed)
 	return d
 }
 
+// writeReadmeTopology replaces its placeholders.
+func (d *postgresDeployment) writeReadmeTopology() {
+	topology := strings.NewReplacer("registry.example.com/etcd", "quorate.test/etcd", "fast-ssd", sizedStorageClass,
+		"registry.example.com/coredns", "quorate.test/coredns").Replace(firstYAMLBlock(mustReadFile(d.t, readme)))
+	for i, cluster := range d.clusters() {
+		topology = strings.Replace(topology, fmt.Sprintf("[10.%d.0.0/16], dnsServers: [10.96.0.53]", i+1),
+			fmt.Sprintf("[%s], dnsServers: [%s]", d.sandbox.podCIDRs[cluster][0], d.sandbox.serviceIPs(cluster, 11)[0]), 1)
+	}
+	assert.NilError(d.t, os.WriteFile(d.topologyPath(), []byte(topology), 0o600))
+}
+
 // startImportSource starts a server with one obstacle, a large object.
 func (d *postgresDeployment) startImportSource() {
-	d.mustKubectl("use1", "run", "source", "--image=registry.example.com/postgres-patroni:17.11",
+	d.mustKubectl("use1", "run", "source", "--image=registry.example.com/postgres-patroni:17.12",
 		`--overrides={"spec": {"securityContext": {"runAsUser": 999}}}`, "--command", "--", "bash", "-ec",
 		`PATH=/usr/lib/postgresql/17/bin:$PATH; cd /tmp; initdb -D data -U postgres --no-sync --encoding=UTF8
 		echo 'host all all all scram-sha-256' >> data/pg_hba.conf

@@ -15,20 +15,15 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-func TestPostgresWithTerraform(t *testing.T) {
-	d := newPostgresDeployment(t, "declared")
-	d.connectionString = d.installWithTerraform()
-	d.createClientUser()
-	expectNoLostCommit(d.startClient("application"))
-}
+const connectionOutputs = `output "uri" { value = module.db.connection_string }
+output "service_uri" { value = module.db.service_connection_string }
+`
 
-// installWithTerraform returns the module's connection string.
-func (d *postgresDeployment) installWithTerraform() string {
+func (d *postgresDeployment) installWithTerraform() {
 	d.t.Helper()
-	tofu, _ := d.newTerraform(fmt.Sprintf("%q", d.sandbox.kubeconfig), "output \"uri\" {\nvalue = module.db.connection_string\n}\n")
+	tofu, _ := d.newTerraform(fmt.Sprintf("%q", d.sandbox.kubeconfig), "")
 	tofu("apply -auto-approve")
 	tofu("plan -detailed-exitcode")
-	return tofu("output -raw uri").Stdout
 }
 
 // newTerraform initialises a configuration with the module "db". The function runs OpenTofu there, and expects success.
@@ -38,15 +33,9 @@ func (d *postgresDeployment) newTerraform(kubeconfig, more string) (tofu func(ar
 	assert.NilError(d.t, err)
 	program, dir = strings.TrimSpace(program), d.t.TempDir()
 	assert.NilError(d.t, os.Mkdir(filepath.Join(dir, "quorate"), 0o700))
-	mirror := filepath.Join(program, "../../plugins")
-	for name, text := range map[string]string{
-		"quorate/main.tf": mustReadFile(d.t, "../../../../docs/examples/terraform/main.tf"),
-		"terraformrc":     fmt.Sprintf("provider_installation {\nfilesystem_mirror {\npath = %q\n}\n}\n", mirror),
-		"main.tf": fmt.Sprintf("module \"db\" {\nsource = \"./quorate\"\ntopology = %q\nkubeconfig = %s\nquorate = %q\n"+
-			"report = \"report.json\"\n}\n%s", d.topologyPath(), kubeconfig, binaryPaths.quorate, more),
-	} {
-		assert.NilError(d.t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
-	}
+	settings := fmt.Sprintf("provider_installation {\nfilesystem_mirror {\npath = %q\n}\n}\n", filepath.Join(program, "../../plugins"))
+	assert.NilError(d.t, os.WriteFile(filepath.Join(dir, "terraformrc"), []byte(settings), 0o600))
+	d.writeTerraformFiles(dir, kubeconfig, more)
 	tofu = func(args string) subprocess.Result {
 		d.t.Helper()
 		cmd := exec.CommandContext(d.t.Context(), program, strings.Fields(args)...)
@@ -57,6 +46,22 @@ func (d *postgresDeployment) newTerraform(kubeconfig, more string) (tofu func(ar
 	}
 	tofu("init")
 	return tofu, dir
+}
+
+// writeTerraformFiles uses the module of the same version as the deployment's binary.
+func (d *postgresDeployment) writeTerraformFiles(dir, kubeconfig, more string) {
+	d.t.Helper()
+	source, program := "../../../..", binaryPaths.quorate
+	if d.program != "" {
+		source, program = filepath.Dir(d.program), d.program
+	}
+	for name, text := range map[string]string{
+		"quorate/main.tf": mustReadFile(d.t, filepath.Join(source, "docs/examples/terraform/main.tf")),
+		"main.tf": fmt.Sprintf("module \"db\" {\nsource = \"./quorate\"\ntopology = %q\nkubeconfig = %s\nquorate = %q\n"+
+			"report = \"report.json\"\n}\n%s", d.topologyPath(), kubeconfig, program, more),
+	} {
+		assert.NilError(d.t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
 }
 
 func mustReadFile(t *testing.T, name string) string {

@@ -3,6 +3,7 @@ package subprocess
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,15 +20,18 @@ func WriteShellScript(t testing.TB, path, script string) {
 	}
 }
 
-var shellBlockPattern = regexp.MustCompile("(?s)(?:\n\\*\\*(\\w+)\\*\\*\n\n)?```sh\n(.*?)```")
+var shellBlockPattern = regexp.MustCompile("(?s)(?:\n\\*\\*([\\w ]+)\\*\\*\n\n)?```sh\n(.*?)```")
 
-// ShellCommands returns the commands in the sh blocks of a Markdown page, in order. A block whose preceding paragraph is one bold word is
-// included only if that word is the database.
+// ShellCommands returns the commands in the sh blocks of a Markdown page, in order. A block whose preceding paragraph is a bold label, such
+// as "etcd and CockroachDB", is included only if that names the database.
 func ShellCommands(page, database string) []string {
 	var out []string
 	for _, block := range shellBlockPattern.FindAllStringSubmatch(page, -1) {
+		if block[1] != "" && !slices.Contains(strings.Fields(block[1]), database) {
+			continue
+		}
 		for line := range strings.Lines(strings.ReplaceAll(block[2], "\\\n", " ")) {
-			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") && (block[1] == "" || block[1] == database) {
+			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
 				out = append(out, line)
 			}
 		}

@@ -1,7 +1,9 @@
-package e2e
+package guides
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,53 +25,19 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
-	"quorate.dev/quorate/internal/lists"
 )
 
-// rolePattern matches the sentence with which a guide names the role for the commands below it.
-var rolePattern = regexp.MustCompile(`\[RBAC\s+modes?\]\([a-z./]*#modes\):\s+([^.]+)\.`)
-
-// The roles that are not modes of `quorate rbac`.
-const (
-	roleAdministrator = "cluster administrator"
-	roleNone          = "none"
-)
-
-// guideCommand is a command, and the role that its guide names for it: RBAC modes in backticks, roleAdministrator or roleNone.
-type guideCommand struct{ text, role string }
-
-// extractGuideCommands returns the commands of a guide that can run in a sandbox.
-func extractGuideCommands(page string) []guideCommand {
-	var out []guideCommand
-	roles, role := rolePattern.FindAllStringSubmatch(page, -1), ""
-	for i, section := range rolePattern.Split(page, -1) {
-		if i > 0 {
-			role = strings.Join(strings.Fields(roles[i-1][1]), " ")
-		}
-		for _, text := range extractShellCommands(section) {
-			if !slices.ContainsFunc(skippedCommandPrefixes(), func(begin string) bool { return strings.HasPrefix(text, begin) }) {
-				out = append(out, guideCommand{text, role})
-			}
-		}
-	}
-	return out
-}
-
-func (c guideCommand) modes() []string {
-	return lists.Map(regexp.MustCompile("`([-a-z]+)`").FindAllStringSubmatch(c.role, -1), func(match []string) string { return match[1] })
-}
-
-// guideIdentity is the kubeconfig of the guides' shell. Each RBAC mode is bound to the group of the same name.
-type guideIdentity struct {
-	sandbox    *sandboxHandle
-	kubeconfig string
+// identity is the kubeconfig of the guides' shell. Each RBAC mode is bound to the group of the same name.
+type identity struct {
+	Sandbox
+	file       string
 	grantedFor map[string]string // by mode: the topology from which its roles were printed
 }
 
 // assumeRole makes the kubeconfig act with only the command's role. dir is the shell's working directory.
-func (g guideIdentity) assumeRole(t *testing.T, c guideCommand, dir string) {
+func (g identity) assumeRole(t *testing.T, c command, dir string) {
 	t.Helper()
-	config, err := clientcmd.LoadFromFile(g.sandbox.kubeconfig)
+	config, err := clientcmd.LoadFromFile(g.Kubeconfig)
 	assert.NilError(t, err)
 	if c.role != roleAdministrator {
 		for _, user := range config.AuthInfos {
@@ -78,7 +46,7 @@ func (g guideIdentity) assumeRole(t *testing.T, c guideCommand, dir string) {
 	} else if strings.Contains(c.text, "kubectl") {
 		clear(g.grantedFor) // it may change or delete the roles
 	}
-	assert.NilError(t, clientcmd.WriteToFile(*config, g.kubeconfig))
+	assert.NilError(t, clientcmd.WriteToFile(*config, g.file))
 	file := "topology.yaml"
 	if match := regexp.MustCompile(`^quorate .* -f (\S+)`).FindStringSubmatch(c.text); match != nil {
 		file = match[1]
@@ -89,16 +57,16 @@ func (g guideIdentity) assumeRole(t *testing.T, c guideCommand, dir string) {
 }
 
 // grantMode applies the output of `quorate rbac` as an administrator, and does so again when the topology changes.
-func (g guideIdentity) grantMode(t *testing.T, mode, file string) {
+func (g identity) grantMode(t *testing.T, mode, file string) {
 	t.Helper()
 	topology, _ := os.ReadFile(file) // mode init needs none
 	if previous, granted := g.grantedFor[mode]; granted && previous == string(topology) {
 		return
 	}
 	g.grantedFor[mode] = string(topology)
-	printed, err := subprocess.Output(exec.Command(testEnv.quorate, "rbac", "--mode", mode, "--group", mode, "-f", file))
+	printed, err := subprocess.Output(exec.Command(g.Quorate, "rbac", "--mode", mode, "--group", mode, "-f", file))
 	assert.NilError(t, err)
-	clusters := clusterNames
+	clusters := slices.Collect(maps.Keys(g.Clients))
 	var role rbacv1.Role // precedes its binding
 	for document := range strings.SplitSeq(printed, "---\n") {
 		if rest, found := strings.CutPrefix(document, "# cluster "); found {
@@ -116,9 +84,9 @@ func (g guideIdentity) grantMode(t *testing.T, mode, file string) {
 	}
 }
 
-func (g guideIdentity) applyRBACObject(t *testing.T, cluster string, head rbacv1.Role, document string) {
+func (g identity) applyRBACObject(t *testing.T, cluster string, head rbacv1.Role, document string) {
 	t.Helper()
-	client := g.sandbox.clients[cluster]
+	client := g.Clients[cluster]
 	if head.Namespace != "" {
 		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: head.Namespace}}
 		_, err := client.CoreV1().Namespaces().Create(t.Context(), namespace, metav1.CreateOptions{})
@@ -130,16 +98,17 @@ func (g guideIdentity) applyRBACObject(t *testing.T, cluster string, head rbacv1
 }
 
 // waitUntilBound waits for the authorizer, which sees RBAC changes asynchronously.
-func (g guideIdentity) waitUntilBound(t *testing.T, cluster string, role rbacv1.Role, group string) {
+func (g identity) waitUntilBound(t *testing.T, cluster string, role rbacv1.Role, group string) {
 	t.Helper()
-	p := (&grantedRoles{roles: []*rbacv1.Role{&role}}).listPermissions()[0]
+	rule := role.Rules[0]
 	review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
 		Groups: []string{group}, ResourceAttributes: &authorizationv1.ResourceAttributes{
-			Verb: p.Verb, Group: p.Group, Resource: p.Resource, Namespace: p.Namespace, Name: p.Name,
+			Verb: rule.Verbs[0], Group: rule.APIGroups[0], Resource: rule.Resources[0], Namespace: role.Namespace,
+			Name: cmp.Or(rule.ResourceNames...),
 		},
 	}}
-	err := wait.PollUntilContextTimeout(t.Context(), 10*time.Millisecond, waitTimeout, true, func(ctx context.Context) (bool, error) {
-		got, err := g.sandbox.clients[cluster].AuthorizationV1().SubjectAccessReviews().Create(ctx, review, metav1.CreateOptions{})
+	err := wait.PollUntilContextTimeout(t.Context(), 10*time.Millisecond, 3*time.Minute, true, func(ctx context.Context) (bool, error) {
+		got, err := g.Clients[cluster].AuthorizationV1().SubjectAccessReviews().Create(ctx, review, metav1.CreateOptions{})
 		return err == nil && got.Status.Allowed, err
 	})
 	assert.NilError(t, err, "%s in %s", role.Name, cluster)
