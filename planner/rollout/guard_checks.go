@@ -189,7 +189,7 @@ func (b stepBase) evaluateChecks(check planner.StepCheck, in planner.Input) ([]s
 	result := check.Evaluate(in)
 	if len(result.Refusals) > 0 {
 		b.updatePermit(func(p *stepPermit) { p.wasBlocked = true })
-		b.run.recordHealthCheck(false)
+		b.run.recordSafetyChecks(false)
 	}
 	switch {
 	case !result.MayPass():
@@ -206,7 +206,7 @@ func (b stepBase) evaluateChecks(check planner.StepCheck, in planner.Input) ([]s
 func (b stepBase) retryOrStop(result planner.CheckResult) ([]string, error) {
 	missing, now := describeBlockers(result), b.run.Now()
 	if b.updatePermit(nil).wasBlocked || len(missing) > 0 {
-		b.run.recordHealthCheck(len(missing) == 0) // the plan's fault tolerance may no longer hold
+		b.run.recordSafetyChecks(len(missing) == 0) // the plan's fault tolerance may no longer hold
 	}
 	permit := b.updatePermit(func(p *stepPermit) {
 		if p.wasBlocked = len(missing) > 0; !p.wasBlocked {

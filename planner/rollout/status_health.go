@@ -22,6 +22,7 @@ const minHealthEventInterval = time.Second
 // healthReporter holds what the health events know besides the watched state.
 type healthReporter struct {
 	checkFailed atomic.Bool // the last database health check failed or got no response
+	stepBlocked atomic.Bool // a step's safety checks have not passed since then
 	mu          sync.Mutex  // keeps the events in order
 	last        *Health
 }
@@ -29,7 +30,19 @@ type healthReporter struct {
 // recordHealthCheck stores the result of a database health check, and triggers a health event if it changed. Replicas can be ready while
 // they are cut off from their peers, so the fault tolerance is unknown from a failed check until the next successful one.
 func (x *planExecution) recordHealthCheck(passed bool) {
-	if x.health.checkFailed.Swap(!passed) == passed {
+	x.recordResult(&x.health.checkFailed, passed)
+	if passed {
+		x.recordSafetyChecks(true)
+	}
+}
+
+// recordSafetyChecks is like recordHealthCheck, but a pass does not replace a failed health check.
+func (x *planExecution) recordSafetyChecks(passed bool) {
+	x.recordResult(&x.health.stepBlocked, passed)
+}
+
+func (x *planExecution) recordResult(failed *atomic.Bool, passed bool) {
+	if failed.Swap(!passed) == passed {
 		x.watchCache.mu.Lock()
 		defer x.watchCache.mu.Unlock()
 		x.watchCache.wakeWaiters()
@@ -66,7 +79,8 @@ func (x *planExecution) currentHealth(v clusterSnapshot) *Health {
 	if rules := x.rebalancedRules.Load(); rules != nil {
 		h.Exposure = planner.DisplayedFaultTolerance(*rules, x.Topology, v.reachableStates(), departures)
 	}
-	h.HealthCheckFailed = x.health.checkFailed.Load() && h.Exposure.HasQuorum() // without a quorum, there is nothing to overstate
+	failed := x.health.checkFailed.Load() || x.health.stepBlocked.Load()
+	h.HealthCheckFailed = failed && h.Exposure.HasQuorum() // without a quorum, there is nothing to overstate
 	h.Unsure = h.HealthCheckFailed || toleratesAnyFailure(h.Exposure) && x.replication.isUnconfirmed(v) ||
 		hasUnconfirmedRemoval(v, x.plan, departures)
 	return h

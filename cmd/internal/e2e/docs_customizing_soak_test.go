@@ -12,16 +12,22 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 
-// writeReadmeTopology changes only the deployment's name.
+// writeReadmeTopology changes the deployment's name, and the placeholders for the DNS servers' addresses.
 func (d *testDeployment) writeReadmeTopology(name string) {
 	d.t.Helper()
 	readme, err := os.ReadFile("../../../README.md")
 	assert.NilError(d.t, err)
 	topology := strings.ReplaceAll(yamlBlock.FindStringSubmatch(string(readme))[1], "bank", name)
+	for _, cluster := range []string{"use1", "usw1", "euw1"} {
+		api, err := d.sandbox.clients[cluster].CoreV1().Services("default").Get(d.t.Context(), "kubernetes", metav1.GetOptions{})
+		assert.NilError(d.t, err)
+		topology = strings.Replace(topology, "10.96.0.53", strings.TrimSuffix(api.Spec.ClusterIP, ".1")+".201", 1)
+	}
 	assert.NilError(d.t, os.WriteFile(d.topologyPath(), []byte(topology), 0o600))
 }
 

@@ -113,7 +113,7 @@ func (j *journey) takeOver(dir string) {
 	j.beginPhase("the pending restart")
 	j.waitForDiagnosis("a restart is pending", func(s diagnosedStatus) bool { return s.hasWarning("restart-pending") && s.exitCode == 0 })
 	j.mustRunAndLog("restart", "--auto-approve")
-	j.waitForDiagnosis("no restart is pending", func(s diagnosedStatus) bool { return s.State == "well" })
+	j.waitForDiagnosis("no restart is pending", diagnosedStatus.isWellAndRestarted)
 }
 
 // enableOtherFeatures uses a single run.
@@ -172,6 +172,10 @@ func (j *journey) expectEverythingWorks() {
 		return failureOf(j.inReader("ap1", "psql -U postgres -d shop -Atc 'table commits' | grep -x "+latest))
 	})
 	j.expectLocalReads("ap1")
+	eventually(j.t, "the proxy uses the read replica as well as the member", func() string {
+		const isUp = `haproxy_server_status{proxy="near",server="journey-read-0.ap1",state="UP"} 1`
+		return strings.Join(lists.Difference([]string{isUp}, strings.Split(j.get("ap1", "-proxy", 8404), "\n")), "")
+	})
 	j.archiveNow()
 	j.waitUntilRecoverable()
 	j.waitUntilCoordinated()

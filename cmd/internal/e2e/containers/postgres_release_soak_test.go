@@ -49,6 +49,10 @@ func (d *postgresDeployment) scriptsVersions() []string {
 	})
 }
 
+func (s diagnosedStatus) isWellAndRestarted() bool {
+	return s.State == "well" && !s.hasWarning("restart-pending")
+}
+
 // The release installs the database, takes a backup, prints the operator's role, and saves a plan.
 func TestPostgresReleaseIsUpgraded(t *testing.T) {
 	admin := newPostgresDeployment(t, "aged")
@@ -89,7 +93,7 @@ func TestPostgresReleaseIsUpgraded(t *testing.T) {
 
 	c.beginPhase("the restart")
 	d.mustRunAndLog("restart", "--auto-approve")
-	d.waitForDiagnosis("no restart is pending", func(s diagnosedStatus) bool { return s.State == "well" })
+	d.waitForDiagnosis("no restart is pending", diagnosedStatus.isWellAndRestarted)
 	expectNoLostCommit(c)
 }
 
