@@ -27,6 +27,8 @@ type healthReporter struct {
 	last        *Health
 }
 
+func (r *healthReporter) hasFailedCheck() bool { return r.checkFailed.Load() || r.stepBlocked.Load() }
+
 // recordHealthCheck stores the result of a database health check, and triggers a health event if it changed. Replicas can be ready while
 // they are cut off from their peers, so the fault tolerance is unknown from a failed check until the next successful one.
 func (x *planExecution) recordHealthCheck(passed bool) {
@@ -79,8 +81,7 @@ func (x *planExecution) currentHealth(v clusterSnapshot) *Health {
 	if rules := x.rebalancedRules.Load(); rules != nil {
 		h.Exposure = planner.DisplayedFaultTolerance(*rules, x.Topology, v.reachableStates(), departures)
 	}
-	failed := x.health.checkFailed.Load() || x.health.stepBlocked.Load()
-	h.HealthCheckFailed = failed && h.Exposure.HasQuorum() // without a quorum, there is nothing to overstate
+	h.HealthCheckFailed = x.health.hasFailedCheck() && h.Exposure.HasQuorum() // without a quorum, there is nothing to overstate
 	h.Unsure = h.HealthCheckFailed || toleratesAnyFailure(h.Exposure) && x.replication.isUnconfirmed(v) ||
 		hasUnconfirmedRemoval(v, x.plan, departures)
 	return h
