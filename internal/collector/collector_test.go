@@ -74,3 +74,10 @@ func TestAFailedQueryDiscardsTheEarlierResult(t *testing.T) {
 	in = c.Collect(t.Context(), in, nil, evidence.Replication, evidence.DataVersion)
 	assert.Assert(t, in.Replication == nil && in.DataVersion == "")
 }
+
+// Plans print a cause within a sentence, where a line break would be escaped.
+func TestCauseOfJoinedErrorsIsOneLine(t *testing.T) {
+	t.Parallel()
+	result := Classify(errors.Join(errors.New("a"), errors.New("b")), nil)
+	assert.Equal(t, result, evidence.Result{Status: evidence.Failed, Cause: "a; b"})
+}

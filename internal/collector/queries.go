@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/archive"
@@ -49,7 +50,7 @@ func Classify(err error, isForbidden func(error) bool) evidence.Result {
 	case errors.Is(err, errReadOnly), isForbidden != nil && isForbidden(err):
 		status = evidence.Forbidden
 	}
-	return evidence.Result{Status: status, Cause: err.Error()}
+	return evidence.Result{Status: status, Cause: strings.ReplaceAll(err.Error(), "\n", "; ")}
 }
 
 func (c Collector) query(ctx context.Context, in planner.Input, plan *planner.Plan, kind evidence.Kind) outcome {
