@@ -64,7 +64,7 @@ func Operations() []Page {
 		{Name: "dns"},
 		{Name: "permissions"},
 		{Name: "upgrading-quorate"},
-		{Name: "uninstalling"},
+		{Name: "uninstalling", Replacements: []string{"# start the replicas", "|| test $? = 17"}},
 	}
 }
 
