@@ -134,6 +134,22 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 	}, &lent)
 }
 
+// checkAgain repeats the checks and the preparation for a disruption that has begun, and returns its last read or a pendingError. It
+// makes one attempt and does not lend the lock, because the controller may complete the disruption at any time.
+func (g disruptionGuard) checkAgain(ctx context.Context, targets []regions.ReplicaID, prepare func(context.Context, clusterSnapshot) error,
+) (_ clusterSnapshot, err error) {
+	g.policy.isUnhealthy = g.isTargetUnhealthy(ctx)
+	fresh, check, missing := g.disruptionBlockers(ctx, targets)
+	if len(missing) == 0 {
+		fresh, missing, err = g.prepareDisruption(ctx, fresh, check, targets, prepare)
+	}
+	if err == nil && len(missing) > 0 {
+		g.run.Clock.Wait(ctx, nil, guardPollInterval) // the caller polls too often for database queries
+		err = pendingError(summarisePending(missing))
+	}
+	return fresh, err
+}
+
 // needsHealthCheck returns false if the database may need the action in order to become healthy.
 func (g disruptionGuard) needsHealthCheck(v clusterSnapshot, targets []regions.ReplicaID) bool {
 	return g.healthChecker().isEnabled() && !g.classify(v, targets).Skips(disruption.AwaitHealth)

@@ -137,9 +137,12 @@ func (u updateReplicaStep) awaitsOtherReadReplica(state regions.ClusterState) bo
 }
 
 // deleteStuckPod decides on a fresh read. A watched state may predate the lower partition, without which the controller would recreate
-// the pod at its old revision.
+// the pod at its old revision. A sick replica may still serve, so it may have become the leader, or necessary, since the step's checks.
 func (u updateReplicaStep) deleteStuckPod(ctx context.Context) error {
 	fresh, err := u.run.observeAll(ctx, []string{u.step.Cluster})
+	if err == nil && u.isUpdateStuck(fresh) && u.step.Payload.Repairs && !u.step.Payload.ReadReplica {
+		fresh, err = u.disruptionGuard().checkAgain(ctx, u.step.Disrupts, u.preparationFunc())
+	}
 	if err != nil || !u.isUpdateStuck(fresh) {
 		return err
 	}
