@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -37,8 +38,10 @@ func TestReadmeTopologyPlans(t *testing.T) {
 	const name = "readme"
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), name)
 	d.writeReadmeTopology(name)
-	for _, cluster := range clusterNames {
-		d.sandbox.kubectl(t, "", "--context", cluster, "create", "namespace", name)
+	for _, client := range d.sandbox.clients { // older sandboxes have no kubectl
+		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		_, err := client.CoreV1().Namespaces().Create(t.Context(), namespace, metav1.CreateOptions{})
+		assert.NilError(t, err)
 	}
 	t.Log(d.expectExit(2, "plan", "--detailed-exitcode").stdout)
 }
