@@ -50,6 +50,7 @@ type dnsServerValues struct {
 	Record, Credentials                     string // the names of the state ConfigMap and the Secret
 	PodAccount, PriorityClass               string
 	OpenShift                               bool  // the namespace assigns the pods' UID
+	SleepsWithCommand                       bool  // instead of preStop.sleep
 	APIPorts                                []int // empty if unknown
 	CredentialsDir, StateDir, Component     string
 	Image, Forwarder                        string
@@ -90,7 +91,7 @@ func renderDNSServer(files map[string][]byte, dir string, t *regions.Topology, c
 func servedTopology(t *regions.Topology) ([]byte, error) {
 	served := *t.WithCustomizations("", nil) // the DNS server needs no patches or components
 	// An older DNS server would reject these fields.
-	served.Spec.HelperImage, served.Spec.PreferredLeaderRegions = "", nil
+	served.Spec.HelperImage, served.Spec.PreferredLeaderRegions, served.Spec.MinKubernetesVersion = "", nil, ""
 	// Changing these leaves the DNS server alone.
 	served.Spec.Parameters, served.Spec.ClientAuthentication, served.Spec.Archive, served.Spec.Endpoints = nil, nil, nil, nil
 	served.Spec.FailoverTimeout, served.Spec.SynchronousStandbys, served.Spec.ProfileRevision = "", 0, 0
@@ -129,6 +130,7 @@ func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cl
 		Port: regions.DNSServerPort, DNSPort: forwarderDNSPort, HealthPort: dnsServerHealthPort,
 		ForwarderHealthPort: forwarderHealthPort, ForwarderReadyPort: forwarderReadyPort,
 		Topology: strings.TrimSuffix(string(canonical), "\n"), OpenShift: t.Spec.PodSecurity == regions.PodSecurityOpenShift,
+		SleepsWithCommand: regions.RejectsPreStopSleep(t.Spec.MinKubernetesVersion),
 	}
 	if t.MayHaveLoadBalancers() {
 		v.LoadBalancerRole, v.RemoteAccounts = v.Object+"-load-balancers", remoteDNSAccounts(t, c)

@@ -172,6 +172,18 @@ func TestTopologyRoundTripsThroughConfigMap(t *testing.T) {
 	}
 }
 
+func TestPreStopHookFollowsMinKubernetesVersion(t *testing.T) {
+	for version, want := range map[string]bool{"": false, "v1.30": false, "v1.29": true} {
+		top := mustParseTopology(t, "inside")
+		top.Spec.MinKubernetesVersion = version
+		objects := fmt.Sprint(buildDNSServerObjects(t, top, "par1"))
+		if strings.Contains(objects, "helper sleep 8s]") != want || strings.Contains(objects, "sleep:map[seconds:8]") == want ||
+			strings.Contains(objects, "minKubernetesVersion") { // an older DNS server would reject the field
+			t.Errorf("%q: %s", version, objects)
+		}
+	}
+}
+
 func TestHelperImageChangesNoDNSServerObject(t *testing.T) {
 	top := mustParseTopology(t, "inside")
 	before := buildDNSServerObjects(t, top, "par1")

@@ -32,6 +32,7 @@ type webhookValues struct {
 	GeneratedSecret                      string // empty if the profile has none
 	CertificateSecret                    string // empty unless quorate issues the replicas' certificates
 	OpenShift, LoadBalancers, OwnProfile bool
+	SleepsWithCommand                    bool // instead of preStop.sleep
 }
 
 func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topology, p Profile, c regions.Cluster) error {
@@ -45,7 +46,7 @@ func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topol
 		Record: regions.StateConfigMapName(name), Status: drains.StatusName(name), Credentials: drains.SecretName(name),
 		CredentialsDir: regions.CredentialsDir, Image: config.Image, FailurePolicy: config.FailurePolicy,
 		OpenShift: t.Spec.PodSecurity == regions.PodSecurityOpenShift, LoadBalancers: t.MayHaveLoadBalancers(),
-		OwnProfile: t.ProfileSource != nil,
+		OwnProfile: t.ProfileSource != nil, SleepsWithCommand: regions.RejectsPreStopSleep(t.Spec.MinKubernetesVersion),
 	}
 	patterns := []string{v.Probe}
 	for _, pool := range t.Pools(c) {

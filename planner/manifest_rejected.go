@@ -41,7 +41,7 @@ func refuseRejectedObject(ps *planState, b *planBuilder, s *targetCluster, o reg
 	refusal := Refusal{
 		Code: "rejected", Cluster: s.name,
 		Message: fmt.Sprintf("%s: the API server rejects %s: %s", s.name, o.Ref, o.Rejected),
-		Hint:    rejectedObjectHint(s.spec, o),
+		Hint:    rejectedObjectHint(s, o),
 	}
 	onlyImmutable := refusal.Hint == ""
 	if RejectsImmutableField(o.Rejected) {
@@ -80,13 +80,17 @@ func (ps *planState) recreateStatefulSetHint(s *targetCluster, ref regions.Objec
 
 // rejectedObjectHint returns the next step for a rejected object. For a static Service IP it suggests the low end of the range, which
 // Kubernetes does not allocate automatically (KEP-3070).
-func rejectedObjectHint(c regions.Cluster, o regions.ObjectState) string {
+func rejectedObjectHint(s *targetCluster, o regions.ObjectState) string {
+	if regions.RejectsPreStopSleep(s.state.ServerVersion) && o.Ref.IsBuiltinKind("Deployment") &&
+		strings.HasPrefix(o.Ref.Name, "quorate-") && strings.Contains(o.Rejected, "lifecycle.preStop") {
+		return "set `minKubernetesVersion: " + regions.OldestKubernetesVersion + "` under spec in the topology, or upgrade the cluster"
+	}
 	if !o.Ref.IsBuiltinKind("Service") || !strings.Contains(o.Rejected, "failed to allocate IP") {
 		return regions.SafeLine(RejectionHint(o.Rejected))
 	}
 	return fmt.Sprintf("give %s a different static IP address (for the DNS server: dnsServers in the topology). Choose a free address "+
 		"at the low end of the cluster's Service range, which Kubernetes does not allocate automatically. To list the addresses in use: "+
-		"kubectl --context %s get services --all-namespaces", o.Ref, ShellQuote(c.Context))
+		"kubectl --context %s get services --all-namespaces", o.Ref, ShellQuote(s.spec.Context))
 }
 
 const immutableJobHint = "restore the previous pod template, because a Job's pod template is immutable. Alternatively, rename the Job; " +

@@ -156,6 +156,7 @@ func identityRules() map[string]func(*schemaNode) {
 
 		"spec.evictionWebhook.failurePolicy": enumRule("Ignore", webhookFailurePolicies()),
 
+		"spec.minKubernetesVersion":   patternRule(minKubernetesVersionPattern, OldestKubernetesVersion),
 		"spec.logicalReplication":     enumRule(logicalDisabled, logicalReplicationModes()),
 		"spec.replicaIDVariable":      enumRule(IdentityEnabled, identityModes()),
 		cluster + ".replicaIDBase":    integerRule(0, hooks.MaxReplicaID),

@@ -129,6 +129,9 @@ type Spec struct {
 	// that OpenShift assigns to the namespace (openshift). Default: the user of the database image, which may be root. Changing it
 	// triggers a rolling restart.
 	PodSecurity string `yaml:"podSecurity,omitempty" json:"podSecurity,omitempty"`
+	// MinKubernetesVersion is the minor version of the oldest cluster. With v1.29, the DNS server and the eviction webhook delay their
+	// shutdown with a command instead of preStop.sleep, which that version rejects. Default: v1.30.
+	MinKubernetesVersion string `yaml:"minKubernetesVersion,omitempty" json:"minKubernetesVersion,omitempty"`
 	// NetworkPolicy restricts incoming connections to the replicas: only other replicas and the clients listed here are allowed.
 	// Default: quorate creates no NetworkPolicy.
 	NetworkPolicy *NetworkPolicy `yaml:"networkPolicy,omitempty" json:"networkPolicy,omitempty"`

@@ -41,6 +41,7 @@ func (c profileValidator) validate() {
 	c.validateStartupState()
 	c.validateRegionExpansion()
 	c.validatePodSecurity()
+	c.validateMinKubernetesVersion()
 }
 
 // directoryHint explains how to name a directory, unless the name looks like a misspelled built-in profile.

@@ -138,8 +138,13 @@ spec:
             preStop:
               # Outlasts the forwarder's lameduck period, during which queries still arrive. The
               # image has no shell.
+{{- if .SleepsWithCommand}}
+              exec:
+                command: [/usr/local/bin/quorate, helper, sleep, 8s]
+{{- else}}
               sleep:
                 seconds: 8
+{{- end}}
           resources:
             requests:
               cpu: 50m

@@ -55,7 +55,11 @@ spec:
           lifecycle:
             preStop:
               # Requests arrive until the API server has seen the pod terminate.
+{{- if .SleepsWithCommand}}
+              exec: {command: [/usr/local/bin/quorate, helper, sleep, 5s]}
+{{- else}}
               sleep: {seconds: 5}
+{{- end}}
           resources:
             requests: {cpu: 50m, memory: 64Mi}
             limits: {memory: 512Mi}

@@ -174,6 +174,18 @@ func TestLocalityModeChoice(t *testing.T) {
 	golden.Assert(t, output.String(), "why-locality.golden")
 }
 
+func TestOldestKubernetesVersionIsWritten(t *testing.T) {
+	for version, want := range map[string]string{"v1.29.9-gke.1": "v1.29", "v1.30.0": ""} {
+		choices := newTestChoices()
+		choices.Authorities = []string{"10.0.0.53:53"}
+		facts := []Facts{newClusterFacts("a", "r1"), newClusterFacts("b", "r2", func(f *Facts) { f.Version = version })}
+		top, problems := regions.Parse(Propose(choices, facts, nil).Text, "")
+		if len(problems.Errors()) > 0 || top.Spec.MinKubernetesVersion != want {
+			t.Errorf("%s: want %q, problems %v", version, want, problems.Errors())
+		}
+	}
+}
+
 func commentAboveLine(text, line string) string {
 	before, _, _ := strings.Cut(text, line)
 	comment := ""

@@ -70,6 +70,7 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 		yamlScalar(b.choices.Name), yamlScalar(b.choices.Profile))
 	b.writeWorkload(w)
 	w.writeSettings(2, "spec", b.podSecuritySettings())
+	w.writeSettings(2, "spec", b.kubernetesVersionSettings())
 	w.writeSettings(2, "spec", lists.Filter(b.settings, recommended.Setting.RestartsReplicas))
 	b.writeIdentity(w)
 	b.writeSurvivalTLSAndLocality(w, p)

@@ -97,6 +97,7 @@ spec.identity:
 spec.replicaIDVariable: {to: disabled, with: *identity, later: restarts}
 spec.peerList: {to: {entry: "{id}@{host}:7000"}, with: *identity, later: free, but: but a running container keeps its `QUORATE_PEERS`}
 spec.podSecurity: {from: null, to: restricted, later: restarts}
+spec.minKubernetesVersion: {to: v1.29, later: free}
 spec.network.mode:
   {from: flat, to: loadBalancer, with: {spec.network.loadBalancer: {preset: aws}}, later: free,
     but: "between `flat` and `loadBalancer`. A change to or from `hostNetwork` restarts the replicas, and must go through `flat`"}

@@ -14,6 +14,8 @@ import (
 	"gotest.tools/v3/assert"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/regions"
 )
 
 var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
@@ -44,6 +46,18 @@ func TestReadmeTopologyPlans(t *testing.T) {
 		assert.NilError(t, err)
 	}
 	t.Log(d.expectExit(2, "plan", "--detailed-exitcode").stdout)
+
+	topology, err := os.ReadFile(d.topologyPath())
+	assert.NilError(t, err)
+	topology = append(topology, "  evictionWebhook: {image: \"registry.example.com/quorate:v1.0.0\"}\n"...)
+	assert.NilError(t, os.WriteFile(d.topologyPath(), topology, 0o600))
+	d.expectExit(2, "plan", "--detailed-exitcode")
+
+	if regions.RejectsPreStopSleep(d.sandbox.version) {
+		const field = "minKubernetesVersion: v1.29"
+		assert.NilError(t, os.WriteFile(d.topologyPath(), []byte(strings.Replace(string(topology), field, "", 1)), 0o600))
+		assert.Check(t, strings.Contains(d.expectExit(12, "plan").stdout, field), "the refusal names the field")
+	}
 }
 
 // A real API server accepts the guide's examples, including those for each cloud. The container tests cover the dual-stack example, which

@@ -52,6 +52,7 @@ func commands() map[string]command {
 	return map[string]command{
 		"install":         {"DIRECTORY PROTOCOL", 2, install},
 		"wait":            {"IDLE-TIMEOUT", 1, waitUntilIdle},
+		"sleep":           {"DURATION", 1, sleep},
 		"run":             {"TIMEOUT [NAME=VALUE...] -- COMMAND...", 3, runChild},
 		"serve":           {"[NAME=VALUE...] -- COMMAND...", 2, serveChild},
 		"certificate":     {"DIRECTORY USER", 2, writeCertificate},

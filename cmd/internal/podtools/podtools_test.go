@@ -32,6 +32,16 @@ func TestRunReportsHowItsChildExited(t *testing.T) {
 	}
 }
 
+func TestSleep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		_, code := runCommand("sleep", "8s")
+		assert.Check(t, code == 0 && time.Since(began) == 8*time.Second)
+		_, code = runCommand("sleep", "soon")
+		assert.Equal(t, code, 1)
+	})
+}
+
 // A server that runs on the copy would otherwise write to the original.
 func TestCopyRefusesSymbolicLinks(t *testing.T) {
 	t.Parallel()

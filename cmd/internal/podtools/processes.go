@@ -42,6 +42,13 @@ func waitWhileBusy(ctx context.Context, idle time.Duration, isBusy func() bool) 
 	return fmt.Errorf("no command has run for %s", idle)
 }
 
+// sleep is a preStop hook in quorate's own image.
+func sleep(_ streams, args []string) error {
+	duration, err := time.ParseDuration(args[0])
+	time.Sleep(duration) //nolint:forbidigo // the delay is the purpose
+	return err
+}
+
 // runChild runs a program with a timeout.
 func runChild(s streams, args []string) error {
 	timeout, err := time.ParseDuration(args[0])

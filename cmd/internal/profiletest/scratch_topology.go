@@ -76,8 +76,8 @@ func (s scratchSpec) topology(extra int) (*regions.Topology, error) {
 		Identity: from.Identity, ReplicaIDVariable: from.ReplicaIDVariable, PeerList: from.PeerList,
 		Parameters: from.Parameters, ClientAuthentication: from.ClientAuthentication, Sidecars: map[string]regions.Sidecar{},
 		FailoverTimeout: from.FailoverTimeout, SynchronousStandbys: from.SynchronousStandbys, ProfileRevision: from.ProfileRevision,
-		LogicalReplication: from.LogicalReplication,
-		NonVotingPools:     lists.Filter(from.NonVotingPools, s.hasPool), Locality: from.Locality, TLS: s.tls(),
+		LogicalReplication: from.LogicalReplication, MinKubernetesVersion: from.MinKubernetesVersion,
+		NonVotingPools: lists.Filter(from.NonVotingPools, s.hasPool), Locality: from.Locality, TLS: s.tls(),
 		Survive: regions.Survive{Failure: regions.FailureNone, WhileUpdating: regions.FailureNone, Model: from.Survive.Model},
 		// The top-level domain .test is reserved (RFC 6761).
 		DNS: regions.DNS{Zone: s.name + ".test", TTL: "1s", Publish: publish},

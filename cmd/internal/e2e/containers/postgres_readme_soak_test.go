@@ -29,6 +29,9 @@ func TestPostgresReadme(t *testing.T) {
 	d.mustRunAndLog("apply", "--auto-approve")
 	d.waitUntilHealthy()
 	d.recordSample(postgresGuide, "status-healthy", 0, "quorate status --check")
+	const kubectl, dnsServer = "kubectl --context use1 -n bank ", " deployment/quorate-dns-bank "
+	d.runInShell(kubectl + "exec" + dnsServer + "-c quorate -- $(" + kubectl + "get" + dnsServer +
+		"-o jsonpath='{..preStop.exec.command[*]}')")
 
 	d.runGuideCommand("../../../../docs/guides/upgrading.md", "sed")
 	plan := d.recordSample("../../../../docs/guides/upgrading.md", "plan", 0, "quorate plan")
