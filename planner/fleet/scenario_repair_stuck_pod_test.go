@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -11,12 +12,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// repairStuckPod updates west/bank-0, which is unready but serves, and which the controller therefore does not replace. meanwhile runs
-// under the simulator's lock just after the partition is lowered. It returns whether the pod was replaced.
-func (f *testSimulator) repairStuckPod(w testTopology, meanwhile func()) bool {
-	f.installWithLeader(w)
-	f.sickenUntilUpdated(w, sickReplicas{west0: unreadyButServing})
-	c, before := f.prepareApply(withCure(w), "fix").withoutReplanning(), f.podUIDs()[west0]
+// updateStuckPod applies a cure, and calls meanwhile under the simulator's lock just after the first partition is lowered. It returns
+// whether the target's pod was replaced.
+func (f *testSimulator) updateStuckPod(w testTopology, target regions.ReplicaID, meanwhile func()) bool {
+	c, before := f.prepareApply(withCure(w), "fix").withoutReplanning(), f.podUIDs()[target]
+	assert.DeepEqual(f.t, firstDisruption(c.plan).Disrupts, []regions.ReplicaID{target})
 	once := sync.OnceFunc(func() { f.runAfter(time.Millisecond, meanwhile) })
 	c.fault = func(op string, _ int) writeFault {
 		if op == "set-rollout" {
@@ -25,7 +25,7 @@ func (f *testSimulator) repairStuckPod(w testTopology, meanwhile func()) bool {
 		return noFault
 	}
 	_ = f.runWithPatience(c)
-	return f.podUIDs()[west0] != before
+	return f.podUIDs()[target] != before
 }
 
 // Time passes between the safety checks and the deletion of a pod that the controller does not replace.
@@ -34,19 +34,31 @@ func TestStuckPodIsCheckedAgainBeforeDeletion(t *testing.T) {
 	opts := defaultOptions()
 	opts.strictController, opts.controllerLag, opts.watchLag = true, 3*time.Second, 6*time.Second
 	for name, w := range map[string]testTopology{"postgres": postgresTopology(), "etcd": threeMemberEtcd()} {
-		t.Run(name+": the database needs it now", func(t *testing.T) {
-			runSimulation(t, opts, func(f *testSimulator) {
-				assert.Check(t, !f.repairStuckPod(w, func() {
-					f.makeSick(func(p *fakePod) sickness { return sickReplicas{west0: unreadyButServing, north0: unreadyAndDown}[p.id] })
-				}))
-				assert.Check(t, f.isCommitting())
+		for _, isRepair := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s: the database needs it now, repair=%t", name, isRepair), func(t *testing.T) {
+				runSimulation(t, opts, func(f *testSimulator) {
+					if f.installWithLeader(w); isRepair {
+						f.sickenUntilUpdated(w, sickReplicas{west0: unreadyButServing})
+					}
+					sick := sickReplicas{west0: unreadyButServing, north0: unreadyAndDown}
+					f.withoutOutage(func() {
+						assert.Check(t, !f.updateStuckPod(w, west0, func() {
+							f.makeSick(func(p *fakePod) sickness { return map[string]sickness{w.image: sick[p.id]}[p.image] })
+						}))
+						f.mustRun(f.prepareApply(withCure(w), "again"))
+					})
+					f.assertConverged(withCure(w))
+				})
 			})
-		})
+		}
 	}
 	t.Run("it has become the leader", func(t *testing.T) {
 		runSimulation(t, opts, func(f *testSimulator) {
 			var successor regions.ReplicaID
-			assert.Check(t, f.repairStuckPod(threeMemberEtcd(), func() {
+			w := threeMemberEtcd()
+			f.installWithLeader(w)
+			f.sickenUntilUpdated(w, sickReplicas{west0: unreadyButServing})
+			assert.Check(t, f.updateStuckPod(w, west0, func() {
 				f.asEtcd().setLeader(west0)
 				f.asEtcd().onTransfer = func(to regions.ReplicaID) bool { successor = cmp.Or(successor, to); return false }
 			}))

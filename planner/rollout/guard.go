@@ -134,8 +134,8 @@ func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.
 	}, &lent)
 }
 
-// checkAgain repeats the checks and the preparation for a disruption that has begun, and returns its last read or a pendingError. It
-// makes one attempt and does not lend the lock, because the controller may complete the disruption at any time.
+// checkAgain repeats the checks and the preparation for a disruption that has begun, and returns its last read. It neither waits nor lends
+// the lock, because the controller may complete the disruption at any time.
 func (g disruptionGuard) checkAgain(ctx context.Context, targets []regions.ReplicaID, prepare func(context.Context, clusterSnapshot) error,
 ) (_ clusterSnapshot, err error) {
 	g.policy.isUnhealthy = g.isTargetUnhealthy(ctx)
@@ -144,8 +144,7 @@ func (g disruptionGuard) checkAgain(ctx context.Context, targets []regions.Repli
 		fresh, missing, err = g.prepareDisruption(ctx, fresh, check, targets, prepare)
 	}
 	if err == nil && len(missing) > 0 {
-		g.run.Clock.Wait(ctx, nil, guardPollInterval) // the caller polls too often for database queries
-		err = pendingError(summarisePending(missing))
+		err = recheckError(summarisePending(missing))
 	}
 	return fresh, err
 }

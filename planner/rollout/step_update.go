@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -98,7 +99,20 @@ func (u updateReplicaStep) partitionForTarget(state regions.ClusterState, sts *r
 	return partition, nil
 }
 
+// verifyStep starts the step again if deleteStuckPod has withdrawn the update.
 func (u updateReplicaStep) verifyStep(ctx context.Context) error {
+	for began := u.run.Now(); ; {
+		err := u.waitUntilUpdated(ctx)
+		if !errors.Is(err, errUpdateWithdrawn) || u.run.Now().Sub(began) > 2*u.waitTimeout() {
+			return err
+		}
+		if err := u.performStep(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func (u updateReplicaStep) waitUntilUpdated(ctx context.Context) error {
 	until := u.waiter().replicaWaitSpec(u.step.Payload.Targets, u.step.Payload.Condition, describeRevisionMismatch)
 	updated := until.pending
 	until.pending = func(ctx context.Context, v clusterSnapshot) ([]string, error) {
@@ -137,11 +151,13 @@ func (u updateReplicaStep) awaitsOtherReadReplica(state regions.ClusterState) bo
 }
 
 // deleteStuckPod decides on a fresh read. A watched state may predate the lower partition, without which the controller would recreate
-// the pod at its old revision. A sick replica may still serve, so it may have become the leader, or necessary, since the step's checks.
+// the pod at its old revision. An unready replica may still serve, and have become the leader, or necessary, since the step's checks.
 func (u updateReplicaStep) deleteStuckPod(ctx context.Context) error {
 	fresh, err := u.run.observeAll(ctx, []string{u.step.Cluster})
-	if err == nil && u.isUpdateStuck(fresh) && u.step.Payload.Repairs && !u.step.Payload.ReadReplica {
-		fresh, err = u.disruptionGuard().checkAgain(ctx, u.step.Disrupts, u.preparationFunc())
+	if err == nil && u.isUpdateStuck(fresh) && !u.step.Payload.ReadReplica {
+		if fresh, err = u.disruptionGuard().checkAgain(ctx, u.step.Disrupts, u.preparationFunc()); err != nil {
+			return u.withdrawUpdate(ctx, err)
+		}
 	}
 	if err != nil || !u.isUpdateStuck(fresh) {
 		return err
@@ -154,6 +170,25 @@ func (u updateReplicaStep) deleteStuckPod(ctx context.Context) error {
 		return err
 	}
 	return u.statefulSetClient().deletePod(ctx, *planner.FindPod(state, u.targetReplica()))
+}
+
+var errUpdateWithdrawn = errors.New("the replica was not updated")
+
+// withdrawUpdate raises the partition above the stuck pod, which would otherwise count as about to restart, and block the repair of other
+// replicas. It returns nil if the controller has replaced the pod meanwhile.
+func (u updateReplicaStep) withdrawUpdate(ctx context.Context, cause error) error {
+	fresh, err := u.run.observeAll(ctx, []string{u.step.Cluster})
+	if err != nil || !u.isUpdateStuck(fresh) {
+		return err
+	}
+	sts := planner.FindStatefulSet(fresh.states[u.step.Cluster], u.targetReplica().Pool)
+	if sts.OnDelete { // a partition would let the controller replace the higher ordinals
+		return pendingError(cause.Error())
+	}
+	if err := u.statefulSetClient().setReplicasAndPartition(ctx, fresh, sts, sts.Replicas, u.targetReplica().Ordinal+1); err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: %s", errUpdateWithdrawn, cause.Error()) // a pendingError must not be retried with the partition raised
 }
 
 // describeRevisionMismatch returns "" if the replica's pod is at its StatefulSet's update revision.
