@@ -173,7 +173,7 @@ func TestTopologyRoundTripsThroughConfigMap(t *testing.T) {
 }
 
 func TestPreStopHookFollowsMinKubernetesVersion(t *testing.T) {
-	for version, want := range map[string]bool{"": false, "v1.30": false, "v1.29": true} {
+	for version, want := range map[string]bool{"": false, "v1.30": false, "v1.29": true, "1.29": true} {
 		top := mustParseTopology(t, "inside")
 		top.Spec.MinKubernetesVersion = version
 		objects := fmt.Sprint(buildDNSServerObjects(t, top, "par1"))
