@@ -4,10 +4,14 @@ import (
 	"bytes"
 	"crypto/rand"
 	"io"
+	"strings"
 )
 
 // Drain keeps an exec from hanging once its process has exited with input unread: that input blocks the connection, so the exit code never
 // arrives. A shell therefore reports the exit on standard error and discards the input, which Drain then ends.
+//
+// The input starts with an empty line, which the shell consumes. If an input ends before its first byte, containerd can close its FIFO
+// before the shim has opened it, and the process never reads the end.
 type Drain struct {
 	// In and Err replace the command's streams.
 	In  io.Reader
@@ -20,11 +24,11 @@ type Drain struct {
 
 // NewDrain wraps a command. Call Close when it has exited.
 func NewDrain(argv []string, in io.Reader, stderr io.Writer) *Drain {
-	const script = `"$@"; code=$?; printf '\000%s' "$0" >&2; cat > /dev/null; exit $code`
+	const script = `read -r _; "$@"; code=$?; printf '\000%s' "$0" >&2; cat > /dev/null; exit $code`
 	marker := rand.Text()
 	reader, writer := io.Pipe()
 	go func() {
-		_, _ = io.Copy(writer, in) // Input.Err has any error of the reader
+		_, _ = io.Copy(writer, io.MultiReader(strings.NewReader("\n"), in)) // Input.Err has any error of the reader
 		_ = writer.Close()
 	}()
 	d := &Drain{In: reader, Argv: append([]string{"sh", "-c", script, marker}, argv...), input: writer}

@@ -88,6 +88,21 @@ func TestDrainEndsWithTheCommand(t *testing.T) {
 	}
 }
 
+// containerd can lose the end of an input that has no bytes.
+func TestDrainNeverSendsEmptyInput(t *testing.T) {
+	t.Parallel()
+	for _, input := range []string{"", "\n", "first\n\x00last"} {
+		d := NewDrain([]string{"cat"}, strings.NewReader(input), io.Discard)
+		var sent bytes.Buffer
+		cmd := exec.CommandContext(t.Context(), d.Argv[0], d.Argv[1:]...)
+		cmd.Stdin, cmd.Stderr = io.TeeReader(d.In, &sent), d.Err
+		received, err := cmd.Output()
+		assert.NilError(t, err)
+		assert.Equal(t, string(received), input)
+		assert.Check(t, sent.Len() > 0, "%q", input)
+	}
+}
+
 func TestMarkerMaySpanWrites(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
