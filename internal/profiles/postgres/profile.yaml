@@ -306,7 +306,7 @@ upgrade:
             fail "it has PostgreSQL $major, but the data is from PostgreSQL $1. For a major upgrade, see docs/guides/postgres-major-upgrade.md"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
           cd /dev/shm || exit
-          for name in catch_up clients eligibility fitness logical patches primary read_slots repository rewinds standbys waits; do
+          for name in catch_up clients eligibility fitness logical patches peers primary read_slots repository rewinds standbys waits; do
             printf %s "$3" > $name.py; shift
           done
           python3 -Bc 'import patches; patches.check()'
@@ -314,7 +314,7 @@ upgrade:
         - "{target}"
         - "{configuration}"
       timeout: 1m
-    scripts: [catch_up.py, clients.py, eligibility.py, fitness.py, logical.py, patches.py, primary.py, read_slots.py, repository.py, rewinds.py, standbys.py, waits.py]
+    scripts: [catch_up.py, clients.py, eligibility.py, fitness.py, logical.py, patches.py, peers.py, primary.py, read_slots.py, repository.py, rewinds.py, standbys.py, waits.py]
 
 # These are the commands of the etcd profile, which explains them.
 members:

@@ -33,6 +33,7 @@ import catch_up
 import eligibility
 import fitness
 import logical
+import peers
 import primary
 import read_slots
 import rewinds
@@ -263,13 +264,9 @@ def reason_to_step_down(ha: Ha) -> str:
     return ""
 
 
-def has_successor(ha: Ha) -> bool:
-    """It must reach etcd and another standby, unless an operator has chosen it. An earlier launcher does not publish what it reaches."""
-    def can_serve(tags: dict[str, Any]) -> bool:
-        reached = set(tags.get("reaches", ())) - {ha.state_handler.name}
-        return bool(ha.cluster.failover or tags.get("launcher", 1) <= WITHOUT_WATCHDOG or reached > {"etcd"})
-
-    return any(can_serve(member.tags) for member in ha.cluster.members if member.name in recorded_standbys(ha))
+def read_peers(ha: Ha) -> list[peers.Peer]:
+    return [peers.parse_peer(member.name, {**member.data, "sync_standby": member.name in recorded_standbys(ha)})
+            for member in ha.cluster.members if member.name != ha.state_handler.name]
 
 
 def step_down(ha: Ha, is_recovering: bool) -> str | None:
@@ -278,8 +275,8 @@ def step_down(ha: Ha, is_recovering: bool) -> str | None:
     if ha.is_paused() or not ha.has_lock(False):
         watch.crashed = 0
         return None
-    reason = reason_to_step_down(ha)
-    if not reason or not has_successor(ha) or not ha.is_failover_possible():
+    reason, requested = reason_to_step_down(ha), ha.cluster.failover and ha.cluster.failover.candidate or ""
+    if not reason or peers.find_obstacle(read_peers(ha), requested) or not ha.is_failover_possible():
         return None
     log.warning("The primary steps down, because %s.", reason)
     watch.observe(stepped_down=time.time())

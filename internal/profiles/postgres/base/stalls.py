@@ -1,9 +1,9 @@
-"""Whether a primary can commit, and whether it gives up its role. It does no I/O: watchdog.py observes and acts."""
+"""For how long a server's WAL has made no progress. It does no I/O: watchdog.py takes the samples."""
 from __future__ import annotations
 
 from typing import NamedTuple
 
-from fitness import SERVER_STALLED, UNCONFIRMED, UNREACHABLE, VOLUME_STALLED
+from fitness import SERVER_STALLED, UNCONFIRMED, VOLUME_STALLED
 
 # An idle standby replies every ten seconds.
 REPLY_SECONDS = 12
@@ -26,18 +26,6 @@ class Sample(NamedTuple):
     wal_calls: str  # the system calls on WAL that are in progress
     required: int
     senders: list[Sender]
-
-
-class Peer(NamedTuple):
-    """What another member publishes."""
-    name: str
-    is_synchronous: bool = False
-    is_running: bool = False  # as a standby, on a volume that flushes promptly
-    is_fit: bool = False
-    is_paused: bool = False
-    position: int = 0
-    reaches: frozenset[str] = frozenset()  # members, and "etcd" for a majority of it
-    unreachable: frozenset[str] = frozenset()
 
 
 class Wait:
@@ -88,27 +76,3 @@ class Progress:
         quiet = now - self.flushed
         return {VOLUME_STALLED: min(volume, quiet), SERVER_STALLED: min(max(server, self.wal.seconds(now)), quiet),
                 UNCONFIRMED: self.standbys.seconds(now)}
-
-
-def blame_primary(name: str, sample: Sample | None, peers: list[Peer]) -> str:
-    """Returns why no standby confirms WAL, if the cause is the primary. A failover does not help against lost or stalled standbys."""
-    if len(peers) < 2 or not sample:
-        return ""
-    if all(name in peer.unreachable for peer in peers):
-        return UNREACHABLE
-    sent = {sender.name: sender.sent for sender in sample.senders if sender.sent < sample.position}
-    return SERVER_STALLED if all(name in peer.unreachable or 0 < sent.get(peer.name, 0) <= peer.position for peer in peers) else ""
-
-
-def find_obstacle(peers: list[Peer], requested: str = "") -> str:
-    """Returns why no standby can serve in the primary's place, or "". requested is the target of a switchover."""
-    def has_standby(successor: Peer) -> bool:
-        return any(peer.is_running and {successor.name, "etcd"} <= peer.reaches and peer.name in successor.reaches for peer in peers)
-
-    if any(peer.is_paused for peer in peers):
-        return "Patroni is paused"
-    if not (found := [peer for peer in peers if peer.is_synchronous and peer.is_running and peer.is_fit and requested in ("", peer.name)]):
-        return "the synchronous standby is unreachable, down, slow or damaged"
-    if not (found := [peer for peer in found if "etcd" in peer.reaches]):
-        return "the synchronous standby does not report that it reaches a majority of etcd"
-    return "" if requested or any(map(has_standby, found)) else "its successor would have no working standby"

@@ -15,6 +15,7 @@ from typing import NoReturn
 import etcd_leader
 import fitness
 from clients import NAME, ZONE, Failure, Store, api_headers, etcd, read_json, request
+from verdict import STEP_DOWN
 from watchdog import Watchdog
 
 # It is in memory, and outlives the container.
@@ -62,9 +63,10 @@ def watch(watchdog: Watchdog, headers: dict[str, str], is_released: threading.Ev
     while True:
         time.sleep(0.5)
         try:
-            if (reason := watchdog.check()) and not has_stepped_down.is_set():
+            verdict = watchdog.check()
+            if verdict.action == STEP_DOWN and not has_stepped_down.is_set():
                 try:
-                    step_down(reason, watchdog.store.failover_timeout(), list(watchdog.peers), headers)
+                    step_down(verdict.reason, watchdog.store.failover_timeout(), list(watchdog.peers), headers)
                 finally:
                     is_released.set()
         except Exception:

@@ -1,5 +1,5 @@
-"""Observes a member from outside Patroni's loop, which can block, and decides when a primary gives up its role (decision 51). Each probe
-has a thread of its own. The thread that decides never touches the volume or the server."""
+"""Observes a member from outside Patroni's loop, which can block, and publishes the verdict of verdict.py (decision 51). Each probe has a
+thread of its own. The thread that decides never touches the volume or the server."""
 from __future__ import annotations
 
 import contextlib
@@ -17,8 +17,10 @@ import probes
 import stalls
 import upkeep
 from clients import DATA, IS_MEMBER, NAME, ZONE, Failure, Store, connect, patroni, query
-from fitness import STALL_SECONDS, UNCONFIRMED
-from stalls import Peer, Sample, Sender
+from fitness import STALL_SECONDS
+from peers import Peer, parse_peer
+from stalls import Sample, Sender
+from verdict import FRESH_SECONDS, Memory, Observations, Verdict, judge
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -45,8 +47,8 @@ select substring(current_setting('primary_conninfo') from 'host=(\S+)') from pg_
 where wait_event = 'RecoveryRetrieveRetryInterval'
 """
 
-# The seconds between two probes of another member, and after which an answer from one or from etcd no longer counts.
-PEER_SECONDS, FRESH_SECONDS = 5, 12
+# The seconds between two probes of another member.
+PEER_SECONDS = 5
 
 
 class Probe(Generic[Result]):
@@ -85,20 +87,14 @@ def read_peer(name: str, store: Store | None) -> Peer:
     except (Failure, ValueError):
         if store:
             status = {**store.member(name), "sync_standby": name in store.synchronous_standbys()}
-    tags = status.get("tags", {})
-    return Peer(name, bool(status.get("sync_standby")),
-                (status.get("state"), status.get("role")) == ("running", "replica") and not tags.get("slow"),
-                not tags.get("nofailover"), bool(status.get("pause")),
-                status.get("xlog", {}).get("received_location") or status.get("xlog_location") or 0,
-                frozenset(tags.get("reaches", ())), frozenset(tags.get("unreachable", ())))
+    return parse_peer(name, status)
 
 
 class Watchdog:
     def __init__(self, store: Store) -> None:
         self.store, self.checked = store, time.monotonic()  # the last store that could be read
-        self.progress, self.replaced = stalls.Progress(self.checked), stalls.Wait()
+        self.progress, self.memory = stalls.Progress(self.checked), Memory()
         self.is_primary = self.is_suspect = False
-        self.blamed, self.replaceable = stalls.Wait(), stalls.Wait()
         self.slow_at, self.flush_errors = -math.inf, 0
         self.retried: dict[str, float] = {}  # by upstream
         self.connection: Connection | None = None
@@ -150,11 +146,16 @@ class Watchdog:
             self.routes[name] = Probe(functools.partial(self.probe_route, name), PEER_SECONDS)
             self.peers[name] = Probe(functools.partial(self.probe_peer, name), 1)
 
-    def check(self) -> str:
-        """Publishes its observations. Returns why the primary must stop, or ""."""
+    def check(self) -> Verdict:
+        seen = self.observe()
+        verdict, self.memory = judge(seen, self.memory)
+        self.publish(verdict)
+        return verdict
+
+    def observe(self) -> Observations:
         now, current, sample = time.monotonic(), self.etcd.latest(), self.server.latest(STALL_SECONDS)
         if now - self.checked > STALL_SECONDS:  # the probes may have been suspended too
-            self.progress, self.replaced = stalls.Progress(now), stalls.Wait()
+            self.progress, self.memory = stalls.Progress(now), Memory()
         self.checked, self.store = now, current or self.store
         self.follow_members()
         peers = [probe.latest() or Peer(name) for name, probe in self.peers.items()]
@@ -164,41 +165,22 @@ class Watchdog:
         durations = self.progress.stalls(now, self.volume.pending_seconds(),
                                          max(self.server.pending_seconds(), self.postmaster.pending_seconds()))
         leader, timeout = self.store.text("leader"), self.store.failover_timeout()
-        is_leader = leader == NAME or not leader and self.is_primary
         is_reported = any(NAME in self.store.member(name).get("tags", {}).get("unreachable", ()) for name in self.peers)
-        self.is_suspect = is_leader and (is_reported or max(durations.values()) > STALL_SECONDS / 2)
-        blame = stalls.blame_primary(NAME, sample, peers)
-        self.blamed.observe(now, blame == fitness.UNREACHABLE)
-        # A stateful firewall spares the standbys' connections, but keeps clients out.
-        durations[UNCONFIRMED] = max(durations[UNCONFIRMED], min(self.blamed.seconds(now), now - self.progress.flushed))
+        self.is_suspect = (leader == NAME or self.is_primary) and (is_reported or max(durations.values()) > STALL_SECONDS / 2)
         if self.volume.pending_seconds() > timeout / 4:
             self.slow_at = now
+        return Observations(
+            now, NAME, timeout, leader, is_primary=self.is_primary, is_paused=bool(self.store.json("config").get("pause")),
+            is_replaced=bool(current and self.etcd.pending_seconds() < 2 and NAME != leader == current.json("sync").get("leader")),
+            requested=current.switchover_target() if current else "", sample=sample, stalls=durations, quiet=now - self.progress.flushed,
+            peers=peers)
 
-        stall = next((code for code, seconds in durations.items() if seconds >= STALL_SECONDS), "")
-        seconds, is_local = durations.get(stall, 0), stall != UNCONFIRMED
-        stall = stall if is_local else blame or stall
-        requested, is_paused = current.switchover_target() if current else "", self.store.json("config").get("pause")
-        is_at_fault = is_leader and stall not in ("", UNCONFIRMED)
-        obstacle = "Patroni is paused" if is_paused else stalls.find_obstacle(peers, requested)
-        self.publish(stall, obstacle if is_at_fault else "", is_slow=now - self.slow_at < timeout)
-
-        # Patroni demotes such a primary within a cycle, unless it is blocked. Until then, clients' commits would wait for ever.
-        is_replaced = current and leader != NAME and leader == current.json("sync").get("leader")
-        self.replaced.observe(now, bool(self.is_primary and is_replaced and not is_paused and self.etcd.pending_seconds() < 2))
-        if self.replaced.seconds(now) >= STALL_SECONDS:
-            return f"{leader} has replaced it"
-        # Standbys that have just returned publish the results of their probes one by one.
-        self.replaceable.observe(now, is_at_fault and not obstacle)
-        is_certain = is_local or self.replaceable.seconds(now) >= FRESH_SECONDS
-        if is_at_fault and not obstacle and (requested or is_certain and seconds >= timeout):
-            return f"it has been unable to commit for {seconds:.0f} seconds ({stall})"
-        return ""
-
-    def publish(self, stall: str, obstacle: str, is_slow: bool) -> None:
+    def publish(self, verdict: Verdict) -> None:
         routes = {name: "timed out" if probe.pending_seconds() > 6 else probe.result for name, probe in self.routes.items()}
         fitness.write_watchdog({
-            "format_version": "1.0", "at": self.checked, "flushed": self.progress.flushed, "stall": stall, "obstacle": obstacle,
-            "slow": is_slow, "corrupt": self.upkeep.is_corrupt, "unreachable": sorted(name for name in routes if routes[name]),
+            "format_version": "1.0", "at": self.checked, "flushed": self.progress.flushed, "stall": verdict.stall,
+            "obstacle": verdict.obstacle, "slow": self.checked - self.slow_at < self.store.failover_timeout(),
+            "corrupt": self.upkeep.is_corrupt, "unreachable": sorted(name for name in routes if routes[name]),
             "failing": self.flush_errors > 1,
             "replying": [name for name, (_, at) in self.progress.replies.items() if self.checked < at + 20],
             "reaches": sorted(name for name in routes if routes[name] == "") + ["etcd"] * bool(self.etcd.latest()),

@@ -1,12 +1,9 @@
 import unittest
 
-from pod import NAME, OTHER, STANDBY
+from pod import OTHER, STANDBY
 
 import stalls
-from stalls import Peer, Sample, Sender
-
-SUCCESSOR = Peer(STANDBY, True, True, True, position=100, reaches=frozenset({OTHER, "etcd"}))
-FOLLOWER = Peer(OTHER, False, True, True, position=100, reaches=frozenset({STANDBY, "etcd"}))
+from stalls import Sample, Sender
 
 
 def sample(second, position=100, confirmed=None, **changes):
@@ -39,23 +36,3 @@ class Stalls(unittest.TestCase):
             self.assertEqual(self.stalled(sample_at), ["no-standby"])
         for sample_at in lambda t: sample(t, 900, 100 + t), lambda t: sample(t, required=0, senders=[]):
             self.assertEqual(self.stalled(sample_at), [])
-
-    def test_primary_is_blamed_only_on_the_evidence_of_both_standbys(self):
-        cut = [peer._replace(unreachable={NAME}) for peer in (SUCCESSOR, FOLLOWER)]
-        for peers, sent, want in (
-            (cut, 200, "primary-unreachable"), (cut[:1], 200, ""), ([cut[0], Peer(OTHER)], 100, ""), ([cut[0], FOLLOWER], 200, ""),
-            ([SUCCESSOR, FOLLOWER], 100, "server-stalled"), ([SUCCESSOR, FOLLOWER], 150, ""),
-        ):
-            self.assertEqual(stalls.blame_primary(NAME, sample(0, 200, sent), peers), want, peers)
-
-    def test_successor_needs_every_condition(self):
-        self.assertFalse(stalls.find_obstacle([SUCCESSOR, FOLLOWER]))
-        for change in {"is_running": False}, {"is_paused": True}, {"reaches": {"etcd"}}, {"reaches": {STANDBY, OTHER}}:
-            self.assertTrue(stalls.find_obstacle([SUCCESSOR._replace(**change), FOLLOWER]), change)
-            self.assertTrue(stalls.find_obstacle([SUCCESSOR, FOLLOWER._replace(**change)]), change)
-        for field in "is_synchronous", "is_fit":
-            self.assertTrue(stalls.find_obstacle([SUCCESSOR._replace(**{field: False}), FOLLOWER]))
-
-    def test_switchover_needs_a_synchronous_target_but_no_other_standby(self):
-        self.assertFalse(stalls.find_obstacle([SUCCESSOR, Peer(OTHER)], STANDBY))
-        self.assertTrue(stalls.find_obstacle([SUCCESSOR, FOLLOWER], OTHER))
