@@ -6,7 +6,7 @@ on:
     - cron: 47 3 * * *
   workflow_dispatch:
   pull_request:
-    paths: [.github/workflows/kind.yaml, docs/examples/kind/**, docs/examples/postgres/Dockerfile]
+    paths: [.github/workflows/kind.yaml, docs/examples/kind/**, docs/examples/postgres/Dockerfile, docs/examples/postgres/*.c]
 permissions: {contents: read}
 concurrency:
   group: kind-${{ github.ref }}

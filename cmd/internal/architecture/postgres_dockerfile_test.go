@@ -35,6 +35,13 @@ func TestManualNamesTheDockerfilesVersions(t *testing.T) {
 	}
 }
 
+func TestDockerfileCompilesTheModuleLikeTheTestImages(t *testing.T) {
+	command := regexp.MustCompile(`cc( -\S+)+ `)
+	found := command.FindString(mustReadRepoFile(t, postgresDockerfile))
+	assert.Assert(t, found != "")
+	assert.Equal(t, command.FindString(mustReadRepoFile(t, ".ci/postgres-image")), found)
+}
+
 // The Dockerfile's commands run with the real apt and dpkg, but in a temporary root and with local repositories of empty packages.
 func TestDockerfileInstallsItsPinsOrFails(t *testing.T) {
 	if _, err := exec.LookPath("apt-get"); err != nil {
@@ -122,7 +129,7 @@ func writeAptRepository(t *testing.T, dir, suite string, packages []string) {
 	writeExecutables(t, filepath.Join(dir, "dists", suite), map[string]string{file: index, "Release": release})
 }
 
-// runDockerfile runs the RUN instructions until one fails.
+// runDockerfile runs the last stage's RUN instructions until one fails.
 func runDockerfile(t *testing.T, root string) (output string, _ error) {
 	t.Helper()
 	archive := httptest.NewServer(http.FileServer(http.Dir(root + "/archive"))) // a file: source has no origin to pin
@@ -131,7 +138,8 @@ func runDockerfile(t *testing.T, root string) (output string, _ error) {
 		"apt-archive.postgresql.org", "127.0.0.1",
 		"signed-by=/usr/local/share/keyrings/postgres.gpg.asc", "trusted=yes", " /etc/", " "+root+"/etc/", " /var/", " "+root+"/var/")
 	env := []string{"APT_CONFIG=" + root + "/apt.conf", "PATH=" + root + "/usr/bin:/usr/bin:/bin"}
-	for line := range strings.Lines(local.Replace(mustReadRepoFile(t, postgresDockerfile))) {
+	stages := strings.Split(mustReadRepoFile(t, postgresDockerfile), "\nFROM ")
+	for line := range strings.Lines(local.Replace(stages[len(stages)-1])) {
 		switch instruction, argument, _ := strings.Cut(strings.TrimSpace(line), " "); instruction {
 		case "ARG":
 			env = append(env, argument)

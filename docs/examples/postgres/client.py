@@ -36,8 +36,6 @@ def execute(statement: str, *values: int) -> Result:
         with connection.cursor() as cursor:
             began = time.monotonic_ns()
             cursor.execute(statement, values)
-            if connection.notices:  # a commit whose wait for the standby was cancelled only warns
-                raise psycopg2.Error(connection.notices[-1])
             return {"endpoint": connection.info.host, "found": [row[0] for row in cursor] if cursor.description else [],
                     "took_us": (time.monotonic_ns() - began) // 1000}
     except psycopg2.Error as error:
