@@ -73,6 +73,7 @@ type Payload struct {
 	// LoseDisk is set if the step is part of --discard-volume (replace, wait, probe).
 	LoseDisk bool `json:"loseDisk,omitempty"`
 	// Founds enables bootstrap instead of disabling it. Reported disables it only once all initial members have started (list).
+	// For HookCheckImage, Founds is set if the run creates an empty database.
 	Founds   bool `json:"founds,omitempty"`
 	Reported bool `json:"reported,omitempty"`
 	// Replaces is set if the step is part of `quorate replace` (give-up, disk, remove, join, wait).

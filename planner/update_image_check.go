@@ -41,13 +41,25 @@ func addImageChecks(ps *planState, b *planBuilder, needsCheck func(*pool) bool) 
 			checks = append(checks, b.addStep(Step{
 				ID: s.name + "/check-image/" + p.name, Kind: KindHook, Cluster: s.name, Region: s.region,
 				Summary: "Check image " + regions.SafeValue(image) + " in " + s.name,
-				Why:     "runs in a temporary pod, before any replica uses it", Payload: Payload{Hook: HookCheckImage, Pool: p.name},
+				Why:     "runs in a temporary pod, before any replica uses it",
+				Payload: Payload{Hook: HookCheckImage, Pool: p.name, Founds: ps.createsEmptyDatabase()},
 			}, b.chainDependencies()...))
 		}
 	}
 	if len(checks) > 0 {
 		b.chainTail = checks
 	}
+}
+
+// createsEmptyDatabase is false for a restore, a recovery, and an installation on retained volumes.
+func (ps *planState) createsEmptyDatabase() bool {
+	if ps.restoreSource != nil || ps.GoesBack {
+		return false
+	}
+	if ps.Topology.HasDynamicMembership() {
+		return ps.mayBootstrap()
+	}
+	return ps.stage.IsNew() && !ps.restoring && !slices.ContainsFunc(ps.clusters, (*targetCluster).hasPodsOrPVCs)
 }
 
 // checkSidecarUpgrades refuses a sidecar image that skips a required version, or that is older than the sidecar's data.

@@ -97,12 +97,15 @@ func validateGeneratedSecrets(fieldPath string, names []string) (errs []error) {
 	return errs
 }
 
+// PlaceholderBootstrap is true in an image check that precedes the creation of an empty database, and false in any other.
+const PlaceholderBootstrap = "{bootstrap}"
+
 // ImageCheck tests a new database image before any replica runs it.
 type ImageCheck struct {
 	// Current is optional. It runs in a replica, and its value becomes {target} in Run. In an installation, {target} is empty.
 	Current *Hook `yaml:"current"`
 	// Run runs in a temporary pod with the new image, without volumes or variables. If it fails, its last output is the reason.
-	// It may use {configuration}.
+	// It may use {configuration} and {bootstrap}.
 	Run Hook `yaml:"run"`
 	// Scripts are keys of the ConfigMap that `scripts` describes. Their desired contents become further arguments of Run.
 	Scripts []string `yaml:"scripts"`
@@ -112,7 +115,7 @@ func (c *ImageCheck) validate(fieldPath string, port int) []error {
 	if c == nil {
 		return nil
 	}
-	errs := c.Run.WithPlaceholders(PlaceholderConfiguration, "").validateWithTarget(fieldPath+".run", port)
+	errs := c.Run.WithPlaceholders(PlaceholderConfiguration, "", PlaceholderBootstrap, "").validateWithTarget(fieldPath+".run", port)
 	if c.Run.HTTP != nil || c.Run.Container != "" {
 		errs = append(errs, errors.New(fieldPath+`.run: supports only "argv" and "timeout"`))
 	}

@@ -12,6 +12,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -164,6 +165,21 @@ func TestProfileDeclarationsLimitChanges(t *testing.T) {
 			plan := f.prepareApply(w, "previous").plan
 			assert.Assert(f.t, !plan.HasStep(func(t planner.Traits) bool { return t.Overlay }), plan.Steps)
 			f.assertNoRestartsExcept()
+		},
+		"only the image of an empty database must be able to bootstrap it": func(f *testSimulator) {
+			bootstraps := func(c *preparedRun) bool {
+				defer c.cancel()
+				checks := lists.Filter(c.plan.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookCheckImage })
+				assert.Assert(f.t, len(checks) > 0)
+				return slices.ContainsFunc(checks, func(s planner.Step) bool { return s.Payload.Founds })
+			}
+			assert.Assert(f.t, bootstraps(f.prepareApply(w, "first")))
+			assert.Assert(f.t, !bootstraps(f.prepareArchiveRestore(w.withArchive(), archive.Source{}, "restore")))
+			f.mustApply(w, "install")
+			next := w
+			next.image = "example.com/postgres:17.2"
+			assert.Assert(f.t, !bootstraps(f.prepareApply(next, "upgrade")))
+			assert.Assert(f.t, !bootstraps(f.prepareApply(withFourthRegion(w, 1), "add")))
 		},
 		"a sidecar follows its upgrade path": func(f *testSimulator) {
 			f.mustApply(w.withSidecar("v3.6.1"), "install")

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -47,7 +48,8 @@ func (c checkImageStep) performStep(ctx context.Context) error {
 		return err
 	}
 	host := c.databaseClient().declaredHost(regions.ReplicaID{Cluster: cluster, Pool: c.step.Payload.Pool})
-	argv, err := dbconfig.WithDesired(check.Run, c.run.Topology).CommandFor(host, c.run.Profile.SeedPort, current)
+	hook := check.Run.WithPlaceholders(hooks.PlaceholderBootstrap, strconv.FormatBool(c.step.Payload.Founds))
+	argv, err := dbconfig.WithDesired(hook, c.run.Topology).CommandFor(host, c.run.Profile.SeedPort, current)
 	if err != nil {
 		return err
 	}

@@ -3,8 +3,8 @@
 apiVersion: quorate.dev/v1alpha1
 kind: Profile
 name: postgres
-# Of 7c8976ed and 1fcec4ee.
-compatibleDigests: ["sha256:dbc2bde3848d0f1a60d14acc01fdc86ef1bf66b3376b68451d0180a4534cf3ee", "sha256:e3adeceb1b808eb837fa529a31b4c2febf9937fedc18ad0ea2e4b470f05c3122"]
+# Of 7c8976ed, 1fcec4ee and ae066ec9.
+compatibleDigests: ["sha256:dbc2bde3848d0f1a60d14acc01fdc86ef1bf66b3376b68451d0180a4534cf3ee", "sha256:e3adeceb1b808eb837fa529a31b4c2febf9937fedc18ad0ea2e4b470f05c3122", "sha256:036e3f90237af8aa3e5e111d370185368b0bcbb9b43cfd1a89fabfca17d41623"]
 
 # A commit needs the primary and one standby, and a failover needs two etcd members: two of three pods in either case.
 model: quorum-group
@@ -191,6 +191,8 @@ configuration:
     - refuse: (?i)^(fsync|full_page_writes|wal_log_hints|hot_standby)=
       unless: (?i)^\w+=(on|1|t|tr|tru|true|y|ye|yes)$
       reason: crash recovery and failover need it to be on
+    - refuse: (?i)^quorate_commit\.
+      reason: a cancelled commit could then succeed before a standby has stored it
     - refuse: (?i)^default_transaction_isolation=serializable
       reason: a standby could then not answer Patroni's queries. Set it for your application with ALTER ROLE
     - refuse: (?i)^(data_sync_retry|ignore_checksum_failure|ignore_invalid_pages|zero_damaged_pages|allow_system_table_mods|allow_alter_system)=
@@ -305,8 +307,10 @@ upgrade:
           [ "${1:-$major}" = "$major" ] ||
             fail "it has PostgreSQL $major, but the data is from PostgreSQL $1. For a major upgrade, see docs/guides/postgres-major-upgrade.md"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
+          ! {bootstrap} || [ -e "/usr/lib/postgresql/$major/lib/quorate_commit.so" ] ||
+            fail "it lacks the module quorate_commit, so a cancelled commit could be lost. In a clone of quorate, run: docker build docs/examples/postgres"
           cd /dev/shm || exit
-          for name in catch_up clients eligibility fitness logical patches peers primary read_slots repository rewinds standbys waits; do
+          for name in backends catch_up clients eligibility fitness logical patches peers primary read_slots repository rewinds standbys waits; do
             printf %s "$3" > $name.py; shift
           done
           python3 -Bc 'import patches; patches.check()'
@@ -314,7 +318,7 @@ upgrade:
         - "{target}"
         - "{configuration}"
       timeout: 1m
-    scripts: [catch_up.py, clients.py, eligibility.py, fitness.py, logical.py, patches.py, peers.py, primary.py, read_slots.py, repository.py, rewinds.py, standbys.py, waits.py]
+    scripts: [backends.py, catch_up.py, clients.py, eligibility.py, fitness.py, logical.py, patches.py, peers.py, primary.py, read_slots.py, repository.py, rewinds.py, standbys.py, waits.py]
 
 # These are the commands of the etcd profile, which explains them.
 members:
@@ -391,7 +395,7 @@ hooks:
         rows: .
         exactlyOne: {role: primary}
         mustAgree: [database_system_identifier]
-        mustBeEmpty: &problems [etcd_unhealthy, paused, stopped, weakened, unlocked, no_failover_candidate, not_streaming, replay_lagging]
+        mustBeEmpty: &problems [etcd_unhealthy, paused, stopped, weakened, unlocked, unreachable, no_failover_candidate, not_streaming, replay_lagging]
         optionalColumns: *problems
         reasonColumn: reason
         messages:
@@ -401,6 +405,7 @@ hooks:
           stopped: has no working PostgreSQL server
           weakened: has settings that can lose commits
           unlocked: is a primary without the leader key
+          unreachable: is a primary that applications may not reach
           no_failover_candidate: has no working synchronous standby
           not_streaming: does not stream WAL from the primary
           replay_lagging: is behind in replaying WAL
@@ -413,7 +418,7 @@ hooks:
           - --csv
           - >-
             --command=select application_name as name, state, pg_current_wal_flush_lsn() - coalesce(flush_lsn, '0/0') as lag,
-            bool_or(sync_state = 'sync') over () as synchronous
+            bool_or(sync_state in ('sync', 'quorum')) over () as synchronous
             from pg_stat_replication where usename ~ '^replicator_' and application_name !~ '^(pg_basebackup$|read:)'
         timeout: 15s
         format: csv

@@ -153,8 +153,15 @@ SCOPE = "postgres"
 # The rows of pg_stat_replication that are members, as opposed to read replicas and logical replication consumers.
 IS_MEMBER = "usename ~ '^replicator_[0-9a-f]{8}$' and application_name !~ '^read:'"
 
-# The version of patches.py that Patroni should run. Without that file, it is 1.
-LAUNCHER = 5
+# Those that commits wait for. primary.py explains the quorum, in which a hung WAL sender appears too.
+IS_REQUIRED = ("(sync_state = 'sync' or sync_state = 'quorum' and "
+               "strpos(current_setting('synchronous_standby_names'), '\"' || application_name || '\"') > 0)")
+
+# The version of patches.py, which each member publishes as the tag `launcher`. Raise it for a fix that running pods need.
+LAUNCHER = 6
+
+# docs/examples/postgres/quorate_commit.c, and the setting that exempts a session from it. An exempt session must check its warnings.
+MODULE, CANCELLABLE = "quorate_commit", "quorate_commit.cancellable"
 
 
 class Failure(Exception):
@@ -171,6 +178,16 @@ def binary_directory() -> str:
 def run(program: str, *arguments: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
     """Runs one of PostgreSQL's programs."""
     return subprocess.run([f"{binary_directory()}/{program}", *arguments], input=stdin, capture_output=True, errors="replace")
+
+
+def has_module() -> bool:
+    return bool(glob.glob(f"/usr/lib/postgresql/*/lib/{MODULE}.so"))
+
+
+def with_module(parameters: Mapping[str, str]) -> dict[str, str]:
+    """Returns a member's parameters, which preload the module if this image has it. Some libraries must be first in that list."""
+    libraries = filter(None, (parameters.get("shared_preload_libraries", "").strip(), f"$libdir/{MODULE}"))
+    return {**parameters, "shared_preload_libraries": ",".join(libraries)} if has_module() else dict(parameters)
 
 
 def has_data() -> bool:
@@ -380,7 +397,7 @@ def connect(user: str = "postgres", host: str = HOST, socket: str = "/tmp", data
     where = {"host": socket} if host == HOST else {"host": host, **TLS}
     # These override ALTER DATABASE, which any owner can run. Only the superuser can skip login triggers.
     settings = ["statement_timeout=5s", "transaction_timeout=0", "idle_session_timeout=0", "default_transaction_read_only=off", "role=none",
-                "client_min_messages=warning", "search_path=pg_catalog"]
+                "client_min_messages=warning", "search_path=pg_catalog", f"{CANCELLABLE}=on"]
     settings += ["event_triggers=off", "local_preload_libraries=", "session_preload_libraries="] if user == "postgres" else []
     options = " ".join(f"-c {setting}" for setting in settings)
     try:

@@ -14,8 +14,10 @@ import probes
 import slot_findings
 import volume
 from clients import (
+    CANCELLABLE,
     CLUSTER,
     DATA,
+    IS_REQUIRED,
     LOGS,
     NAME,
     POD,
@@ -26,6 +28,7 @@ from clients import (
     connect,
     etcd,
     has_data,
+    has_module,
     is_server_down,
     patroni,
     pending_pod_restart,
@@ -75,23 +78,27 @@ if TYPE_CHECKING:
         has_synchronous_standby: bool
         seconds_since_crash: float | None
         archiver_failed: bool | None
+        has_module: bool
+        is_streaming: bool
         checksum_failures: int | None
         standbys: list[tuple[str, bool, float | None, bool]] | None
 
 # After a crash, the postmaster starts a new checkpointer. A standby replies at least every ten seconds.
-SERVER = """
+SERVER = f"""
 select row_to_json(s) from (select pg_is_in_recovery() as standby,
   (select count(*) from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid()) as connections,
   current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
     - current_setting('reserved_connections')::int as connection_limit,
   greatest(age(datfrozenxid), mxid_age(datminmxid)) as id_age, datname as oldest_database,
-  current_setting('synchronous_standby_names') = '' or exists (select from pg_stat_replication where sync_state = 'sync')
+  current_setting('synchronous_standby_names') = '' or exists (select from pg_stat_replication where {IS_REQUIRED})
     as has_synchronous_standby,
   (select extract(epoch from now() - backend_start) from pg_stat_activity
     where backend_type = 'checkpointer' and backend_start > pg_postmaster_start_time() + '5s') as seconds_since_crash,
   (select last_failed_time > coalesce(last_archived_time, '-infinity') from pg_stat_archiver) as archiver_failed,
+  exists (select from pg_settings where name = '{CANCELLABLE}') as has_module,
+  exists (select from pg_stat_wal_receiver) as is_streaming,
   (select sum(checksum_failures) from pg_stat_database) as checksum_failures,
-  (select json_agg(json_build_array(application_name, sync_state = 'sync', extract(epoch from
+  (select json_agg(json_build_array(application_name, {IS_REQUIRED}, extract(epoch from
     case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end),
     reply_time > now() - interval '20s') order by application_name)
     from pg_stat_replication where state = 'streaming' and usename ~ '^replicator_') as standbys
@@ -118,10 +125,13 @@ def volume_finding() -> Finding | None:
 
 
 def stall_finding(code: str) -> Finding:
+    restart = f"it restarts itself while the primary commits through the other standby. Otherwise, run `quorate restart {CLUSTER}/{POD}`"
     return finding(code, probes.describe_stall(code), {
         fitness.VOLUME_STALLED: "check the node's kernel log and the storage",
         fitness.SERVER_STALLED: f"check the node and {LOGS}, then run `quorate restart {CLUSTER}/{POD}`",
         fitness.UNREACHABLE: f"check the firewalls, NetworkPolicies, load balancers and DNS records of {CLUSTER}, and {LOGS}",
+        fitness.RECEIVER_HUNG: restart, fitness.REPLAY_HUNG: restart,
+        fitness.REPLAY_BLOCKED: "run pg_wal_replay_resume() in that replica, or end the query",
     }.get(code, "check the standbys, and the network to them"))
 
 
@@ -139,7 +149,33 @@ def route_finding(store: Store) -> Finding | None:
         if store.member(name).get("replication_state") == "streaming" and probes.why_unreachable(name):
             return finding("standby-unreachable", f"it cannot connect to port 5432 of {replica_of(name)}, so commits may not resume if the "
                            "primary fails", "check the network between their clusters")
+    for name in fitness.read_watchdog().get("api_unreachable", ()):
+        if store.member(name).get("replication_state") == "streaming":
+            return finding("standby-unreachable", f"it cannot connect to port 8008 of {replica_of(name)}, so the endpoints may not find "
+                           "that replica if it becomes the primary", "check the network between their clusters")
     return None
+
+
+def watchdog_findings(stall: str) -> Iterator[Finding]:
+    seen = fitness.read_watchdog()
+    if stall in fitness.STANDBY_STALLS:
+        yield stall_finding(stall)
+    if seen.get("closed_port") == fitness.API_PORT:
+        yield finding("api-unreachable", probes.describe_closed_api(),
+                      f"check the firewalls, NetworkPolicies and load balancers of {CLUSTER}, and {LOGS}")
+    for name in seen.get("hung_senders", ()):
+        yield finding("wal-sender-hung", f"its WAL sender for {replica_of(name)} hangs, and keeps that standby from streaming",
+                      f"run `quorate restart {CLUSTER}/{POD}`")
+
+
+def module_finding(server: Server | None) -> Finding | None:
+    """It is no health problem, because that would block the upgrade. A standby that does not stream has more urgent findings."""
+    if not server or server["has_module"] or server["standby"] and not server["is_streaming"]:
+        return None
+    return finding("commit-module-missing", "the guarantee that no acknowledged commit is lost does not hold: without the module "
+                   "quorate_commit, a cancelled commit can succeed on the primary alone",
+                   "run `quorate restart`" if has_module() else
+                   "build an image from docs/examples/postgres/Dockerfile, set spec.image to it, and run `quorate apply`")
 
 
 def crash_finding(server: Server | None) -> Finding | None:
@@ -229,6 +265,16 @@ def why_there_is_no_primary(store: Store) -> Finding:
                    "if that lasts longer than a minute, bring that replica back, or see docs/guides/postgres-recovery.md")
 
 
+def find_followers(server: Server, store: Store | None) -> Iterator[Follower]:
+    """Only these standbys count towards the fault tolerance."""
+    seen = fitness.read_watchdog()
+    for name, is_synchronous, delay, has_replied in server["standbys"] or ():
+        is_replying = has_replied or name in seen.get("replying", ())  # reply_time depends on the standby's clock
+        is_stalled = store and store.member(name).get("tags", {}).get("stall")
+        if is_replying and not is_stalled and re.fullmatch(r"[a-z0-9-]+-\d+\.[a-z0-9-]+", name):
+            yield {"replica": replica_of(name), "acknowledges": is_synchronous, "delay_seconds": delay}
+
+
 def report_stall(code: str) -> None:
     """It uses neither the volume nor the server."""
     report: Report = {"format_version": "1.0", "findings": [stall_finding(code)]}
@@ -248,7 +294,7 @@ def diagnose() -> None:
     report: Report = {"format_version": "1.0", "volume": {"used_bytes": capacity - fitness.free_bytes(), "capacity_bytes": capacity}}
     store, cut_off = read_store()
     server: Server | None = None
-    found: list[Finding | None] = [volume_finding(), cut_off]
+    found: list[Finding | None] = [volume_finding(), cut_off, *watchdog_findings(stall)]
     is_known = True  # that the server is down, if it does not respond
     try:
         [(server,)] = query(connection := connect(), SERVER)
@@ -263,18 +309,15 @@ def diagnose() -> None:
         found.append({**finding("slot-unsynchronised", "its slots are unknown, because its server does not answer", f"see {LOGS}"),
                       "blocks": True})
     found += [*data_findings(server), route_finding(store) if store and server else None]
-    findings = [item for item in (*found, crash_finding(server), *(server_findings(server) if server else ()), *pod_findings()) if item]
+    found += [crash_finding(server), *(server_findings(server) if server else ()), *pod_findings(), module_finding(server)]
+    findings = [item for item in found if item]
     if store and store.text("leader") == NAME and is_known:
         cause = why_primary_cannot_commit(store, server, findings, stall)
         report.update({"writable": False, "cause": cause} if cause else {"writable": True})
     elif store and store.text("initialize") and not store.text("leader") and has_data():
         report.update({"writable": False, "cause": why_there_is_no_primary(store)})
     if server and not server["standby"] and server["standbys"]:
-        replying = fitness.read_watchdog().get("replying", [])  # reply_time depends on the standby's clock
-        report.update({"format_version": "1.1", "followers": [
-            {"replica": replica_of(name), "acknowledges": is_synchronous, "delay_seconds": delay}
-            for name, is_synchronous, delay, has_replied in server["standbys"]
-            if (has_replied or name in replying) and re.fullmatch(r"[a-z0-9-]+-\d+\.[a-z0-9-]+", name)]})
+        report.update({"format_version": "1.1", "followers": list(find_followers(server, store))})
     if any("blocks" in item for item in findings):
         report["format_version"] = "1.2"
     print(json.dumps({**report, "findings": findings}))

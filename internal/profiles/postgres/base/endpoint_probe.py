@@ -10,7 +10,7 @@ import socket
 import threading
 import time
 
-from clients import TLS, role
+from clients import CANCELLABLE, TLS, role
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -27,14 +27,20 @@ if TYPE_CHECKING:
 
 APPLICATION = "quorate-drill"
 
-# A backend that waits for a standby does not notice that its client has left. Each attempt therefore cancels those that have timed out,
-# so that an outage cannot use up max_connections.
-COMMIT = ("select pg_logical_emit_message(true, 'quorate', ''), (select count(pg_cancel_backend(pid)) from pg_stat_activity "
-          f"where usename = current_user and application_name = '{APPLICATION}' and query_start < now() - interval '%s s')")
+# A backend that waits for a standby does not notice that its client has left, but in a DO block, statement_timeout ends that wait. An
+# attempt fails rather than wait in a reserved connection slot, which pg_rewind needs while the applications' commits fill all others.
+COMMIT = """do $$ begin
+  if (select sum(numbackends) from pg_stat_database) > current_setting('max_connections')::int
+    - current_setting('reserved_connections')::int - current_setting('superuser_reserved_connections')::int then
+    raise 'all connections for applications are in use';
+  end if;
+  perform pg_logical_emit_message(true, 'quorate', '');
+  commit;
+end $$"""
 
 BOILERPLATE = "^connection to server at .*? failed: | This probably means.*"
 
-OPTIONS = "-c default_transaction_read_only=off -c client_min_messages=warning -c search_path=pg_catalog"
+OPTIONS = f"-c default_transaction_read_only=off -c client_min_messages=warning -c search_path=pg_catalog -c {CANCELLABLE}=on"
 
 
 class Attempt(threading.Thread):
@@ -52,13 +58,14 @@ class Attempt(threading.Thread):
 
         r = self.request
         try:
-            connection = psycopg2.connect(host=r["host"], port=r["port"], dbname="postgres", user=role("quorate"), options=OPTIONS,
+            connection = psycopg2.connect(host=r["host"], port=r["port"], dbname="postgres", user=role("quorate"),
+                                          options=f"{OPTIONS} -c statement_timeout={r['timeout_seconds']}s",
                                           application_name=APPLICATION, target_session_attrs="read-write",
                                           connect_timeout=r["timeout_seconds"], **TLS)
             with contextlib.closing(connection), socket.socket(fileno=os.dup(connection.fileno())) as self.socket:
                 connection.autocommit, self.sent = True, time.monotonic()
-                connection.cursor().execute(COMMIT % r["timeout_seconds"] if r["write"] else "select 1")
-                if any(notice.count("\n") > 1 for notice in connection.notices):  # pg_cancel_backend's own warning has no DETAIL
+                connection.cursor().execute(COMMIT if r["write"] else "select 1")
+                if connection.notices:
                     self.error = "no standby confirmed the commit"
         except (psycopg2.Error, OSError) as error:
             self.error = re.sub(BOILERPLATE, "", " ".join(str(error).split()))[:300] or "the connection failed"

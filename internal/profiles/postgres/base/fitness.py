@@ -37,6 +37,12 @@ if TYPE_CHECKING:
         replying: list[str]  # the standbys
         reaches: list[str]  # members, and "etcd" for a majority of it
         unreachable: list[str]
+        api_unreachable: list[str]
+        closed_port: int  # of the primary, if no standby can connect to it
+        hands_over: bool  # for that reason, Patroni should demote it
+        commits_through: list[str]  # the synchronous standbys, while commits flow
+        hung_senders: list[str]  # the standbys whose WAL senders ignore SIGTERM
+        restarting: bool  # the watchdog has just stopped the server
 
 DATA, PROCESSES, SOCKET = "/data/pgdata", "/proc", "/tmp/.s.PGSQL.5432"
 HISTORY = "/tmp/crashes.json"  # it outlives the container, but not the pod
@@ -45,6 +51,11 @@ WATCHDOG, REJOIN_FAILURE, CHECKSUM_FAILURE = "/dev/shm/watchdog.json", "/tmp/rej
 # The codes of a stall, and the time after which one is reported. Only the failover timeout ends a primary's role.
 VOLUME_STALLED, SERVER_STALLED, UNREACHABLE, UNCONFIRMED = "volume-stalled", "server-stalled", "primary-unreachable", "no-standby"
 STALL_SECONDS = 5
+# Those of a standby: one of its processes hangs, or its replay is paused or waits for a query.
+RECEIVER_HUNG, REPLAY_HUNG, REPLAY_BLOCKED = "wal-receiver-hung", "replay-hung", "replay-blocked"
+STANDBY_STALLS = RECEIVER_HUNG, REPLAY_HUNG, REPLAY_BLOCKED
+
+SERVER_PORT, API_PORT = 5432, 8008
 
 MISSING_SLOTS, PLACEHOLDER_SLOT = "/data/missing-slots.json", "quorate_no_standby"
 IMPORT_SERVICES = "/tmp/.pg_service.conf"  # the only place with the address and the password of an import's source
@@ -102,6 +113,10 @@ def process(pid: str) -> tuple[str, str]:
     except OSError:
         return "", ""
     return (fields[1], f"{pid}@{fields[19]}") if fields and fields[0] != "Z" else ("", "")
+
+
+def is_alive(identity: str) -> bool:
+    return bool(identity) and process(identity.split("@")[0])[1] == identity
 
 
 def find_checkpointer() -> str:
@@ -187,11 +202,11 @@ def write_watchdog(seen: Observations) -> None:
 
 
 def observe(history: History) -> None:
-    """Records a crash if the last server is gone although Patroni has not stopped it."""
+    """Records a crash if the last server is gone although neither Patroni nor the watchdog has stopped it."""
     server = history.get("server", "")
-    if server and process(server.split("@")[0])[1] == server:
+    if is_alive(server):
         return
-    if server and server != history.get("stopping"):
+    if server and server != history.get("stopping") and not read_watchdog().get("restarting"):
         history["crashes"] = [*history.get("crashes", [])[-9:], time.time()]
     history["server"] = find_checkpointer()
     if history["server"] != server:

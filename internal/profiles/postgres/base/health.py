@@ -64,7 +64,8 @@ def weakened_setting(store: Store, live: dict[str, str], is_primary: bool, allow
         if live[name] not in values:
             return f"{name} is {live[name]}; run `quorate apply`, and reset any value from ALTER SYSTEM, ROLE or DATABASE"
     names = live["synchronous_standby_names"]
-    is_safe = re.fullmatch(r'"[^"]+"|\d+ \(("[^"]+",?)+\)', names) or names == "*" and allows_wildcard
+    count = names.count('"') // 2  # a quorum is safe only if it needs every standby in it
+    is_safe = re.fullmatch(rf'"[^"]+"|(ANY {count}|\d+) \(("[^"]+",?)+\)', names) or names == "*" and allows_wildcard
     if is_primary and not is_accepted and not is_safe:
         return f"synchronous_standby_names is '{names}'; run `quorate apply`, and remove it from postgresql.auto.conf"
     return None
@@ -88,6 +89,8 @@ def why_not_streaming(store: Store, status: PatroniStatus) -> str:
         return f"its volume is {problem.replace('full', 'full or nearly so')}"
     if leader in ("", NAME):
         return "there is no primary yet"
+    if NAME in store.member(leader).get("tags", {}).get("hung_senders", ()):
+        return f"its WAL sender in the primary {replica_of(leader)} hangs"
     [(position,)] = query(connect(), "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0'")
     try:
         [(is_standby, oldest)] = query(connect(role("rewinder"), f"{leader}.{ZONE}"), "select pg_is_in_recovery(), min(substr(name, 9)) "
@@ -122,16 +125,22 @@ def find_problem(status: PatroniStatus, stall: str) -> tuple[str, str] | None:
         return "no_failover_candidate", "Patroni selects one as soon as a standby has caught up"
     if not is_standby and stall and not single_copy(store):
         return "no_failover_candidate", probes.describe_stall(stall)
+    if not is_standby and fitness.read_watchdog().get("closed_port") == fitness.API_PORT:
+        return "unreachable", probes.describe_closed_api()
     if not is_standby and (reason := why_writes_fail(connection)):
         return "stopped", reason
+    if stall in (fitness.RECEIVER_HUNG, fitness.REPLAY_HUNG):
+        return "not_streaming" if stall == fitness.RECEIVER_HUNG else "replay_lagging", probes.describe_stall(stall)
     if is_standby and receiver != "streaming":
         return "not_streaming", why_not_streaming(store, status)
     # An idle WAL receiver notices a blocked port only after wal_receiver_timeout.
     if is_standby and (leader := store.text("leader")) and (reason := probes.why_unreachable(leader)):
         return "not_streaming", f"the primary {replica_of(leader)} is unreachable: {reason}"
     # Replay pauses if the primary has a higher limit, such as max_connections. A health problem would block the restart that resumes it.
-    if is_standby and (lag or 0) > MAX_REPLAY_LAG and not (replay_paused and status.get("pending_restart")):
-        return "replay_lagging", f"{int(lag) >> 20} MiB" + ("; replay is paused, run pg_wal_replay_resume()" if replay_paused else "")
+    is_behind = stall == fitness.REPLAY_BLOCKED or (lag or 0) > MAX_REPLAY_LAG
+    if is_standby and is_behind and not (replay_paused and status.get("pending_restart")):
+        cause = "; replay is paused, run pg_wal_replay_resume()" if replay_paused else "; replay waits for a query" * bool(stall)
+        return "replay_lagging", f"{int(lag or 0) >> 20} MiB{cause}"
     return None
 
 

@@ -16,19 +16,21 @@ import sys
 import threading
 import time
 
-from patroni import global_config
+from patroni import global_config, psycopg
 from patroni.api import RestApiHandler
 from patroni.collections import CaseInsensitiveDict, CaseInsensitiveSet
 from patroni.dcs.etcd import DnsCachingResolver
-from patroni.exceptions import DCSError
+from patroni.exceptions import DCSError, PostgresConnectionException
 from patroni.ha import Ha
 from patroni.postgresql import Postgresql, misc
 from patroni.postgresql.bootstrap import Bootstrap
 from patroni.postgresql.config import ConfigHandler
+from patroni.postgresql.connection import NamedConnection
 from patroni.postgresql.rewind import Rewind
 from patroni.postgresql.slots import SlotsHandler
 from patroni.postgresql.sync import parse_sync_standby_names
 
+import backends
 import catch_up
 import eligibility
 import fitness
@@ -38,6 +40,7 @@ import primary
 import read_slots
 import rewinds
 import waits
+from clients import LAUNCHER, with_module
 from primary import NO_STANDBY, is_strict, recorded_standbys
 from waits import Method
 
@@ -46,10 +49,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from typing import Any
 
-# Each member publishes this as the tag `launcher`. Raise it, and clients.LAUNCHER, for a fix that running pods need.
-LAUNCHER = 5
-# The scripts can change while a container waits for etcd, so earlier ones may have started this Patroni.
-WITHOUT_WATCHDOG = 4
+# What a member publishes of its watchdog's observations, as a standby and as the primary.
+STANDBY_TAGS, PRIMARY_TAGS = ("reaches", "unreachable", "api_unreachable", "slow", "stall"), ("commits_through", "hung_senders")
 
 # A query that fills the volume with temporary files fails, and frees them within this time.
 FULL_SECONDS = 10
@@ -91,6 +92,21 @@ class Watch:
 
 
 watch = Watch()
+
+
+def get_server_parameters(original: Method, config: ConfigHandler, settings: dict[str, Any]) -> CaseInsensitiveDict:
+    """The module is not in /config, because each member's image decides whether it can be loaded."""
+    return CaseInsensitiveDict(with_module(original(config, settings)))
+
+
+def query(original: Method, connection: NamedConnection, sql: str, *parameters: Any) -> Any:
+    """Patroni would wait for a hung backend for ever. Its API would stop responding, or its loop would stop renewing the leader key."""
+    try:
+        current = connection.get()
+    except psycopg.Error as error:
+        raise PostgresConnectionException("connection problems") from error
+    with backends.watched(current):
+        return original(connection, sql, *parameters)
 
 
 def write_postgresql_conf(original: Method, config: ConfigHandler, configuration: CaseInsensitiveDict | None = None) -> None:
@@ -164,12 +180,14 @@ def get_effective_tags(original: Method, ha: Ha) -> dict[str, object]:
     """With nofailover, the primary prefers another synchronous standby, and does not hand over to this one. If the primary is lost,
     this member may still take the leader key, because Patroni reads its own tags from its configuration."""
     seen, tags = fitness.read_watchdog(), {**original(ha), "generation": read_generation()}
-    tags["launcher"] = LAUNCHER if "QUORATE_WATCHDOG" in os.environ else WITHOUT_WATCHDOG
+    # The scripts can change while a container waits for etcd, so earlier ones may have started this Patroni.
+    tags["launcher"] = LAUNCHER if os.environ.get("QUORATE_WATCHDOG") == str(LAUNCHER) else LAUNCHER - 1
     if logical.Observed.names is not None:
         tags["logical_slots"] = logical.Observed.names
+    tags.update({name: value for name, value in seen.items() if value and name in (PRIMARY_TAGS if ha.is_leader() else STANDBY_TAGS)})
     if not ha.is_leader():
-        tags.update({name: value for name, value in seen.items() if name in ("reaches", "unreachable", "slow") and value})
-        if is_stalled(seen) or seen.get("corrupt") or fitness.volume_problem(fitness.ROOMY) or fitness.is_crash_looping(watch.history):
+        is_hung = is_stalled(seen) or seen.get("stall") in (fitness.RECEIVER_HUNG, fitness.REPLAY_HUNG)
+        if is_hung or seen.get("corrupt") or fitness.volume_problem(fitness.ROOMY) or fitness.is_crash_looping(watch.history):
             tags["nofailover"] = True
     return tags
 
@@ -259,6 +277,8 @@ def reason_to_step_down(ha: Ha) -> str:
             watch.crashed = 0
         elif time.monotonic() - watch.crashed > global_config.primary_start_timeout:
             return "its crash recovery takes too long"
+    if (seen := fitness.read_watchdog()).get("hands_over"):
+        return f"no standby can connect to its port {seen['closed_port']}"
     if request and request.leader == server.name and request.candidate and not request.scheduled_at and is_down(server):
         return f"it is down, and a switchover to {request.candidate} was requested"
     return ""
@@ -281,9 +301,10 @@ def step_down(ha: Ha, is_recovering: bool) -> str | None:
     log.warning("The primary steps down, because %s.", reason)
     watch.observe(stepped_down=time.time())
     ha._released_leader_key_timestamp = time.time()  # it skips the next election
+    can_shut_down = fitness.volume_problem() == "full" or fitness.read_watchdog().get("hands_over")
     if is_recovering:
         ha.state_handler.cancellable.cancel(True)
-    elif fitness.volume_problem() == "full" and not is_down(ha.state_handler):  # after a clean shutdown, it needs no pg_rewind
+    elif can_shut_down and not is_down(ha.state_handler):  # after a clean shutdown, it needs no pg_rewind
         return ha._async_executor.try_run_async("demote", ha.demote, ("graceful",)) or "stepping down"
     ha.demote("immediate")
     return "stepped down"
@@ -318,6 +339,8 @@ def pg_rewind(original: Method, rewind: Rewind, source: dict[str, Any]) -> bool:
 WRAPPERS: list[tuple[Method, Any, str, str]] = [
     (eligibility.load_cluster_from_dcs, Ha, "load_cluster_from_dcs", "_run_cycle"),
     (eligibility.is_healthiest_node, Ha, "is_healthiest_node", ""),
+    (get_server_parameters, ConfigHandler, "get_server_parameters", "reload_config"),
+    (query, NamedConnection, "query", ""),
     (write_postgresql_conf, ConfigHandler, "write_postgresql_conf", "set_synchronous_standby_names"),
     (config_writer, ConfigHandler, "config_writer", "write_postgresql_conf"),
     (write_pgpass, ConfigHandler, "write_pgpass", "_write_recovery_params"),

@@ -3,26 +3,31 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
+from fitness import RECEIVER_HUNG, REPLAY_HUNG
+
 
 class Peer(NamedTuple):
     name: str
     is_synchronous: bool = False
-    is_running: bool = False  # as a standby, on a volume that flushes promptly
+    is_running: bool = False  # as a standby, with no hung process, and on a volume that flushes promptly
     is_fit: bool = False
     is_paused: bool = False
     position: int = 0
     reaches: frozenset[str] = frozenset()  # members, and "etcd" for a majority of it
-    unreachable: frozenset[str] = frozenset()
+    unreachable: frozenset[str] = frozenset()  # the members to whose server it cannot connect
+    api_unreachable: frozenset[str] = frozenset()
+    commits_through: frozenset[str] = frozenset()  # as the primary
 
 
 def parse_peer(name: str, status: dict[str, Any]) -> Peer:
     """status is the response of the member's API, or its record in etcd with sync_standby added."""
-    tags = status.get("tags", {})
+    tags, xlog = status.get("tags", {}), status.get("xlog", {})
+    is_working = not tags.get("slow") and tags.get("stall") not in (RECEIVER_HUNG, REPLAY_HUNG)
     return Peer(
         name, is_synchronous=bool(status.get("sync_standby")), is_fit=not tags.get("nofailover"), is_paused=bool(status.get("pause")),
-        is_running=(status.get("state"), status.get("role")) == ("running", "replica") and not tags.get("slow"),
-        position=status.get("xlog", {}).get("received_location") or status.get("xlog_location") or 0,
-        reaches=frozenset(tags.get("reaches", ())), unreachable=frozenset(tags.get("unreachable", ())))
+        is_running=(status.get("state"), status.get("role")) == ("running", "replica") and is_working,
+        position=xlog.get("received_location") or xlog.get("location") or status.get("xlog_location") or 0,
+        **{field: frozenset(tags.get(field, ())) for field in ("reaches", "unreachable", "api_unreachable", "commits_through")})
 
 
 def find_obstacle(peers: list[Peer], requested: str = "") -> str:

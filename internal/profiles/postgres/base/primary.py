@@ -15,6 +15,7 @@ from patroni.ha import Ha
 from patroni.postgresql import Postgresql
 from patroni.postgresql.sync import parse_sync_standby_names
 
+import fitness
 from clients import Failure, Store, connect, query
 from eligibility import is_eligible
 from standbys import Handover, Selector, Standby
@@ -35,6 +36,14 @@ from pg_catalog.pg_stat_replication, (select pg_catalog.current_setting('synchro
   pg_catalog.pg_last_wal_replay_lsn() promoted, pg_catalog.pg_last_wal_receive_lsn() received
 where state = 'streaming' and flush_lsn <= sent_lsn and usename ~ '^replicator_[0-9a-f]{8}$'
   and ((received > promoted) is not true or replay_lsn > promoted or flush_lsn > received) order by flush_lsn
+"""
+
+# True if a WAL sender has not noticed that commits no longer wait for it, and the given standbys have all the WAL that it has sent.
+CAN_OUTVOTE = """
+select pg_catalog.max(sent_lsn) filter (where sync_priority > 0 and application_name <> all (%s))
+  <= pg_catalog.min(coalesce(flush_lsn, '0/0')) filter (where application_name = any (%s))
+  and pg_catalog.count(distinct application_name) filter (where application_name = any (%s)) = %s
+from pg_catalog.pg_stat_replication
 """
 
 # For how long a switchover's request holds, and a new primary polls for its first standby.
@@ -119,9 +128,9 @@ class Server:
         parsed = parse_sync_standby_names(setting)
         return set(parsed.members) if parsed.num == len(parsed.members) and not parsed.has_star else set()
 
-    def require(self, names: set[str]) -> int | None:
+    def require(self, names: set[str], as_quorum: bool = False) -> int | None:
         listed = ",".join(f'"{name}"' for name in sorted(names))
-        setting = f"{len(names)} ({listed})" if len(names) > 1 else listed or NO_STANDBY
+        setting = f"{'ANY ' * as_quorum}{len(names)} ({listed})" if len(names) > 1 or as_quorum else listed or NO_STANDBY
         log.info("Synchronous standbys: %s.", " and ".join(sorted(names)) or "none, so commits wait")
         term.polls_until, term.has_changed = 0 if names else term.polls_until, True
         if not self.server.config.set_synchronous_standby_names(setting if names else "*") and self.setting() != setting:
@@ -133,6 +142,13 @@ class Server:
         position = self.position()
         self.write_wal()  # only a standby's next confirmation releases the commits that are waiting
         return position
+
+    def outvote_hung_sender(self, names: set[str]) -> None:
+        """Each WAL sender sets its own priority, so a hung one stays synchronous, and can outrank its replacement. A quorum of the same
+        standbys counts the furthest positions instead. Once they are past the hung sender, it cannot confirm anything that they lack."""
+        [(can_outvote,)] = self.server.query(CAN_OUTVOTE, *[sorted(names)] * 3, len(names), retry=False)
+        if bool(can_outvote) != self.setting().startswith("ANY "):
+            self.require(names, bool(can_outvote))
 
     def wait_until_confirmed(self, names: set[str], position: int) -> bool:
         return poll(lambda: names <= {standby.name for standby in self.standbys() if standby.position >= position}, 1)
@@ -164,8 +180,11 @@ def process_multisync_replication(original: Method, ha: Ha) -> None:
     requested = term.request[0] if now < term.request[1] else ""
     current = recorded or term.handover.names  # a new primary keeps its first standby, which it has yet to record
     term.handover.advance(server, recorded, term.selector.select(current, global_config.synchronous_node_count, requested))
-    # An idle standby reports its replay only every ten seconds.
-    if had_changed or term.selector.needs_wal() or now < term.polls_until:
+    if recorded and not term.has_changed and server.required() == recorded:
+        server.outvote_hung_sender(recorded)
+    # An idle standby reports its replay only every ten seconds, and only new WAL makes one with a hung sender lag.
+    is_cut_off = recorded & set(fitness.read_watchdog().get("hung_senders", ()))
+    if had_changed or is_cut_off or term.selector.needs_wal() or now < term.polls_until:
         server.write_wal()
 
 

@@ -57,6 +57,22 @@ def wait_for_postmaster() -> None:
         connection.recv(1)
 
 
+def prompt_activity(pid: int) -> str:
+    """Returns the I/O counters of a server process, or "" if they are unknown. SIGURG only wakes the process, which reads that signal from
+    a descriptor, so the next call returns other counters unless it hangs."""
+    with contextlib.suppress(OSError), open(f"{fitness.PROCESSES}/{pid}/io") as file:
+        counters = file.read()
+        os.kill(pid, signal.SIGURG)
+        return counters
+    return ""
+
+
+def cpu_ticks(pid: int) -> list[str]:
+    with contextlib.suppress(OSError), open(f"{fitness.PROCESSES}/{pid}/stat") as file:
+        return file.read().rpartition(")")[2].split()[11:13]
+    return []
+
+
 def has_timed_out(failure: Failure) -> bool:
     """libpq has no code for a failed connection. The second text means that the socket's backlog is full."""
     return "timeout expired" in str(failure) or "Resource temporarily unavailable" in str(failure)
@@ -103,4 +119,13 @@ def describe_stall(code: str) -> str:
         fitness.VOLUME_STALLED: "its data volume completes no writes",
         fitness.SERVER_STALLED: "its server does not respond, or makes no progress with its WAL",
         fitness.UNREACHABLE: "no standby can connect to its port 5432 and stream its WAL",
+        fitness.RECEIVER_HUNG: "its WAL receiver hangs",
+        fitness.REPLAY_HUNG: "its startup process hangs, so it replays no WAL",
+        fitness.REPLAY_BLOCKED: "its replay of WAL is paused, or waits for a query",
     }.get(code, "no standby confirms its WAL, so commits wait") + (f", and it remains the primary because {obstacle}" if obstacle else "")
+
+
+def describe_closed_api() -> str:
+    obstacle = fitness.read_watchdog().get("obstacle")
+    return f"no standby gets a response from its port {fitness.API_PORT}, which the endpoints need to find the primary" + (
+        f", and it remains the primary because {obstacle}" if obstacle else "")

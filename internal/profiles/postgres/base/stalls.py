@@ -16,16 +16,26 @@ class Sender(NamedTuple):
     sent: int
     confirmed: int
     replied: str  # by the standby's clock, so only a change means anything
+    pid: int
 
 
 class Sample(NamedTuple):
     """What a server reports. position is the end of its flushed WAL, and required the number of standbys that a commit waits for."""
     is_primary: bool
     position: int
-    has_wal_waiters: bool
-    wal_calls: str  # the system calls on WAL that are in progress
+    has_waiters: bool  # for WAL, or for a lock or a read that should take a moment
+    activity: str  # it changes while those wait for a process that is working
     required: int
     senders: list[Sender]
+
+
+class Recovery(NamedTuple):
+    """A standby's startup process and WAL receiver. The ID of one that does not run is 0."""
+    startup: int = 0
+    receiver: int = 0
+    replayed: int = 0
+    is_blocked: bool = False  # replay is paused, or waits for a query
+    last_message: str = ""  # from the primary
 
 
 class Wait:
@@ -45,7 +55,7 @@ class Wait:
 
 
 class Progress:
-    """An idle server makes none either, so only pending work counts: a probe, a process that waits for WAL, or unconfirmed WAL."""
+    """An idle server makes none either, so only pending work counts: a probe, a waiting process, or unconfirmed WAL."""
 
     def __init__(self, now: float) -> None:
         self.position, self.flushed = 0, now
@@ -58,7 +68,7 @@ class Progress:
 
     def observe(self, now: float, sample: Sample | None, segments: object) -> None:
         """segments changes whenever a WAL segment is created or recycled. That takes four flushes, which do not advance the position."""
-        self.wal.observe(now, bool(sample and sample.has_wal_waiters), sample and (sample.position, sample.wal_calls, segments))
+        self.wal.observe(now, bool(sample and sample.has_waiters), sample and (sample.position, sample.activity, segments))
         if not sample:
             self.standbys.observe(now, False)
             return

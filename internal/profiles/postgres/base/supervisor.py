@@ -14,8 +14,8 @@ from typing import NoReturn
 
 import etcd_leader
 import fitness
-from clients import NAME, ZONE, Failure, Store, api_headers, etcd, read_json, request
-from verdict import STEP_DOWN
+from clients import LAUNCHER, NAME, ZONE, Failure, Store, api_headers, etcd, read_json, request
+from verdict import RESTART, STEP_DOWN
 from watchdog import Watchdog
 
 # It is in memory, and outlives the container.
@@ -39,7 +39,7 @@ def run(argv: list[str], store: Store) -> NoReturn:
         import ctypes
 
         ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-    child = os.posix_spawnp(argv[0], argv, {**os.environ, "QUORATE_WATCHDOG": "on"})
+    child = os.posix_spawnp(argv[0], argv, {**os.environ, "QUORATE_WATCHDOG": str(LAUNCHER)})
     os.posix_spawnp("python3", ["python3", "/scripts/admin.py", "serve-commands"], os.environ)
     for number in signal.SIGHUP, signal.SIGINT, signal.SIGTERM:
         signal.signal(number, forward)
@@ -64,13 +64,32 @@ def watch(watchdog: Watchdog, headers: dict[str, str], is_released: threading.Ev
         time.sleep(0.5)
         try:
             verdict = watchdog.check()
-            if verdict.action == STEP_DOWN and not has_stepped_down.is_set():
+            for pid in verdict.terminates:  # a process that is blocked on its socket needs the signal twice
+                send_signal(pid, signal.SIGTERM)
+            if verdict.action == RESTART:
+                restart_server(verdict.reason)
+            elif verdict.action == STEP_DOWN and not has_stepped_down.is_set():
                 try:
-                    step_down(verdict.reason, watchdog.store.failover_timeout(), list(watchdog.peers), headers)
+                    step_down(verdict.reason, watchdog.store.failover_timeout(), list(watchdog.apis), headers)
                 finally:
                     is_released.set()
         except Exception:
             traceback.print_exc()
+
+
+def send_signal(pid: int, number: int) -> None:
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(pid, number)
+
+
+def restart_server(reason: str) -> None:
+    """An immediate shutdown also kills a hung process, and Patroni starts the server again. Finding the postmaster reads the volume."""
+    def stop() -> None:
+        if pid := fitness.postmaster()[0]:
+            send_signal(int(pid), signal.SIGQUIT)
+            print(f"Restarting the server, because {reason}.", flush=True)
+
+    threading.Thread(target=stop, daemon=True).start()
 
 
 def step_down(reason: str, timeout: int, standbys: list[str], headers: dict[str, str]) -> None:
@@ -100,8 +119,7 @@ def kill_descendants() -> None:
     while found := {pid for pid in os.listdir(fitness.PROCESSES) if pid.isdigit() and fitness.process(pid)[0] in known} - known:
         known |= found
         for pid in found:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(int(pid), signal.SIGKILL)
+            send_signal(int(pid), signal.SIGKILL)
 
 
 def wait_for_successor() -> None:

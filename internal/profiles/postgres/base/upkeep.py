@@ -17,9 +17,10 @@ if TYPE_CHECKING:
 INTERVAL_SECONDS = 4
 
 # While replay waits for a query, a standby is neither promoted nor follows another primary. The server does not name that query.
-REPLAY = """
-select (select sender_host from pg_stat_wal_receiver where status = 'streaming'), exists (select from pg_stat_get_activity(null)
-  where backend_type = 'startup' and (wait_event ~ '^RecoveryConflict' or wait_event_type in ('Lock', 'BufferPin')))
+WAITS_FOR_QUERY = "backend_type = 'startup' and (wait_event ~ '^RecoveryConflict' or wait_event_type in ('Lock', 'BufferPin'))"
+REPLAY = f"""
+select (select sender_host from pg_stat_wal_receiver where status = 'streaming'),
+  exists (select from pg_stat_get_activity(null) where {WAITS_FOR_QUERY})
 """
 END_TRANSACTIONS = """
 select count(pg_terminate_backend(pid)) from pg_stat_get_activity(null)

@@ -9,7 +9,7 @@ import re
 import time
 
 import scratch
-from clients import DATA, binary_directory, query, run
+from clients import DATA, binary_directory, query, run, with_module
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -190,7 +190,9 @@ def find_ineffective(connection: Connection, parameters: dict[str, str]) -> list
     differs from the server's, so a missing line alone proves nothing."""
     lines = {name: (value, error) for name, value, error in
              query(connection, "select lower(name), setting, error from pg_file_settings order by seqno")}
-    doubtful = [name for name, value in parameters.items() if lines.get(name) != (value, None) and name not in STANDBY_LIMITS]
+    expected = with_module(parameters)  # a Patroni that started with earlier scripts writes the plain value
+    doubtful = [name for name, value in parameters.items()
+                if lines.get(name) not in ((value, None), (expected[name], None)) and name not in STANDBY_LIMITS]
     if not doubtful:
         return []
     from patroni.utils import compare_values
@@ -198,5 +200,6 @@ def find_ineffective(connection: Connection, parameters: dict[str, str]) -> list
     rows = query(connection, "select lower(name), vartype, unit, pending_restart, case when source in ('client', 'user', 'database', "
                              "'database user', 'override') then boot_val else setting end from pg_show_all_settings()")
     effective = {name for name, kind, unit, is_pending, setting in rows if name in doubtful and
-                 (is_pending and lines.get(name, ("",))[0] == parameters[name] or compare_values(kind, unit, setting, parameters[name]))}
+                 any(is_pending and lines.get(name, ("",))[0] == value or compare_values(kind, unit, setting, value)
+                     for value in (parameters[name], expected[name]))}
     return sorted(set(doubtful) - effective)

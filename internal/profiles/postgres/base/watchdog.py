@@ -12,15 +12,16 @@ import traceback
 from collections.abc import Callable
 from typing import Any, Generic, TypeVar
 
+import backends
 import fitness
 import probes
 import stalls
 import upkeep
-from clients import DATA, IS_MEMBER, NAME, ZONE, Failure, Store, connect, patroni, query
+from clients import DATA, IS_MEMBER, IS_REQUIRED, NAME, ZONE, Failure, Store, connect, patroni, query
 from fitness import STALL_SECONDS
 from peers import Peer, parse_peer
-from stalls import Sample, Sender
-from verdict import FRESH_SECONDS, Memory, Observations, Verdict, judge
+from stalls import Recovery, Sample, Sender
+from verdict import FRESH_SECONDS, HAND_OVER, Memory, Observations, Verdict, judge
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -28,17 +29,27 @@ if TYPE_CHECKING:
 
 Result = TypeVar("Result")
 
+# Queries can hold other locks for any time, and their waits say nothing about the server.
 SAMPLE = rf"""
 select not pg_is_in_recovery(),
   (coalesce(case when pg_is_in_recovery() then pg_last_wal_receive_lsn() else pg_current_wal_flush_lsn() end, '0/0') - '0/0')::bigint,
-  count(*) > 0, coalesce(string_agg(pid || wait_event, ',' order by pid) filter (where wait_event_type = 'IO'), ''),
-  (select coalesce(substring(names from '^\d+')::int, (names <> '')::int) from current_setting('synchronous_standby_names') names),
-  (select json_agg(json_build_array(application_name, sync_state = 'sync', sent_lsn - '0/0', coalesce(case
+  bool_or(is_wal), coalesce(string_agg(pid || wait_event, ',' order by pid) filter (where is_wal and wait_event_type = 'IO'), ''), min(pid),
+  (select coalesce(substring(names from '^(?:ANY )?(\d+)')::int, (names <> '')::int)
+    from current_setting('synchronous_standby_names') names),
+  (select json_agg(json_build_array(application_name, {IS_REQUIRED}, sent_lsn - '0/0', coalesce(case
     when current_setting('synchronous_commit') = 'remote_apply' and 'SyncRep' in (select wait_event from pg_stat_get_activity(null))
-    then replay_lsn else flush_lsn end - '0/0', 0), coalesce(reply_time::text, '')))
+    then replay_lsn else flush_lsn end - '0/0', 0), coalesce(reply_time::text, ''), pid))
     from pg_stat_replication where sent_lsn is not null and {IS_MEMBER})
+from pg_stat_get_activity(null), lateral (select wait_event in
+  ('WALInsert', 'WALBufMapping', 'WALWrite', 'WalWrite', 'WalSync', 'WalInitWrite', 'WalInitSync') as is_wal) waits
+where is_wal or wait_event_type = 'LWLock' or wait_event in ('BufferIo', 'AioIoCompletion')
+"""
+
+RECOVERY = f"""
+select coalesce(min(pid) filter (where backend_type = 'startup'), 0), coalesce(min(pid) filter (where backend_type = 'walreceiver'), 0),
+  (pg_last_wal_replay_lsn() - '0/0')::bigint, pg_is_wal_replay_paused() or bool_or({upkeep.WAITS_FOR_QUERY}) is true,
+  coalesce((select last_msg_receipt_time::text from pg_stat_wal_receiver), '')
 from pg_stat_get_activity(null)
-where wait_event in ('WALInsert', 'WALBufMapping', 'WALWrite', 'WalWrite', 'WalSync', 'WalInitWrite', 'WalInitSync')
 """
 
 # The upstream of a standby that has replayed all its WAL, and whose last attempt to stream has failed.
@@ -49,6 +60,8 @@ where wait_event = 'RecoveryRetrieveRetryInterval'
 
 # The seconds between two probes of another member.
 PEER_SECONDS = 5
+# An immediate shutdown waits five seconds for a hung process, and Patroni then needs a cycle to notice it.
+RESTART_SECONDS = 15
 
 
 class Probe(Generic[Result]):
@@ -57,12 +70,14 @@ class Probe(Generic[Result]):
     def __init__(self, call: Callable[[], Result], interval: float) -> None:
         self.result: Result | None = None
         self.began: float | None = None
-        self.is_wanted = True
-        threading.Thread(target=self.repeat, args=(call, interval), daemon=True).start()
+        self.interval, self.is_wanted = interval, True
+        self.late_at = 0.0  # when a call last returned after more than a second
+        threading.Thread(target=self.repeat, args=(call,), daemon=True).start()
 
-    def repeat(self, call: Callable[[], Result], interval: float) -> None:
+    def repeat(self, call: Callable[[], Result]) -> None:
         while self.is_wanted:
-            self.began = self.began or time.monotonic()
+            called = time.monotonic()
+            self.began = self.began or called
             try:
                 self.result, self.began = call(), None
             except Failure as failure:
@@ -70,24 +85,15 @@ class Probe(Generic[Result]):
             except Exception:
                 self.result = self.began = None
                 traceback.print_exc()
-            time.sleep(interval)
+            if time.monotonic() - called > 1:
+                self.late_at = time.monotonic()
+            time.sleep(self.interval)
 
     def pending_seconds(self) -> float:
         return time.monotonic() - began if (began := self.began) else 0
 
     def latest(self, seconds: float = FRESH_SECONDS) -> Result | None:
         return self.result if self.pending_seconds() < seconds else None
-
-
-def read_peer(name: str, store: Store | None) -> Peer:
-    """Either the member's API or its record in etcd suffices, so that this works without the local sidecar or without that port."""
-    status: dict[str, Any] = {}
-    try:
-        status = dict(patroni("/patroni", host=f"{name}.{ZONE}", timeout=2))
-    except (Failure, ValueError):
-        if store:
-            status = {**store.member(name), "sync_standby": name in store.synchronous_standbys()}
-    return parse_peer(name, status)
 
 
 class Watchdog:
@@ -100,8 +106,10 @@ class Watchdog:
         self.connection: Connection | None = None
         self.upkeep = upkeep.Upkeep()
         self.routes: dict[str, Probe[str]] = {}
-        self.peers: dict[str, Probe[Peer | None]] = {}
+        self.apis: dict[str, Probe[dict[str, Any] | None]] = {}
+        self.recovery = Recovery()  # it outlasts a server that stops responding
         self.etcd, self.postmaster = Probe(Store, 2), Probe(probes.wait_for_postmaster, 2)
+        self.own_api = Probe(self.probe_own_api, 2)
         self.volume, self.server = Probe(self.probe_volume, 1), Probe(self.probe_server, 1)
 
     def probe_volume(self) -> int:
@@ -122,29 +130,49 @@ class Watchdog:
                 if any(title.rstrip(b" \0").endswith(b" waiting") for title in fitness.find_processes(b"[local]").values()):
                     return None  # the login waits for a lock
                 raise
-        [(self.is_primary, position, has_waiters, calls, required, senders)] = query(self.connection, SAMPLE)
+        with backends.watched(self.connection):
+            return self.take_sample(self.connection)
+
+    def take_sample(self, connection: Connection) -> Sample:
+        [(self.is_primary, position, waits_for_wal, calls, waiter, required, senders)] = query(connection, SAMPLE)
         with contextlib.suppress(Failure, OSError):
-            for [upstream] in () if self.is_primary else query(self.connection, RETRYING):
+            self.recovery = Recovery() if self.is_primary else Recovery(*query(connection, RECOVERY)[0])
+            for [upstream] in () if self.is_primary else query(connection, RETRYING):
                 self.retried[upstream] = time.monotonic()
-            self.upkeep.maintain_server(self.connection, self.store, self.is_primary)
-        return Sample(self.is_primary, position, has_waiters, calls, required, [Sender(*row) for row in senders or ()])
+            self.upkeep.maintain_server(connection, self.store, self.is_primary)
+        activity = calls if waits_for_wal or not waiter else f"{waiter} {probes.cpu_ticks(waiter)}"
+        return Sample(self.is_primary, position, bool(waiter), activity, required, [Sender(*row) for row in senders or ()])
 
     def probe_route(self, name: str) -> str:
         if time.monotonic() - self.retried.get(f"{name}.{ZONE}", -math.inf) < 3 and probes.accepts_replication(name):
             return "it sends no WAL"
         return "" if self.is_primary else probes.why_unreachable(name)
 
-    def probe_peer(self, name: str) -> Peer | None:
-        return read_peer(name, self.etcd.latest()) if self.is_suspect else None
+    def probe_api(self, name: str) -> dict[str, Any] | None:
+        """Returns {} if that member's API is unreachable. A primary needs it only while it is suspect."""
+        if self.is_primary and not self.is_suspect:
+            return None
+        with contextlib.suppress(Failure, ValueError):
+            return dict(patroni("/patroni", host=f"{name}.{ZONE}", timeout=4))
+        return {}
+
+    def probe_own_api(self) -> None:
+        if self.is_suspect:
+            patroni("/patroni", timeout=600)
+
+    def read_peer(self, name: str, store: Store | None) -> Peer:
+        """Either the member's API or its record in etcd suffices, so that this works without the local sidecar or without that port."""
+        record = {**store.member(name), "sync_standby": name in store.synchronous_standbys()} if store else {}
+        return parse_peer(name, self.apis[name].latest() or record)
 
     def follow_members(self) -> None:
         """The record of a primary whose loop is blocked expires."""
         names = {*self.store.member_names(), *self.store.eligible_members()} - {NAME}
         for name in set(self.routes) - names:
-            self.routes.pop(name).is_wanted = self.peers.pop(name).is_wanted = False
+            self.routes.pop(name).is_wanted = self.apis.pop(name).is_wanted = False
         for name in names - set(self.routes):
             self.routes[name] = Probe(functools.partial(self.probe_route, name), PEER_SECONDS)
-            self.peers[name] = Probe(functools.partial(self.probe_peer, name), 1)
+            self.apis[name] = Probe(functools.partial(self.probe_api, name), 1)
 
     def check(self) -> Verdict:
         seen = self.observe()
@@ -155,33 +183,44 @@ class Watchdog:
     def observe(self) -> Observations:
         now, current, sample = time.monotonic(), self.etcd.latest(), self.server.latest(STALL_SECONDS)
         if now - self.checked > STALL_SECONDS:  # the probes may have been suspended too
-            self.progress, self.memory = stalls.Progress(now), Memory()
+            self.progress, self.memory = stalls.Progress(now), self.memory._replace(conditions={})
         self.checked, self.store = now, current or self.store
         self.follow_members()
-        peers = [probe.latest() or Peer(name) for name, probe in self.peers.items()]
+        peers = [self.read_peer(name, current) for name in self.apis]
+        leader, timeout = self.store.text("leader"), self.store.failover_timeout()
         self.progress.observe(now, sample, self.volume.result)
-        if not sample and (received := max((peer.position for peer in peers), default=0)) > self.progress.position:
+        received = max((peer.position for peer in peers), default=0)
+        if not sample and (leader == NAME or self.is_primary) and received > self.progress.position:
             self.progress.advance(now, received)  # the server is too busy for the probe, but commits
         durations = self.progress.stalls(now, self.volume.pending_seconds(),
                                          max(self.server.pending_seconds(), self.postmaster.pending_seconds()))
-        leader, timeout = self.store.text("leader"), self.store.failover_timeout()
-        is_reported = any(NAME in self.store.member(name).get("tags", {}).get("unreachable", ()) for name in self.peers)
+        is_reported = any(NAME in peer.unreachable | peer.api_unreachable for peer in peers)
         self.is_suspect = (leader == NAME or self.is_primary) and (is_reported or max(durations.values()) > STALL_SECONDS / 2)
+        for probe in self.apis.values():
+            probe.interval = 1 if leader == NAME or self.is_primary else PEER_SECONDS
         if self.volume.pending_seconds() > timeout / 4:
             self.slow_at = now
+        recovery, response = self.recovery, self.apis[leader].latest(STALL_SECONDS) if leader in self.apis else None
         return Observations(
             now, NAME, timeout, leader, is_primary=self.is_primary, is_paused=bool(self.store.json("config").get("pause")),
             is_replaced=bool(current and self.etcd.pending_seconds() < 2 and NAME != leader == current.json("sync").get("leader")),
             requested=current.switchover_target() if current else "", sample=sample, stalls=durations, quiet=now - self.progress.flushed,
-            peers=peers)
+            peers=peers, primary=parse_peer(leader, response) if response else None, recovery=recovery,
+            activity={pid: probes.prompt_activity(pid) for pid in (recovery.startup, recovery.receiver) if pid},
+            flushing=self.volume.pending_seconds(), accepting=self.postmaster.pending_seconds(),
+            late_at=max(self.postmaster.late_at, self.own_api.late_at))
 
     def publish(self, verdict: Verdict) -> None:
         routes = {name: "timed out" if probe.pending_seconds() > 6 else probe.result for name, probe in self.routes.items()}
         fitness.write_watchdog({
-            "format_version": "1.0", "at": self.checked, "flushed": self.progress.flushed, "stall": verdict.stall,
-            "obstacle": verdict.obstacle, "slow": self.checked - self.slow_at < self.store.failover_timeout(),
-            "corrupt": self.upkeep.is_corrupt, "unreachable": sorted(name for name in routes if routes[name]),
+            "format_version": "1.1", "at": self.checked, "flushed": self.progress.flushed, "stall": verdict.stall,
+            "obstacle": verdict.obstacle, "closed_port": verdict.closed_port, "hands_over": verdict.action == HAND_OVER,
+            "commits_through": list(verdict.commits_through), "hung_senders": list(verdict.hung_senders),
+            "restarting": any(self.checked - at < RESTART_SECONDS for at in self.memory.restarts),
+            "slow": self.checked - self.slow_at < self.store.failover_timeout(), "corrupt": self.upkeep.is_corrupt,
             "failing": self.flush_errors > 1,
             "replying": [name for name, (_, at) in self.progress.replies.items() if self.checked < at + 20],
             "reaches": sorted(name for name in routes if routes[name] == "") + ["etcd"] * bool(self.etcd.latest()),
+            "unreachable": sorted(name for name in routes if routes[name]),
+            "api_unreachable": sorted(name for name, probe in self.apis.items() if probe.result == {}),
         })

@@ -10,7 +10,7 @@ import fitness
 
 SERVER = {"standby": False, "connections": 10, "connection_limit": 94, "id_age": 1000, "oldest_database": "shop",
           "has_synchronous_standby": True, "seconds_since_crash": None, "standbys": None, "archiver_failed": None,
-          "checksum_failures": 0}
+          "checksum_failures": 0, "has_module": True, "is_streaming": False}
 
 
 class Diagnosis(pod.TestCase):
@@ -43,6 +43,19 @@ class Diagnosis(pod.TestCase):
         self.sql.rows["row_to_json"] = [({**SERVER, "standbys": standbys},)]
         report = json.loads(pod.output_of(diagnosis.diagnose))
         self.assertEqual(report["followers"], [{"replica": "us1/db-0", "acknowledges": True, "delay_seconds": 0.02}])
+
+    def test_stalled_standby_is_no_follower(self):
+        self.etcd.set(**{f"members/{pod.OTHER}": {"tags": {"stall": "replay-hung"}}})
+        self.sql.rows["row_to_json"] = [({**SERVER, "standbys": [[STANDBY, True, None, True], [pod.OTHER, False, None, True]]},)]
+        self.assertEqual([found["replica"] for found in json.loads(pod.output_of(diagnosis.diagnose))["followers"]], ["us1/db-0"])
+
+    def test_missing_module_and_hangs_leave_the_database_writable(self):
+        self.assertEqual(self.diagnose(has_module=False), (True, ["commit-module-missing"]))
+        self.publish(closed_port=8008, hung_senders=[pod.OTHER])
+        self.assertEqual(self.diagnose(), (True, ["api-unreachable", "wal-sender-hung"]))
+        self.etcd.set(leader=STANDBY)
+        self.publish(stall="replay-hung")
+        self.assertEqual(self.diagnose(standby=True, is_streaming=True, has_module=False), (None, ["replay-hung", "commit-module-missing"]))
 
     def test_causes(self):
         self.assertEqual(self.diagnose(has_synchronous_standby=False)[0], "no-standby")

@@ -56,7 +56,7 @@ class Health(pod.TestCase):
     def test_server_settings_that_can_lose_commits(self):
         for name, safe, unsafe in (
             ("synchronous_commit", ["remote_apply"], ["local", "remote_write", "off"]), ("fsync", [], ["off"]),
-            ("full_page_writes", [], ["off"]), ("synchronous_standby_names", ['2 ("a","b")'], ["", "*", 'ANY 1 ("a")']),
+            ("full_page_writes", [], ["off"]), ("synchronous_standby_names", ['2 ("a","b")', 'ANY 1 ("a")'], ["", "*", 'ANY 1 ("a","b")']),
         ):
             for value in safe + unsafe:
                 self.assertEqual(self.problem(**{name: value}), "weakened" if value in unsafe else None, (name, value))
@@ -91,6 +91,15 @@ class Health(pod.TestCase):
         self.assertEqual(self.problem(True, receiver=None), "not_streaming")
         self.assertEqual(self.problem(True, lag=64 << 20), None)
         self.assertEqual(self.problem(True, lag=(64 << 20) + 1), "replay_lagging")
+
+    def test_hangs(self):
+        self.publish(closed_port=8008)
+        self.assertEqual(self.problem(), "unreachable")
+        for stall, want in ("wal-receiver-hung", "not_streaming"), ("replay-hung", "replay_lagging"), ("replay-blocked", "replay_lagging"):
+            self.publish(stall=stall)
+            self.assertEqual(self.problem(True, lag=0), want)
+        self.patroni.status["pending_restart"] = True
+        self.assertEqual(self.problem(True, lag=1, is_paused=True), None)
 
     def test_lag_does_not_block_the_restart_that_resumes_replay(self):
         for is_paused, is_pending, want in (True, True, None), (True, False, "replay_lagging"), (False, True, "replay_lagging"):

@@ -11,7 +11,6 @@ from unittest import mock
 import pod
 from pod import GENERATION, SCRIPTS
 
-import clients
 import lifecycle
 
 
@@ -52,9 +51,6 @@ class Files(unittest.TestCase):
     def test_config_map_has_every_script(self):
         listed = re.findall(r"\w+\.py", (SCRIPTS / "kustomization.yaml").read_text())
         self.assertEqual(set(listed), {"_packed.py", *(path.name for path in SCRIPTS.glob("*.py"))})
-
-    def test_launcher_has_the_version_that_the_commands_expect(self):
-        self.assertIn(f"\nLAUNCHER = {clients.LAUNCHER}\n", (SCRIPTS / "patches.py").read_text())
 
     def test_reference_lists_every_patch_with_existing_tests(self):
         page = (pod.INTERNAL.parent / "docs/reference/patroni-patches.md").read_text()
