@@ -97,17 +97,23 @@ func (d *postgresDeployment) loseProxiesSilently(cluster string) {
 	d.mustKubectl(cluster, "delete", "pods", proxies, "--now")
 }
 
+// buildDrivers returns a copy of testdata/drivers that has the program pgx/client.
+func buildDrivers(t *testing.T) string {
+	dir := t.TempDir()
+	assert.NilError(t, os.CopyFS(dir, os.DirFS("testdata/drivers")))
+	_, err := subprocess.Output(exec.CommandContext(t.Context(), "go", "-C", filepath.Join(dir, "pgx"), "build", "-o", "client", "."))
+	assert.NilError(t, err)
+	return dir
+}
+
 // startDrivers runs the programs of testdata/drivers on a cluster's node.
 func (d *postgresDeployment) startDrivers(cluster string) map[string]*subprocess.Process {
-	t, dir, rootfs, guide := d.t, d.t.TempDir(), debianRoot(d.t, "clients"), mustReadFile(d.t, endpointsGuide)
+	t, dir, rootfs, guide := d.t, buildDrivers(d.t), debianRoot(d.t, "clients"), mustReadFile(d.t, endpointsGuide)
 	recipe := func(start string) string {
 		found := regexp.MustCompile("(?s)```\\w+\n(" + regexp.QuoteMeta(start) + ".*?)\n```").FindStringSubmatch(guide)
 		assert.Assert(t, found != nil, "the guide has no block that starts with %q", start)
 		return found[1]
 	}
-	assert.NilError(t, os.CopyFS(dir, os.DirFS("testdata/drivers")))
-	_, err := subprocess.Output(exec.CommandContext(t.Context(), "go", "-C", filepath.Join(dir, "pgx"), "build", "-o", "client", "."))
-	assert.NilError(t, err)
 	d.expectExit(0, "certs", "client", "web", "--output-dir", filepath.Join(dir, "certs"))
 	for file, text := range map[string]string{
 		"resolv.conf": "nameserver " + d.clusterDNS(cluster) + "\nsearch cluster.local\noptions ndots:5\n", "users": `"web" "secret"`,

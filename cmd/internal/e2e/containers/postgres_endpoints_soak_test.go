@@ -25,7 +25,7 @@ const endpointsGuide = "../../../../docs/guides/postgres-endpoints.md"
 
 func TestPatroniProxy(t *testing.T) {
 	skipUnlessConfigured(t)
-	runPatroniTests(t, "testdata/patroni_proxy.py", "", "PROXY_ROOTFS="+debianRoot(t, "proxy"))
+	runPatroniTests(t, "testdata/patroni_proxy.py", "", proxyVariable(t))
 }
 
 // The endpoints and the exporter are added to a running database, with a NetworkPolicy, restricted Pod Security and the least roles.

@@ -50,6 +50,25 @@ func TestPatroniNewestRejoin(t *testing.T) {
 }
 func TestPatroniLoad(t *testing.T) { runPatroniTests(t, "testdata/patroni_load.py", "") }
 
+func TestPatroniHangs(t *testing.T)       { runHangTests(t, "") }
+func TestPatroniNewestHangs(t *testing.T) { runHangTests(t, newestPostgres) }
+
+func runHangTests(t *testing.T, version string) {
+	skipUnlessConfigured(t)
+	runPatroniTests(t, "testdata/patroni_hangs.py", version, proxyVariable(t))
+}
+
+func TestPatroniCancels(t *testing.T)       { runCancelTests(t, "") }
+func TestPatroniNewestCancels(t *testing.T) { runCancelTests(t, newestPostgres) }
+
+func runCancelTests(t *testing.T, version string) {
+	skipUnlessConfigured(t)
+	runPatroniTests(t, "testdata/patroni_cancels.py", version, proxyVariable(t), "CLIENTS_ROOTFS="+debianRoot(t, "clients"),
+		"DRIVERS="+buildDrivers(t))
+}
+
+func proxyVariable(t *testing.T) string { return "PROXY_ROOTFS=" + debianRoot(t, "proxy") }
+
 func TestPatroniMatrixPrimary(t *testing.T)      { runPatroniMatrix(t, "primary") }
 func TestPatroniMatrixSynchronous(t *testing.T)  { runPatroniMatrix(t, "synchronous") }
 func TestPatroniMatrixAsynchronous(t *testing.T) { runPatroniMatrix(t, "other") }
@@ -57,47 +76,56 @@ func TestPatroniMatrixRandom(t *testing.T)       { runPatroniMatrix(t, "random")
 
 // The release check's sample has each role, and each kind of fault.
 func TestPatroniMatrixSample(t *testing.T) {
-	runPatroniMatrix(t, "primary_network_killed", "primary_data_volume_frozen", "primary_server_cut_inbound", "synchronous_network_slow",
-		"synchronous_patroni_cut_outbound", "other_sidecar_frozen")
+	runPatroniMatrix(t, "primary-network-killed", "primary-data_volume-frozen", "primary-8008-cut_inbound", "synchronous-network-slow",
+		"synchronous-startup-hung", "other-etcd-hung")
 }
 
 func runPatroniMatrix(t *testing.T, prefixes ...string) {
 	skipUnlessConfigured(t)
 	const file = "testdata/patroni_matrix.py"
-	list := subprocess.Run(t, exec.CommandContext(t.Context(), "python3", "-B", file, "--list"))
-	tests := regexp.MustCompile(`test_(`+strings.Join(prefixes, "|")+`)\w*`).FindAllString(list.Stdout, -1)
+	env := patroniEnvironment(t, "", proxyVariable(t))
+	list := runPatroniTest(t, file, "test_list", env)
+	tests := regexp.MustCompile(`test_(`+strings.Join(prefixes, "|")+`)\S*`).FindAllString(list.Stdout, -1)
 	assert.Assert(t, len(tests) >= len(prefixes), list.Stdout)
-	runNamedPatroniTests(t, file, "", tests)
+	runNamedPatroniTests(t, file, tests, env)
 }
 
 // runPatroniTests runs each test of a file in namespaces of its own, without Kubernetes.
 func runPatroniTests(t *testing.T, file, version string, variables ...string) {
 	skipUnlessConfigured(t)
 	matches := regexp.MustCompile(`def (test_\w+)`).FindAllStringSubmatch(mustReadFile(t, file), -1)
-	runNamedPatroniTests(t, file, version, lists.Map(matches, func(match []string) string { return match[1] }), variables...)
+	runNamedPatroniTests(t, file, lists.Map(matches, func(match []string) string { return match[1] }),
+		patroniEnvironment(t, version, variables...))
 }
 
-func runNamedPatroniTests(t *testing.T, file, version string, tests []string, variables ...string) {
+func patroniEnvironment(t *testing.T, version string, variables ...string) []string {
 	scripts, err := filepath.Abs("../../../../internal/profiles/postgres/base")
 	assert.NilError(t, err)
 	env := append(os.Environ(), "ROOTFS="+postgresRoot(t, version), "SCRIPTS="+scripts, "QUORATE="+binaryPaths.quorate,
 		"ETCD="+filepath.Join(os.Getenv("QUORATE_CONTAINER_TOOLS"), "etcd-v3.6.16", "etcd"))
-	env = append(env, variables...)
 	if version == newestPostgres {
 		env = append(env, "FAST_FAILOVER=1") // the other version keeps the timing of 7c8976ed
 	}
+	return append(env, variables...)
+}
+
+func runNamedPatroniTests(t *testing.T, file string, tests, env []string) {
 	assert.Assert(t, len(tests) > 0)
 	for _, test := range tests {
 		t.Run(test, func(t *testing.T) {
 			t.Parallel()
-			cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
-				"sh", "-ec", `mount -t tmpfs run /run; python3 -B "$1" -k "*.$0"`, test, file)
-			cmd.Env = env
-			r := subprocess.Run(t, cmd)
-			assert.Assert(t, r.Code == 0 && strings.Contains(r.Stderr, "Ran 1 test"), r.Stderr)
-			t.Log(r.Stderr) // it has the write gaps
+			t.Log(runPatroniTest(t, file, test, env).Stderr) // it has the write gaps
 		})
 	}
+}
+
+func runPatroniTest(t *testing.T, file, test string, env []string) subprocess.Result {
+	cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
+		"sh", "-ec", `mount -t tmpfs run /run; python3 -B "$1" -k "*.$0"`, test, file)
+	cmd.Env = env
+	r := subprocess.Run(t, cmd)
+	assert.Assert(t, r.Code == 0 && strings.Contains(r.Stderr, "Ran 1 test"), r.Stderr)
+	return r
 }
 
 func TestPatroniNewestRestoreHistories(t *testing.T) { runArchiveHistories(t, newestPostgres) }

@@ -3,7 +3,6 @@ import json
 import os
 import pathlib
 import re
-import shlex
 import subprocess
 import unittest
 
@@ -382,15 +381,20 @@ class Defaults(TestCase):
 
 
 class Image(TestCase):
-    def check(self):
+    def check(self, bootstrap="true"):
         """Runs the profile's image check, for a topology with an archive."""
         base = pathlib.Path(os.environ["SCRIPTS"])
         pathlib.Path(self.other.root, "tmp/profile.yaml").write_text((base.parent / "profile.yaml").read_text())
         check = json.loads(self.other.run("python3 -c 'import json, sys, yaml; print(json.dumps(yaml.safe_load(sys.stdin)))' "
                                           "< /tmp/profile.yaml").stdout)["upgrade"]["imageCheck"]
         values = {"{target}": "", "{configuration}": json.dumps({"archive": REPOSITORY}, separators=(",", ":"))}
-        argv = [values.get(word, word) for word in check["run"]["argv"]] + [(base / name).read_text() for name in check.get("scripts", [])]
-        return self.other.run(shlex.join(argv)).returncode
+        argv = [values.get(word, word).replace("{bootstrap}", bootstrap) for word in check["run"]["argv"]]
+        argv += [(base / name).read_text() for name in check["scripts"]]
+        return subprocess.run([*self.other.command('exec "$@"'), "check", *argv]).returncode
+
+    def test_only_a_new_database_needs_the_module(self):
+        sh(f"rm {self.other.root}/usr/lib/postgresql/*/lib/quorate_commit.so")
+        self.assertEqual((self.check(), self.check(bootstrap="false")), (1, 0))
 
     def test_image_needs_pgbackrest(self):
         self.assertEqual(self.check(), 0)

@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -16,7 +17,7 @@ TIMEOUT = INIT_SETTINGS["failoverTimeoutSeconds"]
 PORTS = {"server": "5432", "patroni": "8008", "sidecar": "2380", "network": "5432,8008,2380"}
 
 # Each flush takes a tenth of a second for every byte of /tmp/flush-delay, until that file is removed. /tmp/flush-error fails it,
-# and /tmp/sender-error fails the reads of WAL senders.
+# and /tmp/sender-error fails the reads of WAL senders. Writes hang for the file to which /tmp/write-hang links.
 SLOW_FLUSH = r"""
 #include <errno.h>
 #include <sys/stat.h>
@@ -34,6 +35,11 @@ ssize_t pread(int file, void *buffer, size_t size, off_t at) {
   if (&am_walsender && am_walsender && access("/tmp/sender-error", F_OK) == 0) return errno = EIO, -1;
   return syscall(SYS_pread64, file, buffer, size, at);
 }
+ssize_t pwrite(int file, const void *buffer, size_t size, off_t at) {
+  struct stat hung, own;
+  while (stat("/tmp/write-hang", &hung) == 0 && fstat(file, &own) == 0 && own.st_ino == hung.st_ino) usleep(100000);
+  return syscall(SYS_pwrite64, file, buffer, size, at);
+}
 """
 
 # It has a connection to every member, so it also finds a second primary. It prints each acknowledged commit.
@@ -44,15 +50,14 @@ def write(host):
     while True:
         try:
             connection = psycopg2.connect(host=host, dbname="postgres", user="app", password="app", connect_timeout=5,
-                                          keepalives_idle=5, keepalives_interval=2, tcp_user_timeout=10000)
+                                          application_name="direct", keepalives_idle=5, keepalives_interval=2, tcp_user_timeout=10000)
             connection.autocommit, cursor = True, connection.cursor()
-            while not connection.notices:
+            while True:
                 time.sleep(0.2)
                 cursor.execute("select pg_is_in_recovery()")
                 if cursor.fetchone() == (False,):
                     cursor.execute(f"insert into commits values ({(number := next(numbers))})")
-                    if not connection.notices:
-                        os.write(1, f"{number} {time.monotonic()} {host}\\n".encode())
+                    os.write(1, f"{number} {time.monotonic()} {host}\\n".encode())
         except psycopg2.Error:
             time.sleep(0.5)
 for host in sys.argv[1:]:
@@ -89,6 +94,16 @@ def send(pids, number):
     for pid in pids:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, number)
+
+
+@contextlib.contextmanager
+def stopped(pids):
+    assert pids
+    send(pids, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        send(pids, signal.SIGCONT)
 
 
 class Member(patroni_cluster.Member):
@@ -164,11 +179,8 @@ class Member(patroni_cluster.Member):
             with commands(f"fsfreeze --freeze {self.volumes[part]}", f"fsfreeze --unfreeze {self.volumes[part]}"):
                 yield
         else:
-            send(pids := self.processes(part), signal.SIGSTOP)
-            try:
+            with stopped(self.processes(part)):
                 yield
-            finally:
-                send(pids, signal.SIGCONT)
 
     def slow(self, part):
         def stutter():
@@ -188,10 +200,29 @@ class Member(patroni_cluster.Member):
         return commands(f"touch {self.root}/tmp/{name}", f"rm {self.root}/tmp/{name}")
 
     def cut_inbound(self, part):
-        return self.firewall(f"INPUT -i eth0 -p tcp -m multiport --dports {PORTS[part]} -j DROP")
+        """part may be a port."""
+        interface = "lo" if self.listening_ports().get(part) == "127.0.0.1" else "eth0"
+        return self.firewall(f"INPUT -i {interface} -p tcp -m multiport --dports {PORTS.get(part, part)} -j DROP")
 
     def cut_outbound(self, part):
-        return self.firewall(f"OUTPUT -o eth0 -p tcp -m multiport --dports {PORTS[part]} -j DROP")
+        return self.firewall(f"OUTPUT -o eth0 -p tcp -m multiport --dports {PORTS.get(part, part)} -j DROP")
+
+    def listening_ports(self):
+        """Returns the address of each."""
+        addresses = (line.split()[3].rpartition(":") for line in sh(f"ip netns exec {self.cluster} ss -Hltn").splitlines())
+        return {port: host for host, _, port in addresses}
+
+    def host_pid(self, pid):
+        """Translates an ID in the container's namespace."""
+        for candidate in self.processes("pod"):
+            with contextlib.suppress(OSError):
+                if re.search(rf"^NSpid:\t\d+\t{pid}$", pathlib.Path(f"/proc/{candidate}/status").read_text(), re.MULTILINE):
+                    return candidate
+        return None
+
+    def frozen_process(self, condition):
+        """Stops the server process that a condition on pg_stat_activity selects."""
+        return stopped([self.host_pid(int(self.query(f"select pid from pg_stat_activity where {condition}")))])
 
     def cause(self):
         return self.report("diagnose").get("cause", {}).get("code")
@@ -215,13 +246,20 @@ class TestCase(patroni_cluster.TestCase):
         super().setUp()
         self.expect_success(self.primary.psql("create role app login password 'app' in role pg_write_all_data"))
         self.output = pathlib.Path(self.directory, "commits")
-        with self.output.open("a") as file:
-            self.client = subprocess.Popen(["chroot", "--userspec=999:999", self.primary.root, "env", "-i", "python3", "-c", CLIENT,
-                                            *(member.address for member in self.members if not self.is_idle)], stdout=file)
-        self.addCleanup(self.client.wait)
-        self.addCleanup(self.client.kill)
+        self.client = self.start_client(CLIENT, *(member.address for member in self.members if not self.is_idle))
         for member in self.members:
             member.mark_data()
+
+    def outside(self, *argv):
+        """Returns a command that runs in the image, but outside the members."""
+        return ["chroot", "--userspec=999:999", self.members[0].root, "env", "-i", "PATH=/usr/bin", *argv]
+
+    def start_client(self, script, *arguments):
+        with self.output.open("a") as file:
+            client = subprocess.Popen(self.outside("python3", "-c", script, *arguments), stdout=file)
+        self.addCleanup(client.wait)
+        self.addCleanup(client.kill)
+        return client
 
     def tearDown(self):
         self.expect_recovery()
@@ -260,6 +298,19 @@ class TestCase(patroni_cluster.TestCase):
     def find_standbys(self):
         self.synchronous = self.synchronous_standby()
         [self.other] = set(self.members) - {self.primary, self.synchronous}
+
+    @contextlib.contextmanager
+    def cut_between(self, member, others, match=""):
+        """Drops packets on arrival, so that no sender sees an error."""
+        with contextlib.ExitStack() as stack:
+            for other in others:
+                stack.enter_context(member.firewall(f"INPUT -s {other.address} {match} -j DROP"))
+                stack.enter_context(other.firewall(f"INPUT -s {member.address} {match} -j DROP"))
+            yield
+
+    def isolated_primary(self):
+        """Clients still reach it."""
+        return self.cut_between(self.primary, [self.synchronous, self.other])
 
     def recorded(self):
         return json.loads(self.stored("sync") or "{}").get("sync_standby")

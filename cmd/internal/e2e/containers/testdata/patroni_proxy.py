@@ -1,7 +1,5 @@
-"""Runs the proxy that `quorate render` writes for us1, with real HAProxy, in front of the members of patroni_cluster.py. PROXY_ROOTFS is
-the directory of its image, and QUORATE the program."""
+"""Tests the proxy of real_proxy.py. patroni_cluster.py says how to run it."""
 import contextlib
-import os
 import pathlib
 import signal
 import socket
@@ -11,44 +9,8 @@ import time
 import unittest
 
 import patroni_cluster
-from patroni_cluster import CLUSTERS, ZONE, sh, wait_for
-
-HOST = "192.0.2.100"
-TOPOLOGY = f"""apiVersion: quorate.dev/v1alpha1
-kind: Topology
-metadata: {{name: db}}
-spec:
-  profile: postgres
-  image: quorate.test/postgres:17
-  sidecars: {{etcd: {{image: "quorate.test/etcd:v3.6.16"}}}}
-  endpoints: {{image: "quorate.test/haproxy:3.2"}}
-  storage: {{size: 1Gi, className: standard}}
-  resources: {{requests: {{cpu: "1", memory: 1Gi}}}}
-  dns: {{zone: {ZONE}}}
-  regions:
-""" + "".join(f"    - {{name: r-{name}, clusters: [{{name: {name}, replicas: 1}}]}}\n" for name in CLUSTERS)
-
-
-class NameServer:
-    """Answers A queries for the members, or SERVFAIL while it is failing."""
-
-    def __init__(self, members):
-        self.addresses, self.is_failing = {member.host: member.address for member in members}, False
-        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        self.socket.bind((HOST, 53))
-        threading.Thread(target=self.serve, daemon=True).start()
-
-    def serve(self):
-        while True:
-            query, client = self.socket.recvfrom(512)
-            labels, at = [], 12
-            while query[at]:
-                labels.append(query[at + 1:at + 1 + query[at]].decode())
-                at += 1 + query[at]
-            address = query[at + 2] == 1 and not self.is_failing and self.addresses.get(".".join(labels))
-            answer = b"\xc0\x0c\0\1\0\1\0\0\0\5\0\4" + socket.inet_aton(address) if address else b""
-            header = query[:2] + bytes([0x85, 0x82 if self.is_failing else 0x80, 0, 1, 0, bool(address), 0, 0, 0, 0])
-            self.socket.sendto(header + query[12:at + 5] + answer, client)
+from patroni_cluster import ZONE, sh, wait_for
+from real_proxy import Proxy
 
 
 class TestProxy(patroni_cluster.TestCase):
@@ -63,23 +25,9 @@ class TestProxy(patroni_cluster.TestCase):
     def setUp(self):
         super().setUp()
         self.expect_success(self.primary.psql("create role app login password 'secret'; grant all on commits to app"))
-        self.root = f"{self.directory}/proxy/root"
-        self.configuration = pathlib.Path(f"{self.root}/etc/proxy/haproxy.cfg")
-        self.trusted = pathlib.Path(f"{self.root}/etc/trusted/ca.crt")
-        pathlib.Path(f"{self.directory}/topology.yaml").write_text(TOPOLOGY)
-        sh(f"""ip link set lo up; ip address add {HOST}/24 dev regions; cd {self.directory}; {os.environ["QUORATE"]} render -o out
-            mkdir proxy; cd proxy; mkdir upper work root
-            mount -t overlay overlay -o lowerdir={os.environ["PROXY_ROOTFS"]},upperdir=upper,workdir=work root; mount --rbind /dev root/dev
-            mkdir -p root/etc/trusted root/run/proxy; chown 99 root/run/proxy; echo nameserver {HOST} > root/etc/resolv.conf
-            cp -r ../out/overlays/us1/endpoints root/etc/proxy; cp ../certificates/ca.crt root/etc/trusted
-            chmod -R a+rX root/etc/proxy root/etc/trusted
-            pod=../pod/root; mkdir -p $pod; mount --rbind root $pod; mount -o remount,bind,ro $pod
-            mount --bind root/run/proxy $pod/run/proxy""")
-        self.dns = NameServer(self.members)
-        # As in the pod, only /run/proxy is writable.
-        self.in_proxy = ["chroot", "--userspec=99:99", f"{self.directory}/pod/root", "bash", "/etc/proxy/run.sh"]
-        self.proxy = subprocess.Popen(self.in_proxy, stdout=2)
-        self.addCleanup(self.proxy.kill)
+        self.proxy = Proxy(self)
+        self.configuration = pathlib.Path(f"{self.proxy.root}/etc/proxy/haproxy.cfg")
+        self.trusted = pathlib.Path(f"{self.proxy.root}/etc/trusted/ca.crt")
         self.wait_for_route(5432, self.primary)
 
     def psql(self, port, *arguments):
@@ -101,7 +49,7 @@ class TestProxy(patroni_cluster.TestCase):
         return session
 
     def status(self):
-        lines = subprocess.run([*self.in_proxy, "status"], capture_output=True, text=True, check=True).stdout.splitlines()
+        lines = subprocess.run([*self.proxy.command, "status"], capture_output=True, text=True, check=True).stdout.splitlines()
         return {line.split()[0]: line.split()[1] for line in lines if line}
 
     def update(self, file, text, key="configuration"):
@@ -150,7 +98,7 @@ class TestProxy(patroni_cluster.TestCase):
 
     def test_reloads_drop_and_misroute_no_connection(self):
         session, original, routes = self.open_session(), self.configuration.read_text(), set()
-        self.dns.is_failing = True
+        self.proxy.dns.is_failing = True
         done = threading.Event()
         client = threading.Thread(target=lambda: [routes.add(self.route(5432)) for _ in iter(done.is_set, True)])
         client.start()
@@ -213,8 +161,8 @@ class TestProxy(patroni_cluster.TestCase):
             time.sleep(1)
             session.send_signal(signal.SIGINT)
             self.assertEqual(session.wait(10), 1)
-        self.proxy.send_signal(signal.SIGUSR1)
-        self.assertEqual(self.proxy.wait(20), 0)
+        self.proxy.process.send_signal(signal.SIGUSR1)
+        self.assertEqual(self.proxy.process.wait(20), 0)
 
 
 if __name__ == "__main__":

@@ -135,11 +135,17 @@ class Busy(Stalls):
         with self.no_failover():
             self.expect_success(self.primary.psql(f"lock commits, pg_authid, pg_class; {disconnect}; select pg_sleep({2 * TIMEOUT})"))
 
-    def test_no_step_down_while_it_commits_without_a_postmaster(self):
+    def test_primary_without_a_postmaster_is_replaced_although_it_commits(self):
+        """No application can open a connection."""
         self.wait_for_client()
-        with self.no_failover(), self.primary.frozen("bin/postgres\0"):
-            time.sleep(1.5 * TIMEOUT)
+        with self.primary.frozen("bin/postgres\0"):
             self.assertFalse(self.primary.is_healthy())
+            self.expect_takeover()
+
+    def test_primary_behind_a_stateful_firewall_is_replaced_although_it_commits(self):
+        self.wait_for_client()
+        with self.primary.firewall("INPUT -p tcp --syn --dport 5432 -j DROP"):
+            self.expect_takeover()
 
     def test_no_demotion_if_etcd_rejects_a_renewal(self):
         """A sidecar that was etcd's leader does so after a stall, but only if a request is pending at that moment."""

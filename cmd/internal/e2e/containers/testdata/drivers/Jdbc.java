@@ -11,7 +11,9 @@ class Jdbc {
     for (long n = Long.parseLong(args[1]); ; n++, Thread.sleep(100)) {
       try (Connection connection = DriverManager.getConnection(args[0], properties)) {
         for (; ; n++, Thread.sleep(100)) {
-          connection.createStatement().execute("insert into commits values (" + n + ")");
+          var statement = connection.createStatement();
+          statement.setQueryTimeout(Integer.parseInt(System.getenv().getOrDefault("CANCEL_SECONDS", "0")));
+          statement.execute("insert into commits values (" + n + ")");
           System.out.println("committed " + System.currentTimeMillis() + " " + n);
         }
       } catch (SQLException error) {

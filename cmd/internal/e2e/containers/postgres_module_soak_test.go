@@ -1,0 +1,85 @@
+//go:build soak
+
+package containers
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gotest.tools/v3/assert"
+	"gotest.tools/v3/assert/cmp"
+
+	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/lists"
+)
+
+// lastReleaseWithoutModule has no quorate_commit.c.
+const lastReleaseWithoutModule = "ae066ec9"
+
+// The release installs the database. This version then operates it with the least role, under writes through the endpoint.
+func TestPostgresModuleIsRolledOut(t *testing.T) {
+	admin := newPostgresDeployment(t, "module")
+	admin.loadImage("17.0", postgresRoot(t, "without-module"))
+	admin.useEndpoints()
+	admin.writeTopology(func(s *topologySettings) {
+		s.Tag, s.Revision, s.FailoverTimeout, s.Parameters = "17.0", 2, "20s", "shared_preload_libraries: pg_stat_statements"
+	})
+	admin.restrictNamespaces("apply")
+	assert.Assert(t, cmp.Contains(admin.expectExit(1, "apply", "--auto-approve").Stderr, "[unsupported-image]"))
+	released := admin.asCommit(lastReleaseWithoutModule)
+	released.install()
+	admin.serviceConnectionString = released.serviceConnectionString
+	d, c := &postgresDeployment{etcdDeployment: admin.withRoles("apply")}, admin.startEndpointClient("us1")
+	expectModule := func(isLoaded bool) {
+		t.Helper()
+		d.waitForDiagnosis("the status shows whether the guarantee holds", func(s diagnosedStatus) bool {
+			return s.exitCode == 0 && s.hasWarning("commit-module-missing") != isLoaded
+		})
+		d.expectEmptyPlan()
+	}
+
+	c.beginPhase("the new scripts")
+	before := admin.processes()
+	d.mustRunAndLog("apply", "--auto-approve")
+	assert.DeepEqual(t, admin.processes(), before)
+	expectModule(false)
+
+	c.beginPhase("the new image")
+	admin.writeTopology(func(s *topologySettings) { s.Tag = "17" })
+	d.settings = admin.settings
+	d.mustRunAndLog("apply", "--auto-approve")
+	expectModule(true)
+	admin.expectSetting("shared_preload_libraries", "pg_stat_statements,$libdir/quorate_commit")
+
+	c.beginPhase("a standby's replay hangs")
+	admin.checkStatusOfHungProcess(d, "replay-hung", "us1", "backend_type = 'startup'")
+	d.waitUntilHealthy()
+
+	c.beginPhase("a WAL sender hangs")
+	finding := admin.checkStatusOfHungProcess(d, "wal-sender-hung", admin.primaryCluster(), "backend_type = 'walsender'")
+	advice := regexp.MustCompile("`quorate (.*?)`").FindStringSubmatch(finding.Next)
+	d.mustRunAndLog(append(strings.Fields(advice[1]), "--auto-approve")...)
+	d.waitUntilHealthy()
+
+	c.beginPhase("the rollback to the old image")
+	admin.writeTopology(func(s *topologySettings) { s.Tag = "17.0" })
+	d.settings = admin.settings
+	d.mustRunAndLog("apply", "--auto-approve")
+	expectModule(false)
+	expectNoLostCommit(c)
+	c.expectNoErrorIn("the new scripts")
+}
+
+// checkStatusOfHungProcess stops a process that pg_stat_activity lists. The status must name its replica, and tolerate no further failure.
+func (d *postgresDeployment) checkStatusOfHungProcess(operator *postgresDeployment, code, cluster, condition string) diagnosis.Finding {
+	d.t.Helper()
+	d.mustRunInPod(cluster, "kill -STOP "+d.query(cluster, "select min(pid) from pg_stat_activity where "+condition))
+	status := operator.waitForDiagnosis("the status reports "+code, func(s diagnosedStatus) bool {
+		return s.hasWarning(code) && len(s.Followers) == 1 && s.exitCode != 0 && s.State != "well"
+	})
+	findings := lists.Filter(status.Warnings, func(f diagnosis.Finding) bool { return f.Code == code })
+	assert.Assert(d.t, !slices.ContainsFunc(findings, func(f diagnosis.Finding) bool { return f.Replica.Cluster != cluster }), findings)
+	return findings[0]
+}
