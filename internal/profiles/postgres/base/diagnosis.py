@@ -165,7 +165,7 @@ def watchdog_findings(stall: str) -> Iterator[Finding]:
                       f"check the firewalls, NetworkPolicies and load balancers of {CLUSTER}, and {LOGS}")
     for name in seen.get("hung_senders", ()):
         yield finding("wal-sender-hung", f"its WAL sender for {replica_of(name)} hangs, and keeps that standby from streaming",
-                      f"run `quorate restart {CLUSTER}/{POD}`")
+                      f"it restarts its server after five minutes. To avoid a crash recovery, run `quorate restart {CLUSTER}/{POD}`")
 
 
 def module_finding(server: Server | None) -> Finding | None:

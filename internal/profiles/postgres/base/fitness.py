@@ -38,6 +38,7 @@ if TYPE_CHECKING:
         reaches: list[str]  # members, and "etcd" for a majority of it
         unreachable: list[str]
         api_unreachable: list[str]
+        unresolved: list[str]  # on a standby, the members whose names it cannot resolve
         closed_port: int  # of the primary, if no standby can connect to it
         hands_over: bool  # for that reason, Patroni should demote it
         commits_through: list[str]  # the synchronous standbys, while commits flow

@@ -50,7 +50,8 @@ if TYPE_CHECKING:
     from typing import Any
 
 # What a member publishes of its watchdog's observations, as a standby and as the primary.
-STANDBY_TAGS, PRIMARY_TAGS = ("reaches", "unreachable", "api_unreachable", "slow", "stall"), ("commits_through", "hung_senders")
+STANDBY_TAGS = "reaches", "unreachable", "api_unreachable", "unresolved", "slow", "stall"
+PRIMARY_TAGS = "commits_through", "hung_senders"
 
 # A query that fills the volume with temporary files fails, and frees them within this time.
 FULL_SECONDS = 10

@@ -5,6 +5,8 @@ from typing import Any, NamedTuple
 
 from fitness import RECEIVER_HUNG, REPLAY_HUNG
 
+LISTS = "reaches", "unreachable", "api_unreachable", "unresolved", "commits_through"  # the tags that list members
+
 
 class Peer(NamedTuple):
     name: str
@@ -16,6 +18,7 @@ class Peer(NamedTuple):
     reaches: frozenset[str] = frozenset()  # members, and "etcd" for a majority of it
     unreachable: frozenset[str] = frozenset()  # the members to whose server it cannot connect
     api_unreachable: frozenset[str] = frozenset()
+    unresolved: frozenset[str] = frozenset()
     commits_through: frozenset[str] = frozenset()  # as the primary
 
 
@@ -27,7 +30,7 @@ def parse_peer(name: str, status: dict[str, Any]) -> Peer:
         name, is_synchronous=bool(status.get("sync_standby")), is_fit=not tags.get("nofailover"), is_paused=bool(status.get("pause")),
         is_running=(status.get("state"), status.get("role")) == ("running", "replica") and is_working,
         position=xlog.get("received_location") or xlog.get("location") or status.get("xlog_location") or 0,
-        **{field: frozenset(tags.get(field, ())) for field in ("reaches", "unreachable", "api_unreachable", "commits_through")})
+        **{field: frozenset(tags.get(field, ())) for field in LISTS})
 
 
 def find_obstacle(peers: list[Peer], requested: str = "") -> str:

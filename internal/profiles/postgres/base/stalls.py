@@ -23,10 +23,12 @@ class Sample(NamedTuple):
     """What a server reports. position is the end of its flushed WAL, and required the number of standbys that a commit waits for."""
     is_primary: bool
     position: int
-    has_waiters: bool  # for WAL, or for a lock or a read that should take a moment
-    activity: str  # it changes while those wait for a process that is working
+    has_wal_waiters: bool
+    wal_calls: str  # the system calls on WAL that are in progress
     required: int
     senders: list[Sender]
+    lock_waiters: tuple[str, ...] = ()  # the processes that wait for another internal lock, each with its CPU time
+    is_checkpoint_blocked: bool = False  # by the holder of a replication slot that has exceeded its limit
 
 
 class Recovery(NamedTuple):
@@ -55,7 +57,7 @@ class Wait:
 
 
 class Progress:
-    """An idle server makes none either, so only pending work counts: a probe, a waiting process, or unconfirmed WAL."""
+    """An idle server makes none either, so only pending work counts: a probe, a process that waits for WAL, or unconfirmed WAL."""
 
     def __init__(self, now: float) -> None:
         self.position, self.flushed = 0, now
@@ -68,7 +70,7 @@ class Progress:
 
     def observe(self, now: float, sample: Sample | None, segments: object) -> None:
         """segments changes whenever a WAL segment is created or recycled. That takes four flushes, which do not advance the position."""
-        self.wal.observe(now, bool(sample and sample.has_waiters), sample and (sample.position, sample.activity, segments))
+        self.wal.observe(now, bool(sample and sample.has_wal_waiters), sample and (sample.position, sample.wal_calls, segments))
         if not sample:
             self.standbys.observe(now, False)
             return

@@ -27,6 +27,8 @@ HUNG_SECONDS = 10
 BLOCKED_SECONDS = 35
 # While a flush takes longer, a process may be waiting for the volume, and a restart would not help.
 SLOW_SECONDS = 2
+# For how long a primary that commits tolerates a hung WAL sender.
+GRACE_SECONDS = 300
 # The time between two restarts doubles with each restart that is remembered.
 BACK_OFF_SECONDS, MEMORY_SECONDS = 60, 3600
 
@@ -110,8 +112,10 @@ def judge_primary(seen: Observations, timers: Timers) -> Verdict:
     verdict = ports if ports.action and not commits.action else commits
     # No failover is possible, but a restart frees the replication slot for a standby that could confirm commits.
     starved = timers.measure("starved", hung and seen.stalls[UNCONFIRMED] >= STALL_SECONDS and find_obstacle(seen.peers))
-    if starved >= seen.timeout and not verdict.action:
-        verdict = verdict._replace(action=RESTART, reason=f"commits wait, and the WAL sender for {hung[0]} hangs")
+    # Sooner or later, such a slot also blocks every checkpoint, and the WAL then fills the volumes.
+    held = timers.measure("held", hung or seen.sample and seen.sample.is_checkpoint_blocked)
+    if (starved >= seen.timeout or held >= GRACE_SECONDS) and not verdict.action:
+        verdict = verdict._replace(action=RESTART, reason="a hung WAL sender holds a replication slot")
     senders = seen.sample.senders if seen.sample and max(seen.stalls.values()) < STALL_SECONDS else []
     return verdict._replace(stall=commits.stall, obstacle=commits.obstacle or ports.obstacle, closed_port=ports.closed_port,
                             terminates=terminates, hung_senders=hung,
@@ -123,7 +127,11 @@ def judge_commits(seen: Observations, timers: Timers) -> Verdict:
     blame = blame_primary(seen)
     # A stateful firewall spares the standbys' connections, but keeps clients out.
     excluded = min(timers.measure("unreachable", blame == UNREACHABLE), seen.quiet)
-    durations = {**seen.stalls, UNCONFIRMED: max(seen.stalls[UNCONFIRMED], excluded)}
+    # A hung process that locks one page stops the commits to that table, but not the server's WAL.
+    waiters = seen.sample.lock_waiters if seen.sample and seen.flushing < SLOW_SECONDS else ()
+    locked = max((timers.measure(("locked", waiter), True) for waiter in waiters), default=0)
+    durations = {**seen.stalls, UNCONFIRMED: max(seen.stalls[UNCONFIRMED], excluded),
+                 SERVER_STALLED: max(seen.stalls[SERVER_STALLED], locked if locked >= HUNG_SECONDS else 0)}
     symptom = first_stall(durations)
     if not symptom or symptom == UNCONFIRMED and not blame:
         return Verdict(symptom)
@@ -151,8 +159,10 @@ def blame_primary(seen: Observations) -> str:
 
 
 def judge_ports(seen: Observations, timers: Timers) -> Verdict:
-    """The proxies need the same two ports as the standbys. Without either, new clients fail, even if the connected ones still commit."""
-    reports = {SERVER_PORT: [peer.unreachable for peer in seen.peers], API_PORT: [peer.api_unreachable for peer in seen.peers]}
+    """The proxies need the same two ports as the standbys. Without either, new clients fail, even if the connected ones still commit. A
+    name that does not resolve is no evidence, because the proxies keep its last address."""
+    reports = {SERVER_PORT: [peer.unreachable - peer.unresolved for peer in seen.peers],
+               API_PORT: [peer.api_unreachable for peer in seen.peers]}
     port = next((port for port, lists in reports.items() if len(lists) > 1 and all(seen.name in names for names in lists)), 0)
     if timers.measure("closed", port) < STALL_SECONDS:
         return Verdict()

@@ -6,6 +6,7 @@ import contextlib
 import functools
 import math
 import os
+import socket
 import threading
 import time
 import traceback
@@ -29,20 +30,24 @@ if TYPE_CHECKING:
 
 Result = TypeVar("Result")
 
-# Queries can hold other locks for any time, and their waits say nothing about the server.
+WAL_WAITS = "('WALInsert', 'WALBufMapping', 'WALWrite', 'WalWrite', 'WalSync', 'WalInitWrite', 'WalInitSync')"
+
+# Applications can hold other locks for any time, so only waits for lightweight locks and for reads say something about the server.
 SAMPLE = rf"""
+with waits as (select * from pg_stat_get_activity(null) where wait_event_type in ('LWLock', 'IO', 'IPC'))
 select not pg_is_in_recovery(),
   (coalesce(case when pg_is_in_recovery() then pg_last_wal_receive_lsn() else pg_current_wal_flush_lsn() end, '0/0') - '0/0')::bigint,
-  bool_or(is_wal), coalesce(string_agg(pid || wait_event, ',' order by pid) filter (where is_wal and wait_event_type = 'IO'), ''), min(pid),
+  count(*) > 0, coalesce(string_agg(pid || wait_event, ',' order by pid) filter (where wait_event_type = 'IO'), ''),
   (select coalesce(substring(names from '^(?:ANY )?(\d+)')::int, (names <> '')::int)
     from current_setting('synchronous_standby_names') names),
   (select json_agg(json_build_array(application_name, {IS_REQUIRED}, sent_lsn - '0/0', coalesce(case
-    when current_setting('synchronous_commit') = 'remote_apply' and 'SyncRep' in (select wait_event from pg_stat_get_activity(null))
+    when current_setting('synchronous_commit') = 'remote_apply' and 'SyncRep' in (select wait_event from waits)
     then replay_lsn else flush_lsn end - '0/0', 0), coalesce(reply_time::text, ''), pid))
-    from pg_stat_replication where sent_lsn is not null and {IS_MEMBER})
-from pg_stat_get_activity(null), lateral (select wait_event in
-  ('WALInsert', 'WALBufMapping', 'WALWrite', 'WalWrite', 'WalSync', 'WalInitWrite', 'WalInitSync') as is_wal) waits
-where is_wal or wait_event_type = 'LWLock' or wait_event in ('BufferIo', 'AioIoCompletion')
+    from pg_stat_replication where sent_lsn is not null and {IS_MEMBER}),
+  array(select pid from waits where wait_event_type = 'LWLock' and wait_event not in {WAL_WAITS}
+    or wait_event in ('BufferIo', 'AioIoCompletion') order by state_change limit 8),
+  exists (select from waits where backend_type = 'checkpointer' and wait_event = 'ReplicationSlotDrop')
+from waits where wait_event in {WAL_WAITS}
 """
 
 RECOVERY = f"""
@@ -134,14 +139,14 @@ class Watchdog:
             return self.take_sample(self.connection)
 
     def take_sample(self, connection: Connection) -> Sample:
-        [(self.is_primary, position, waits_for_wal, calls, waiter, required, senders)] = query(connection, SAMPLE)
+        [(self.is_primary, position, has_waiters, calls, required, senders, waiters, is_blocked)] = query(connection, SAMPLE)
         with contextlib.suppress(Failure, OSError):
             self.recovery = Recovery() if self.is_primary else Recovery(*query(connection, RECOVERY)[0])
             for [upstream] in () if self.is_primary else query(connection, RETRYING):
                 self.retried[upstream] = time.monotonic()
             self.upkeep.maintain_server(connection, self.store, self.is_primary)
-        activity = calls if waits_for_wal or not waiter else f"{waiter} {probes.cpu_ticks(waiter)}"
-        return Sample(self.is_primary, position, bool(waiter), activity, required, [Sender(*row) for row in senders or ()])
+        return Sample(self.is_primary, position, has_waiters, calls, required, [Sender(*row) for row in senders or ()],
+                      tuple(f"{pid} {ticks}" for pid in waiters if (ticks := probes.cpu_ticks(pid))), is_blocked)
 
     def probe_route(self, name: str) -> str:
         if time.monotonic() - self.retried.get(f"{name}.{ZONE}", -math.inf) < 3 and probes.accepts_replication(name):
@@ -149,12 +154,13 @@ class Watchdog:
         return "" if self.is_primary else probes.why_unreachable(name)
 
     def probe_api(self, name: str) -> dict[str, Any] | None:
-        """Returns {} if that member's API is unreachable. A primary needs it only while it is suspect."""
+        """Returns {} if that member's API is unreachable, or None if its name does not resolve. Only a suspect primary needs it."""
         if self.is_primary and not self.is_suspect:
             return None
-        with contextlib.suppress(Failure, ValueError):
+        try:
             return dict(patroni("/patroni", host=f"{name}.{ZONE}", timeout=4))
-        return {}
+        except (Failure, ValueError) as error:
+            return None if isinstance(error.__context__, socket.gaierror) else {}
 
     def probe_own_api(self) -> None:
         if self.is_suspect:
@@ -222,5 +228,6 @@ class Watchdog:
             "replying": [name for name, (_, at) in self.progress.replies.items() if self.checked < at + 20],
             "reaches": sorted(name for name in routes if routes[name] == "") + ["etcd"] * bool(self.etcd.latest()),
             "unreachable": sorted(name for name in routes if routes[name]),
-            "api_unreachable": sorted(name for name, probe in self.apis.items() if probe.result == {}),
+            "api_unreachable": sorted(name for name, probe in self.apis.items() if probe.latest() == {}),
+            "unresolved": sorted(name for name, probe in self.apis.items() if probe.latest() is None),
         })

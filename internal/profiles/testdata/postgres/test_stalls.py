@@ -25,12 +25,12 @@ class Stalls(unittest.TestCase):
         self.assertEqual([self.stalled(sample, volume=20), self.stalled(sample, server=20)], [["volume-stalled"], ["server-stalled"]])
 
     def test_any_flush_outweighs_the_probes(self):
-        self.assertEqual(self.stalled(lambda t: sample(t, 100 + t // 19, has_waiters=True), volume=60, server=60), [])
+        self.assertEqual(self.stalled(lambda t: sample(t, 100 + t // 19, has_wal_waiters=True), volume=60, server=60), [])
 
     def test_waiting_for_wal_is_a_stall_unless_a_call_completes(self):
-        self.assertEqual(self.stalled(lambda t: sample(t, has_waiters=True)), ["server-stalled"])
-        self.assertEqual(self.stalled(lambda t: sample(t, has_waiters=True, activity=str(t // 9))), [])
-        self.assertEqual(self.stalled(lambda t: sample(t, has_waiters=True), segments_at=lambda t: t // 9), [])
+        self.assertEqual(self.stalled(lambda t: sample(t, has_wal_waiters=True)), ["server-stalled"])
+        self.assertEqual(self.stalled(lambda t: sample(t, has_wal_waiters=True, wal_calls=str(t // 9))), [])
+        self.assertEqual(self.stalled(lambda t: sample(t, has_wal_waiters=True), segments_at=lambda t: t // 9), [])
 
     def test_every_required_standby_must_confirm(self):
         for sample_at in lambda t: sample(t, 200 + t, 100), lambda _: sample(0), lambda t: sample(t, 100 + t, required=2):

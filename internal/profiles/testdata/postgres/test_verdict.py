@@ -21,6 +21,10 @@ def sample(now, sent=(200, 200), silent=()):
                                             for pid, name, position in zip((1, 2), (STANDBY, OTHER), sent, strict=True)])
 
 
+def waiting(now, *waiters):
+    return sample(now)._replace(lock_waiters=waiters)
+
+
 def primary(now, stall="", **changes):
     """Returns the observations of a primary that commits, or that has had a stall since the time 0."""
     seen = Observations(now, NAME, timeout=20, leader=NAME, is_primary=True, is_paused=False, is_replaced=False, requested="",
@@ -65,6 +69,9 @@ class Verdicts(unittest.TestCase):
             "switchover": (lambda t: primary(t, "volume-stalled", requested=STANDBY), (5, STEP_DOWN, "volume-stalled")),
             "switchover to the other standby": (lambda t: primary(t, "volume-stalled", requested=OTHER), "volume-stalled"),
             "switchover without a stall": (lambda t: primary(t, requested=STANDBY), ""),
+            "locked page": (lambda t: primary(t, sample=waiting(t, "9 0", f"5 {t}")), (20, STEP_DOWN, "server-stalled")),
+            "contended lock": (lambda t: primary(t, sample=waiting(t, f"9 {t // 9}")), ""),
+            "lock held during slow flushes": (lambda t: primary(t, sample=waiting(t, "9 0"), flushing=t % 4), ""),
             "paused": (lambda t: primary(t, "volume-stalled", is_paused=True), "volume-stalled"),
             "no successor": (lambda t: primary(t, "volume-stalled", peers=[Peer(STANDBY), FOLLOWER]), "volume-stalled"),
             "a standby": (lambda t: primary(t, "volume-stalled", leader=STANDBY, is_primary=False), "volume-stalled"),
@@ -91,6 +98,7 @@ class Verdicts(unittest.TestCase):
             "port 8008": (lambda t: primary(t, peers=API_CUT_OFF), (20, HAND_OVER, "")),
             "port 5432": (lambda t: primary(t, peers=CUT_OFF), (20, HAND_OVER, "")),
             "postmaster": (lambda t: primary(t, peers=CUT_OFF, accepting=t), (20, STEP_DOWN, "")),
+            "DNS": (lambda t: primary(t, peers=[peer._replace(unresolved={NAME}) for peer in CUT_OFF]), ""),
             "load": (lambda t: primary(t, peers=API_CUT_OFF, late_at=t // 14), ""),
             "one reports it": (lambda t: primary(t, peers=[API_CUT_OFF[0], FOLLOWER]), ""),
             "there is only one": (lambda t: primary(t, peers=API_CUT_OFF[:1]), ""),
@@ -109,7 +117,7 @@ class Verdicts(unittest.TestCase):
             found = verdicts(lambda t, peer=peer: primary(t, sample=sample(t, silent=[OTHER]), peers=[SUCCESSOR, peer]))
             self.assertFalse(any(verdict.terminates for _, verdict in found))
 
-    def test_primary_restarts_only_for_the_hung_wal_sender_of_its_last_standby(self):
+    def test_primary_restarts_for_the_hung_wal_sender_of_its_last_standby(self):
         def alone(now, **changes):
             return primary(now, "no-standby", sample=sample(now, silent=[OTHER]), peers=[Peer(STANDBY), FOLLOWER])._replace(**changes)
 
@@ -119,6 +127,11 @@ class Verdicts(unittest.TestCase):
             "paused": (lambda t: alone(t, is_paused=True), "no-standby"),
         })
         self.assertEqual(dict(verdicts(alone))[5].commits_through, ())
+
+    def test_hung_wal_sender_is_tolerated_for_five_minutes(self):
+        for sample_at, want in (lambda t: sample(t, silent=[OTHER]), 320), (lambda t: sample(t)._replace(is_checkpoint_blocked=True), 300):
+            found = verdicts(lambda t, sample_at=sample_at: primary(t, sample=sample_at(t)), 330)
+            self.assertEqual([(now, verdict.action) for now, verdict in found if verdict.action], [(want, RESTART)])
 
     def test_standby_restarts_only_while_the_primary_commits_without_it(self):
         self.expect({

@@ -30,5 +30,5 @@ class Watchdog(pod.TestCase):
         self.assertEqual(published, {
             "format_version": "1.1", "at": self.now, "flushed": self.now - 24, "stall": "", "closed_port": 8008, "hands_over": False,
             "commits_through": [STANDBY], "hung_senders": [OTHER], "restarting": False, "slow": False, "corrupt": False, "failing": False,
-            "replying": [STANDBY], "reaches": ["etcd"], "unreachable": [], "api_unreachable": [],
+            "replying": [STANDBY], "reaches": ["etcd"], "unreachable": [], "api_unreachable": [], "unresolved": [OTHER, STANDBY],
         })

@@ -160,15 +160,17 @@ class Module(Cancels):
         local = self.open_session("set synchronous_commit = local", "insert into commits values (-1)")
         terminated = self.open_session("insert into commits values (-2)")
         retry = self.open_session("set lock_timeout = '1s'", "insert into commits values (-2) on conflict do nothing")
-        later = [self.open_session(f"insert into commits values (-2) on conflict (n) do {action}")
-                 for action in ("nothing", "update set n = -2")]
-        with self.isolated_primary():
+        reading = self.open_session("insert into commits values (-2) on conflict do nothing")
+        writing = self.open_session("insert into commits values (-2) on conflict (n) do update set n = -2")
+        with self.cut_between(self.primary, [self.synchronous, self.other], "-p tcp -m multiport --ports 5432"):
             self.begin_commits(terminated)
             outcomes = [session.communicate("\n")[0].split()[0] for session in (local, retry)]
             self.primary.query("select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'")
-            outcomes += [session.communicate("\n")[0].split()[0] for session in (terminated, *later)]
+            outcomes += [session.communicate("\n")[0].split()[0] for session in (terminated, reading)]
+            self.begin_commits(writing)
+            self.primary.kill()
             successor = self.wait_for_commit(self.synchronous)
-        self.assertEqual([outcome == "success" for outcome in outcomes], [True, False, False, True, False])
+        self.assertEqual([outcome == "success" for outcome in outcomes], [True, False, False, True])
         self.assertEqual(successor.query("select count(*) from commits where n < 0"), "0")
 
 

@@ -79,6 +79,13 @@ class Primary(Hangs):
             self.synchronous.kill()
             self.assertEqual(self.wait_for_client(), self.primary)
 
+    def test_hung_wal_sender_is_removed_in_the_end(self):
+        with self.hung_sender(self.other):
+            self.wait_for_finding(self.primary, "wal-sender-hung")
+            wait_for("its standby to stream", lambda: self.other.cluster in self.followers() or time.sleep(10), 420)
+            self.wait_until_healthy()
+            self.assertEqual((self.wait_for_client(), self.primary.findings()), (self.primary, []))
+
     def test_replication_connections_are_dropped_silently(self):
         """New connections work, as after a NAT reset."""
         ports = self.primary.query("select string_agg(client_port::text, ',') from pg_stat_replication")
@@ -111,8 +118,18 @@ class Primary(Hangs):
             self.wait_for_endpoint()
             self.wait_until_healthy()
 
+    def test_no_failover_if_its_name_does_not_resolve(self):
+        with self.no_restart(), contextlib.ExitStack() as stack:
+            for hosts in (f"{standby.root}/etc/hosts" for standby in (self.synchronous, self.other)):
+                stack.enter_context(commands(f"sed -i.all /{self.primary.host}/d {hosts}", f"mv {hosts}.all {hosts}"))
+            time.sleep(2.5 * TIMEOUT)
+            self.wait_for_endpoint()
+
     def test_checkpointer_hangs_while_it_locks_a_page(self):
+        """Commits to other tables continue."""
         table, link = self.primary.query("select pg_relation_filepath('commits')"), f"{self.primary.root}/tmp/write-hang"
+        self.expect_success(self.primary.psql("create table heartbeat ()"))
+        self.primary.run_in_background("while psql -U postgres -c 'insert into heartbeat default values'; do sleep 2; done")
         with commands(f"ln -s /data/pgdata/{table} {link}", f"rm {link}"):
             self.primary.run_in_background("psql -U postgres -c checkpoint")
             wait_for("the promotion", lambda: self.synchronous.is_primary() or time.sleep(1))
