@@ -58,7 +58,17 @@ func (c Collector) ForStatus(ctx context.Context, in planner.Input, limits Statu
 	c.Database, limits.Patient = c.Database.ForStatus(diagnose), limits.Patient.ForStatus(diagnose)
 	c.runBoth(func() { out = c.collectForSurvivalCheck(ctx, in, limits) }, func() { diagnose() })
 	out.Diagnosis = diagnose()
-	return out
+	return c.findDetachedFollowers(ctx, out, limits)
+}
+
+// findDetachedFollowers collects the reports that ready pods made unnecessary, if the health check fails. A follower that has stopped
+// replicating stays ready, but must not count towards the fault tolerance.
+func (c Collector) findDetachedFollowers(ctx context.Context, s Status, limits StatusLimits) Status {
+	isWritable, _ := s.Diagnosis.Writable()
+	if s.Profile.Hooks.Acknowledgements != nil && len(s.Reports) == 0 && len(s.HealthProblems) > 0 && isWritable != nil && *isWritable {
+		s.Input = c.withReports(ctx, s.Input, limits)
+	}
+	return s
 }
 
 func (c Collector) collectForSurvivalCheck(ctx context.Context, in planner.Input, limits StatusLimits) Status {
@@ -128,10 +138,14 @@ func (c Collector) collectStatusReports(ctx context.Context, in planner.Input, l
 		quorum.Assess(quorum.Input{Topology: in.Topology, States: states, Replication: in.Replication}).Verdict == quorum.Presumed {
 		return c.Collect(ctx, in, nil, evidence.Identities), evidence.Identities
 	}
+	return c.withReports(ctx, in, limits), evidence.Reports
+}
+
+func (c Collector) withReports(ctx context.Context, in planner.Input, limits StatusLimits) planner.Input {
 	c.Database.Timeout = limits.Reports
-	in.Reports = c.Database.ReplicaReports(ctx, in.EffectiveProfile(), states)
+	in.Reports = c.Database.ReplicaReports(ctx, in.EffectiveProfile(), StatesToReport(in))
 	in.Evidence = in.Evidence.With(evidence.Reports, evidence.Result{Status: evidence.Known}) // each report says whether it succeeded
-	return in, evidence.Reports
+	return in
 }
 
 // collectStatusLeadership does not wait again for a replica whose report has failed. It leaves the roles empty if the query is forbidden.

@@ -101,6 +101,25 @@ func TestStatusAndMonitorDiagnoseAStalledPrimary(t *testing.T) {
 	}
 }
 
+// Every pod is ready, so only the primary's diagnosis shows that the standby in cluster one could not take over.
+func TestStalledStandbyDoesNotServe(t *testing.T) {
+	t.Parallel()
+	primary := fakePostgres{
+		"diagnose":       {stdout: `{"format_version":"1.1","writable":true,"followers":[{"replica":"two/bank-0","acknowledges":true}]}`},
+		"as synchronous": {stdout: "name,state,lag,synchronous\nbank-0.two,streaming,0,t\n"},
+	}
+	for _, isMonitor := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newMonitoredDatabase(t, "postgres", nil)
+			d.InterceptExec, d.observed = primary.exec, withStatefulSets(runningReplicas(true))
+			if !isMonitor {
+				d.queryLimiter, d.stragglers = nil, new(StatusTimeouts).newDetector()
+			}
+			assert.DeepEqual(t, lists.Map(d.refresh(t, 2).Reports, regions.ReplicaReport.HasQuorum), []bool{false, true, true})
+		})
+	}
+}
+
 func withStatefulSets(observed []planner.Observation) []planner.Observation {
 	for i := range observed {
 		observed[i].State.StatefulSets = []regions.StatefulSetState{{Name: "bank", Replicas: 1}}

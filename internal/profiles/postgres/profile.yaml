@@ -308,7 +308,7 @@ upgrade:
             fail "it has PostgreSQL $major, but the data is from PostgreSQL $1. For a major upgrade, see docs/guides/postgres-major-upgrade.md"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
           ! {bootstrap} || [ -e "/usr/lib/postgresql/$major/lib/quorate_commit.so" ] ||
-            fail "it lacks the module quorate_commit, so a cancelled commit could be lost. In a clone of quorate, run: docker build docs/examples/postgres"
+            fail "it lacks the module quorate_commit, so a cancelled commit could be lost. Build one under a new tag: docker build --push --tag IMAGE docs/examples/postgres"
           cd /dev/shm || exit
           for name in backends catch_up clients eligibility fitness logical patches peers primary read_slots repository rewinds standbys waits; do
             printf %s "$3" > $name.py; shift

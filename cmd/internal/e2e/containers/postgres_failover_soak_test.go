@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
 )
 
 // newestPostgres selects PostgreSQL 18 with Patroni 4.1.
@@ -146,11 +147,12 @@ func (d *postgresDeployment) fillVolume(cluster string) {
 }
 
 type diagnosedStatus struct {
-	State     string               `json:"state"`
-	Cause     *diagnosis.Finding   `json:"not_writable_cause"`
-	Warnings  []diagnosis.Finding  `json:"warnings"`
-	Usage     diskusage.Report     `json:"fullness"`
-	Followers []diagnosis.Follower `json:"followers"`
+	State     string                 `json:"state"`
+	Cause     *diagnosis.Finding     `json:"not_writable_cause"`
+	Warnings  []diagnosis.Finding    `json:"warnings"`
+	Usage     diskusage.Report       `json:"fullness"`
+	Followers []diagnosis.Follower   `json:"followers"`
+	Tolerance regions.FaultTolerance `json:"exposure"`
 	exitCode  int
 	text      string
 }

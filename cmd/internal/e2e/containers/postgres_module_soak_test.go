@@ -3,9 +3,7 @@
 package containers
 
 import (
-	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"gotest.tools/v3/assert"
@@ -58,9 +56,9 @@ func TestPostgresModuleIsRolledOut(t *testing.T) {
 	d.waitUntilHealthy()
 
 	c.beginPhase("a WAL sender hangs")
-	finding := admin.checkStatusOfHungProcess(d, "wal-sender-hung", admin.primaryCluster(), "backend_type = 'walsender'")
-	advice := regexp.MustCompile("`quorate (.*?)`").FindStringSubmatch(finding.Next)
-	d.mustRunAndLog(append(strings.Fields(advice[1]), "--auto-approve")...)
+	primary := admin.primaryCluster()
+	pid := admin.checkStatusOfHungProcess(d, "wal-sender-hung", primary, "backend_type = 'walsender'")
+	admin.mustRunInPod(primary, "kill -KILL "+pid)
 	d.waitUntilHealthy()
 
 	c.beginPhase("the rollback to the old image")
@@ -73,13 +71,14 @@ func TestPostgresModuleIsRolledOut(t *testing.T) {
 }
 
 // checkStatusOfHungProcess stops a process that pg_stat_activity lists. The status must name its replica, and tolerate no further failure.
-func (d *postgresDeployment) checkStatusOfHungProcess(operator *postgresDeployment, code, cluster, condition string) diagnosis.Finding {
+func (d *postgresDeployment) checkStatusOfHungProcess(operator *postgresDeployment, code, cluster, condition string) (pid string) {
 	d.t.Helper()
-	d.mustRunInPod(cluster, "kill -STOP "+d.query(cluster, "select min(pid) from pg_stat_activity where "+condition))
+	pid = d.query(cluster, "select min(pid) from pg_stat_activity where "+condition)
+	d.mustRunInPod(cluster, "kill -STOP "+pid)
 	status := operator.waitForDiagnosis("the status reports "+code, func(s diagnosedStatus) bool {
-		return s.hasWarning(code) && len(s.Followers) == 1 && s.exitCode != 0 && s.State != "well"
+		return s.hasWarning(code) && s.Tolerance.Slack == 0 && s.exitCode != 0 && s.State != "well"
 	})
 	findings := lists.Filter(status.Warnings, func(f diagnosis.Finding) bool { return f.Code == code })
 	assert.Assert(d.t, !slices.ContainsFunc(findings, func(f diagnosis.Finding) bool { return f.Replica.Cluster != cluster }), findings)
-	return findings[0]
+	return pid
 }

@@ -153,7 +153,7 @@ SCOPE = "postgres"
 # The rows of pg_stat_replication that are members, as opposed to read replicas and logical replication consumers.
 IS_MEMBER = "usename ~ '^replicator_[0-9a-f]{8}$' and application_name !~ '^read:'"
 
-# Those that commits wait for. primary.py explains the quorum, in which a hung WAL sender appears too.
+# The standbys that a commit waits for. primary.py explains the quorum, in which a hung WAL sender appears too.
 IS_REQUIRED = ("(sync_state = 'sync' or sync_state = 'quorum' and "
                "strpos(current_setting('synchronous_standby_names'), '\"' || application_name || '\"') > 0)")
 

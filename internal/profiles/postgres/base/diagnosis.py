@@ -125,7 +125,7 @@ def volume_finding() -> Finding | None:
 
 
 def stall_finding(code: str) -> Finding:
-    restart = f"it restarts itself while the primary commits through the other standby. Otherwise, run `quorate restart {CLUSTER}/{POD}`"
+    restart = "wait: it restarts its server once the primary commits through the other standby. If that standby is down, repair it first"
     return finding(code, probes.describe_stall(code), {
         fitness.VOLUME_STALLED: "check the node's kernel log and the storage",
         fitness.SERVER_STALLED: f"check the node and {LOGS}, then run `quorate restart {CLUSTER}/{POD}`",
@@ -165,7 +165,7 @@ def watchdog_findings(stall: str) -> Iterator[Finding]:
                       f"check the firewalls, NetworkPolicies and load balancers of {CLUSTER}, and {LOGS}")
     for name in seen.get("hung_senders", ()):
         yield finding("wal-sender-hung", f"its WAL sender for {replica_of(name)} hangs, and keeps that standby from streaming",
-                      f"it restarts its server after five minutes. To avoid a crash recovery, run `quorate restart {CLUSTER}/{POD}`")
+                      "wait: unless Patroni is paused, PostgreSQL restarts after five minutes, which closes all client connections")
 
 
 def module_finding(server: Server | None) -> Finding | None:
