@@ -170,7 +170,7 @@ def judge_ports(seen: Observations, timers: Timers) -> Verdict:
     candidates = [peer._replace(is_fit=False) if peer.name in closed else peer for peer in seen.peers]
     obstacle = "Patroni is paused" if seen.is_paused else find_obstacle(candidates)
     # A slow response to a local probe shows load, rather than a blocked port or a hung process.
-    seconds = STALL_SECONDS + timers.measure(("avoidable", seen.late_at), not obstacle)
+    seconds = max(STALL_SECONDS + timers.measure(("avoidable", seen.late_at), not obstacle), seen.accepting)
     if obstacle or seconds < seen.timeout:
         return Verdict(obstacle=obstacle, closed_port=port)
     can_shut_down = seen.accepting < STALL_SECONDS and seconds < 1.5 * seen.timeout

@@ -97,7 +97,7 @@ class Verdicts(unittest.TestCase):
         self.expect({
             "port 8008": (lambda t: primary(t, peers=API_CUT_OFF), (20, HAND_OVER, "")),
             "port 5432": (lambda t: primary(t, peers=CUT_OFF), (20, HAND_OVER, "")),
-            "postmaster": (lambda t: primary(t, peers=CUT_OFF, accepting=t), (20, STEP_DOWN, "")),
+            "postmaster": (lambda t: primary(t, peers=CUT_OFF if t > 9 else [], accepting=t), (20, STEP_DOWN, "")),
             "DNS": (lambda t: primary(t, peers=[peer._replace(unresolved={NAME}) for peer in CUT_OFF]), ""),
             "load": (lambda t: primary(t, peers=API_CUT_OFF, late_at=t // 14), ""),
             "one reports it": (lambda t: primary(t, peers=[API_CUT_OFF[0], FOLLOWER]), ""),
