@@ -25,6 +25,7 @@ from clients import (
     role,
     run,
     slot_of,
+    with_module,
 )
 from validation import MINIMUMS, ORIGINS, STANDBY_LIMITS, Verdict
 
@@ -265,7 +266,8 @@ def plan_restarts(connection: Connection, status: PatroniStatus, parameters: dic
     rows = query(connection, "select lower(name), setting, pending_restart, boot_val from pg_settings where context = 'postmaster'")
     live = {name: setting for name, setting, *_ in rows}
     # The server asks for a restart for any parameter that is removed, also if it was empty.
-    unused = {name for name, setting, _, default in rows if name not in parameters and setting == default == ""}
+    unset = with_module({})
+    unused = {name for name, setting, _, default in rows if name not in parameters and default == "" and setting in ("", unset.get(name))}
     needs_restart = changed & set(live) - unused
     pending = needs_restart | {name for name, _, flag, _ in rows if flag} | set(status.get("pending_restart_reason", {}))
     pending = pending - unused - set(STANDBY_LIMITS) | {name for name in STANDBY_LIMITS if parameters[name] != live[name]}

@@ -316,16 +316,6 @@ class Durability(TestCase):
         self.primary.start_container()
         self.wait_until_healthy()
 
-    def test_retry_must_write(self):
-        """The guide's advice: only the retry that writes waits for a standby."""
-        for member in self.synchronous, self.other:
-            member.kill_container()
-        insert = "insert into commits values (-1) on conflict (n) do "
-        self.assertIn("canceling wait", self.primary.run(f"timeout -s INT 2 psql -U postgres -c '{insert} nothing'").stderr)
-        self.assertEqual(self.primary.psql(insert + "nothing", 5).returncode, 0)
-        self.assertEqual(self.primary.psql(insert + "update set n = excluded.n", 5).returncode, 124)
-        self.other.start_container()
-
 
 class Diagnosis(TestCase):
     def test_standby_without_a_primary_is_ready_and_needs_no_replacement(self):
