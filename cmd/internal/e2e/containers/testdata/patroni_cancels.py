@@ -157,6 +157,7 @@ class Module(Cancels):
 
     def test_remaining_exceptions(self):
         """The guide lists them."""
+        self.expect_success(self.primary.psql("grant select on commits to app"))
         local = self.open_session("set synchronous_commit = local", "insert into commits values (-1)")
         terminated = self.open_session("insert into commits values (-2)")
         retry = self.open_session("set lock_timeout = '1s'", "insert into commits values (-2) on conflict do nothing")
@@ -166,7 +167,7 @@ class Module(Cancels):
             self.begin_commits(terminated)
             outcomes = [session.communicate("\n")[0].split()[0] for session in (local, retry)]
             self.primary.query("select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'")
-            outcomes += [session.communicate("\n")[0].split()[0] for session in (terminated, reading)]
+            outcomes += [terminated.communicate()[0].split()[0], reading.communicate("\n")[0].split()[0]]
             self.begin_commits(writing)
             self.primary.kill()
             successor = self.wait_for_commit(self.synchronous)
