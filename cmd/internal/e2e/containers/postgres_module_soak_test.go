@@ -3,14 +3,11 @@
 package containers
 
 import (
-	"slices"
+	"strings"
 	"testing"
 
 	"gotest.tools/v3/assert"
 	"gotest.tools/v3/assert/cmp"
-
-	"quorate.dev/quorate/internal/diagnosis"
-	"quorate.dev/quorate/internal/lists"
 )
 
 // lastReleaseWithoutModule has no quorate_commit.c.
@@ -78,7 +75,8 @@ func (d *postgresDeployment) checkStatusOfHungProcess(operator *postgresDeployme
 	status := operator.waitForDiagnosis("the status reports "+code, func(s diagnosedStatus) bool {
 		return s.hasWarning(code) && s.Tolerance.Slack == 0 && s.exitCode != 0 && s.State != "well"
 	})
-	findings := lists.Filter(status.Warnings, func(f diagnosis.Finding) bool { return f.Code == code })
-	assert.Assert(d.t, !slices.ContainsFunc(findings, func(f diagnosis.Finding) bool { return f.Replica.Cluster != cluster }), findings)
+	for _, f := range status.Warnings {
+		assert.Assert(d.t, f.Code != code || strings.Contains(f.Summary(), cluster+"/"), f)
+	}
 	return pid
 }

@@ -36,7 +36,7 @@ from clients import (
     read_json,
     replica_of,
 )
-from health import ID_AGE_LIMIT
+from health import ID_AGE_LIMIT, describe_hung_sender
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -156,16 +156,18 @@ def route_finding(store: Store) -> Finding | None:
     return None
 
 
-def watchdog_findings(stall: str) -> Iterator[Finding]:
+def watchdog_findings(stall: str, store: Store | None) -> Iterator[Finding]:
     seen = fitness.read_watchdog()
     if stall in fitness.STANDBY_STALLS:
         yield stall_finding(stall)
     if seen.get("closed_port") == fitness.API_PORT:
         yield finding("api-unreachable", probes.describe_closed_api(),
                       f"check the firewalls, NetworkPolicies and load balancers of {CLUSTER}, and {LOGS}")
+    wait = "wait: unless Patroni is paused, the primary restarts PostgreSQL after five minutes, which closes all client connections"
     for name in seen.get("hung_senders", ()):
-        yield finding("wal-sender-hung", f"its WAL sender for {replica_of(name)} hangs, and keeps that standby from streaming",
-                      "wait: unless Patroni is paused, PostgreSQL restarts after five minutes, which closes all client connections")
+        yield finding("wal-sender-hung", f"its WAL sender for {replica_of(name)} hangs, and keeps that standby from streaming", wait)
+    if store and (message := describe_hung_sender(store)):
+        yield finding("wal-sender-hung", message, wait)
 
 
 def module_finding(server: Server | None) -> Finding | None:
@@ -294,7 +296,7 @@ def diagnose() -> None:
     report: Report = {"format_version": "1.0", "volume": {"used_bytes": capacity - fitness.free_bytes(), "capacity_bytes": capacity}}
     store, cut_off = read_store()
     server: Server | None = None
-    found: list[Finding | None] = [volume_finding(), cut_off, *watchdog_findings(stall)]
+    found: list[Finding | None] = [volume_finding(), cut_off, *watchdog_findings(stall, store)]
     is_known = True  # that the server is down, if it does not respond
     try:
         [(server,)] = query(connection := connect(), SERVER)

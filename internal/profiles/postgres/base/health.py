@@ -82,6 +82,13 @@ def why_writes_fail(primary: Connection) -> str:
     return "it has run out of transaction IDs; see `quorate status`" if exhausted else ""
 
 
+def describe_hung_sender(store: Store) -> str:
+    """Returns "" unless the primary reports that this standby's WAL sender hangs."""
+    leader = store.text("leader")
+    is_hung = NAME in store.member(leader).get("tags", {}).get("hung_senders", ())
+    return f"its WAL sender in the primary {replica_of(leader)} hangs" if is_hung else ""
+
+
 def why_not_streaming(store: Store, status: PatroniStatus) -> str:
     """Suggests a replacement only if the primary shows that this standby cannot catch up."""
     leader = store.text("leader")
@@ -89,8 +96,8 @@ def why_not_streaming(store: Store, status: PatroniStatus) -> str:
         return f"its volume is {problem.replace('full', 'full or nearly so')}"
     if leader in ("", NAME):
         return "there is no primary yet"
-    if NAME in store.member(leader).get("tags", {}).get("hung_senders", ()):
-        return f"its WAL sender in the primary {replica_of(leader)} hangs"
+    if reason := describe_hung_sender(store):
+        return reason
     [(position,)] = query(connect(), "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0'")
     try:
         [(is_standby, oldest)] = query(connect(role("rewinder"), f"{leader}.{ZONE}"), "select pg_is_in_recovery(), min(substr(name, 9)) "

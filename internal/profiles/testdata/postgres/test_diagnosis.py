@@ -56,6 +56,9 @@ class Diagnosis(pod.TestCase):
         self.etcd.set(leader=STANDBY)
         self.publish(stall="replay-hung")
         self.assertEqual(self.diagnose(standby=True, is_streaming=True, has_module=False), (None, ["replay-hung", "commit-module-missing"]))
+        self.publish()
+        self.etcd.set(**{f"members/{STANDBY}": {"tags": {"hung_senders": [NAME]}}})
+        self.assertEqual(self.diagnose(standby=True), (None, ["wal-sender-hung"]))
 
     def test_causes(self):
         self.assertEqual(self.diagnose(has_synchronous_standby=False)[0], "no-standby")
