@@ -10,7 +10,7 @@ from test_packed import PACKED, PLAIN
 HEALTH = """
 import os, sys, time
 from clients import Failure
-ID_AGE_LIMIT = 0
+ID_AGE_LIMIT = describe_hung_sender = None
 def member():
     with open(os.path.join(os.environ["CASES"], "case")) as file:
         exec(file.read())
