@@ -138,10 +138,16 @@ class Module(Cancels):
         """The applications' commits use every connection that they may."""
         request = json.dumps({"host": self.primary.host, "port": 5432, "write": True, "interval_seconds": 0.5, "timeout_seconds": 4,
                               "idle_seconds": 10})
-        probe = f"(echo; sleep 10) | python3 /scripts/admin.py probe-endpoint '{request}'"
+        probe = f"(echo start; sleep 10) | python3 /scripts/admin.py probe-endpoint '{request}'"
         accounts = json.dumps({"format_version": "1.0", "apply": True, "databases": [], "roles": [{"name": "web"}]})
+
+        def successes():
+            lines = map(json.loads, self.expect_success(self.other.run(probe)).splitlines())
+            return {not line["error"] for line in lines if "error" in line}
+
+        self.assertEqual(successes(), {True})
         with self.waiting_commits():
-            self.assertNotIn('"error": ""', self.expect_success(self.other.run(probe)))
+            self.assertEqual(successes(), {False})
             wait_for("the probes to end", lambda: self.count_waiting() == 0, 10)
             for number in range(1, 41):
                 self.primary.run_in_background(f"PGPASSWORD=app psql -h {self.primary.address} -U app postgres "
