@@ -98,7 +98,7 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 	if request.Path == "" {
 		result.Snapshot, err = s.streamSnapshot(ctx, w, source.Replica, request.Stream, warnings)
 	} else {
-		result.Snapshot, err = s.writeSnapshotFile(ctx, w, source.Replica, request.Path, warnings)
+		result.Snapshot, err = s.writeSnapshotFile(ctx, w, source, request.Path, warnings)
 	}
 	if err != nil {
 		return BackupResult{}, err
@@ -116,12 +116,13 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 	return result, err
 }
 
-// SaveSnapshot saves a snapshot of one running replica to a file, and records nothing. The replica's cluster need not be in the topology.
+// SaveSnapshot saves a snapshot of one running replica to a new file, and records nothing. Its cluster need not be in the topology.
 func (s *Session) SaveSnapshot(ctx context.Context, w *Clusters, from regions.ReplicaID, path string) error {
 	if err := cmp.Or(RequireSnapshotSupport(w.Topology, w.Profile), checkSnapshotPath(path)); err != nil {
 		return err
 	}
-	_, err := s.writeSnapshotFile(ctx, w, from, path, &warningList{out: s.Narration})
+	source := safety.BackupSource{ReplicaReport: regions.ReplicaReport{Replica: from}}
+	_, err := s.writeSnapshotFile(ctx, w, source, path, &warningList{out: s.Narration})
 	return err
 }
 
@@ -290,13 +291,25 @@ func checkSnapshotPath(path string) error {
 	}
 }
 
+// refuseReplacement protects an existing file from a snapshot that would not count as a backup. An empty file has nothing to lose.
+func refuseReplacement(path string, source safety.BackupSource) error {
+	if info, err := os.Lstat(path); err != nil || info.Size() == 0 || source.Serves && source.IsAuthoritative {
+		return nil
+	}
+	return failure.WithHint(failure.UnsafePlan(fmt.Errorf("refused to replace the existing file, because a snapshot of %s may lack "+
+		"acknowledged writes", source.Replica)), "pass the name of a new file")
+}
+
 // writeSnapshotFile replaces a file atomically, with mode 0600, once the snapshot is complete and verified.
 func (s *Session) writeSnapshotFile(
-	ctx context.Context, w *Clusters, from regions.ReplicaID, path string, warnings *warningList,
+	ctx context.Context, w *Clusters, source safety.BackupSource, path string, warnings *warningList,
 ) (snapshot Snapshot, err error) {
 	pending, err := atomicfile.Prepare(path, nil, func(file *os.File) (err error) {
-		snapshot, err = s.streamSnapshot(ctx, w, from, file, warnings)
-		return err
+		if err := refuseReplacement(path, source); err != nil {
+			return err
+		}
+		snapshot, err = s.streamSnapshot(ctx, w, source.Replica, file, warnings)
+		return cmp.Or(err, refuseReplacement(path, source)) // another backup may have written the file meanwhile
 	})
 	if err == nil {
 		err = pending.Replace(path)

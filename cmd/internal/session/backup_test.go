@@ -11,6 +11,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -73,7 +74,7 @@ func TestSnapshotPathMustBeRegularFile(t *testing.T) {
 	}
 }
 
-func TestFailedSnapshotKeepsExistingFile(t *testing.T) {
+func TestFailedOrDoubtfulSnapshotKeepsExistingFile(t *testing.T) {
 	t.Parallel()
 	topology := loadEtcdExample(t)
 	profile, err := kustomize.ProfileOf(topology)
@@ -84,14 +85,23 @@ func TestFailedSnapshotKeepsExistingFile(t *testing.T) {
 		Deployment: &Deployment{Topology: topology, Profile: profile},
 		ByName:     map[string]*kube.Cluster{"eu1": cluster}, Scopes: map[string]kube.Scope{"eu1": {Namespace: "ledger"}},
 	}
-	path := filepath.Join(t.TempDir(), "snapshot.db")
-	assert.NilError(t, os.WriteFile(path, []byte("previous"), 0o600))
-	err = (&Session{Narration: io.Discard}).SaveSnapshot(t.Context(), w, topology.Replicas()[0].ID, path)
-	_, unreachable := errors.AsType[*kube.Unreachable](err)
-	assert.Assert(t, unreachable, err)
-	content, _ := os.ReadFile(path)
-	entries, _ := os.ReadDir(filepath.Dir(path))
-	assert.Check(t, string(content) == "previous" && len(entries) == 1, "%q, %v", content, entries)
+	for _, c := range []struct {
+		content                            string
+		serves, isAuthoritative, isRefused bool
+	}{{"previous", true, true, false}, {"previous", false, true, true}, {"previous", true, false, true}, {"", false, false, false}} {
+		dir := t.TempDir()
+		source := safety.BackupSource{IsAuthoritative: c.isAuthoritative}
+		source.Replica, source.Serves = topology.Replicas()[0].ID, c.serves
+		assert.NilError(t, os.WriteFile(filepath.Join(dir, "existing.db"), []byte(c.content), 0o600))
+		for name, isRefused := range map[string]bool{"existing.db": c.isRefused, "new.db": false} {
+			_, err := (&Session{Narration: io.Discard}).writeSnapshotFile(t.Context(), w, source, filepath.Join(dir, name), &warningList{})
+			assert.Check(t, errors.As(err, new(failure.UnsafePlanError)) == isRefused, "%+v, %s: %v", c, name, err)
+			assert.Check(t, errors.As(err, new(*kube.Unreachable)) != isRefused, "%+v, %s: %v", c, name, err)
+		}
+		content, _ := os.ReadFile(filepath.Join(dir, "existing.db"))
+		entries, _ := os.ReadDir(dir)
+		assert.Check(t, string(content) == c.content && len(entries) == 1, "%q, %v", content, entries)
+	}
 }
 
 func TestReceiptCountsOnlyForItsDatabase(t *testing.T) {

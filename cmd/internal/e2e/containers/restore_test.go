@@ -63,6 +63,9 @@ func (d *etcdDeployment) checkRecoveryFromOneRegion(c *workloadClient) {
 	previous := d.waitForLeaderLoss("eu1")
 	surviving := d.readData("eu1", "--consistency=s")
 	d.waitForState("quorum-unknown")
+	earlier := d.writeScratchFile("an earlier backup")
+	d.expectExit(exitRefused, "backup", "create", earlier)
+	assert.Assert(t, fileContains(t, earlier, "an earlier backup"))
 
 	lost := subprocess.RunbookArgs(d.t, "quorum-lost", "recover --lost", "us-west1,europe-west1", "us-east,ap-south", "$", "--auto-approve")
 	assert.DeepEqual(t, d.refusalCodes(lost...), []string{"not-fenced"})
