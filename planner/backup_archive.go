@@ -102,6 +102,17 @@ func BuildArchiveRestore(in Input, source archive.Source) *Plan {
 	return buildApplyRequest(in, applyRequest{Restore: &source}, true)
 }
 
+// RestoresArchive reports whether the plan initialises the database from its repository or may do so, or finishes a run that did.
+func (p *Plan) RestoresArchive() bool {
+	switch r := p.Request.(type) {
+	case applyRequest:
+		return r.Restore != nil
+	case RecoveryRequest:
+		return r.Archive.Prefer == archive.SideArchive
+	}
+	return false
+}
+
 // refuseRestoreOverData lets a restore continue on an existing database only if an unfinished run of the same request has created it.
 func refuseRestoreOverData(ps *planState, b *planBuilder) {
 	source, origin := ps.restoreSource, ps.Archive.Origin()
@@ -118,9 +129,14 @@ func refuseRestoreOverData(ps *planState, b *planBuilder) {
 	case origin != nil && origin.Request != nil && *origin.Request == *source && ps.isInstallationUnfinished():
 		b.addNote("an earlier run has already restored " + origin.String() + ". This plan finishes that run")
 	default:
+		message := "deployment " + b.plan.Deployment + " has a database or volumes, which a restore never overwrites"
+		if origin != nil && origin.StoppedAtGap { // the run that restored it may have been killed before it could report that
+			message += ". Its restore ended at a gap: " + origin.DescribeGap()
+		}
 		b.addRefusal(Refusal{
-			Code: codeHasData, Message: "deployment " + b.plan.Deployment + " has a database or volumes, which a restore never overwrites",
-			Hint: archive.Hint(codeHasData) + ". To finish an interrupted restore, pass the same --generation and --time",
+			Code: codeHasData, Message: message,
+			Hint: archive.Hint(codeHasData) + ". To finish an interrupted restore, pass the same --generation, --time and " +
+				"--allow-damaged-backup",
 		})
 	}
 }

@@ -55,6 +55,11 @@ func (r *recoveryPlanner) compareSurvivorWithArchive(op *restoreOperation, b *pl
 			Code: "no-backup", Message: "the end of the archive cannot be restored, because it has no backup without a later gap",
 			Hint: "re-run the command with --prefer survivor",
 		})
+	case best.Diverged && r.Archive.Prefer == archive.SideArchive && best.OnlyDamaged && !r.Archive.AllowDamaged:
+		b.addRefusal(Refusal{
+			Code: archive.CodeDamagedBackup, Message: "every backup that reaches the end of the archive has corrupt pages",
+			Hint: "re-run the command with --prefer survivor, or accept the corrupt pages with --allow-damaged-backup",
+		})
 	case best.Diverged:
 		b.addNote(fmt.Sprintf("%s, and the archive ends by %s. The %s is kept", text, best.Archive, r.Archive.Prefer))
 	default:

@@ -17,7 +17,7 @@ func TestRequestFormat(t *testing.T) {
 		Archive: &regions.Archive{Repository: map[string]string{"path": "/db"}, Secret: "s3", RetentionDays: 7},
 	}}
 	request := Request{
-		Operation: Restore, ID: "run", Source: &Source{"db-1", time.Date(2026, 3, 2, 4, 0, 0, 0, time.UTC)},
+		Operation: Restore, ID: "run", Source: &Source{Generation: "db-1", Time: time.Date(2026, 3, 2, 4, 0, 0, 0, time.UTC)},
 		RecoveryOptions: RecoveryOptions{Prefer: SideArchive},
 	}
 	assert.DeepEqual(t, request.Hook(&hooks.Archive{Run: hooks.Hook{Argv: []string{"{request}"}}}, topology).Argv, []string{

@@ -43,6 +43,8 @@ type Report struct {
 	Diverged bool      `json:"diverged,omitempty"`
 	// Restorable is set if a backup and the log after it reach Archive.
 	Restorable bool `json:"restorable,omitempty"`
+	// OnlyDamaged is set if every such backup has corrupt pages.
+	OnlyDamaged bool `json:"only_damaged,omitempty"`
 	// FailsOver is set if the database can promote the replica by itself.
 	FailsOver bool `json:"fails_over,omitempty"`
 }
@@ -102,8 +104,12 @@ type Point struct {
 	// Time is the end of a backup, or the last commit that was replayed. It is zero if that is unknown.
 	Time time.Time `json:"time,omitzero"`
 	LSN  string    `json:"lsn,omitempty"`
-	// StoppedAtGap is set if the archive has later commits, which cannot be restored.
-	StoppedAtGap bool `json:"stopped_at_gap,omitempty"`
+	// StoppedAtGap is set if the archive has later commits, which cannot be restored. MissingWAL names the gap's first file.
+	StoppedAtGap bool   `json:"stopped_at_gap,omitempty"`
+	MissingWAL   string `json:"missing_wal,omitempty"`
+	// Damaged is set if Backup has corrupt pages. Skipped lists the later backups that reach the target but are damaged, latest first.
+	Damaged bool            `json:"damaged,omitempty"`
+	Skipped []SkippedBackup `json:"skipped,omitempty"`
 	// Disabled lists the subscriptions and scheduled jobs that were disabled in the copy.
 	Disabled []string `json:"disabled,omitempty"`
 	// Request is what the user asked to restore.
@@ -114,6 +120,46 @@ type Point struct {
 	Kept        bool   `json:"kept,omitempty"`
 	Pages       int64  `json:"pages,omitempty"`
 	QueryResult string `json:"query_result,omitempty"`
+}
+
+// The codes that quorate itself uses. Hint has all of them.
+const (
+	CodeWALMissing       = "wal-missing"
+	CodeDamagedBackup    = "damaged-backup"
+	CodeDamagedPages     = "damaged-pages"
+	CodeUnreadableBackup = "unreadable-backup"
+)
+
+// SkippedBackup is a backup that a restore did not use. Code is CodeDamagedPages or CodeUnreadableBackup.
+type SkippedBackup struct {
+	Backup string `json:"backup"`
+	Code   string `json:"code"`
+}
+
+// String is safe to print.
+func (s SkippedBackup) String() string {
+	cause := "has corrupt pages"
+	if s.Code != CodeDamagedPages {
+		cause = "has a damaged or missing file"
+	}
+	return "backup " + regions.SafeValue(s.Backup) + " " + cause + ", so an earlier one was restored"
+}
+
+// GapError is the result of a restore that has finished, but ended at a gap in the archive.
+type GapError struct{ Point Point }
+
+func (e GapError) Error() string {
+	return "the database serves, but is incomplete: restored " + e.Point.String() + ", and " + e.Point.DescribeGap() + " [" +
+		CodeWALMissing + "]"
+}
+
+// DescribeGap states what is missing after a restore that has stopped at a gap, and is safe to print.
+func (p Point) DescribeGap() string {
+	missing := "the WAL after LSN " + regions.SafeValue(p.LSN)
+	if p.MissingWAL != "" {
+		missing = "WAL file " + regions.SafeValue(p.MissingWAL)
+	}
+	return "the archive lacks " + missing + ", so later commits cannot be restored"
 }
 
 // String describes a restored state, and is safe to print.
@@ -127,18 +173,25 @@ func (p Point) String() string {
 
 // Printable returns the point with all its text made safe.
 func (p Point) Printable() Point {
-	for _, text := range []*string{&p.Generation, &p.Backup, &p.Type, &p.LSN, &p.ArchiveEnd} {
+	for _, text := range []*string{&p.Generation, &p.Backup, &p.Type, &p.LSN, &p.ArchiveEnd, &p.MissingWAL} {
 		*text = regions.SafeLine(*text)
 	}
 	p.Disabled = lists.Map(p.Disabled, regions.SafeLine)
+	p.Skipped = lists.Map(p.Skipped, func(s SkippedBackup) SkippedBackup {
+		return SkippedBackup{regions.SafeLine(s.Backup), regions.SafeLine(s.Code)}
+	})
 	return p
 }
 
 // Remarks returns what the user must know about a restored state.
 func (p Point) Remarks() []string {
 	out := lists.Map(p.Disabled, func(what string) string { return "disabled in the copy: " + regions.SafeLine(what) })
+	out = append(out, lists.Map(p.Skipped, SkippedBackup.String)...)
+	if p.Damaged {
+		out = append(out, "backup "+regions.SafeValue(p.Backup)+" has corrupt pages, which the copy may have too")
+	}
 	if p.StoppedAtGap {
-		out = append(out, "the archive has a gap after this point, so later commits could not be restored")
+		out = append(out, p.DescribeGap())
 	}
 	return out
 }
@@ -174,10 +227,12 @@ func Hint(code string) string {
 		"has-data":              "restore into a deployment with another name and DNS zone",
 		"diverged":              "re-run the command with --prefer survivor or --prefer archive. The other side's later commits are lost",
 		"unreadable-repository": "check spec.archive.repository, and the credentials and cipher-pass in its Secret",
-		"unreadable-backup":     "if the backup is damaged, take another with `quorate backup create`, or restore a --time before it",
+		"unreadable-backup":     "check the access to the repository. If the backup is damaged, take another with `quorate backup create`",
 		"wal-missing":           "take a new backup with `quorate backup create`, and find out what has deleted files from the repository",
-		"damaged-pages":         "run `quorate status` to check the primary for corrupt pages, or restore a --time before the backup",
+		"damaged-pages":         "run `quorate status` to check the primary for corrupt pages. After its repair, take another backup",
 		"query-failed":          "check --query and --query-database against the live database",
+		"damaged-backup": "restore a --time that a sound backup reaches, or recover with --prefer survivor. To accept corrupt " +
+			"pages, pass --allow-damaged-backup to `quorate backup restore`, `backup verify` or `recover`",
 	}[code]
 }
 

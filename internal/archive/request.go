@@ -39,6 +39,8 @@ type Source struct {
 	Generation string `json:"generation,omitempty"`
 	// Time is zero for the latest state. It is in UTC, so that sources are comparable.
 	Time time.Time `json:"time,omitzero"`
+	// AllowDamaged accepts a backup with corrupt pages if no sound one reaches the time.
+	AllowDamaged bool `json:"allow_damaged,omitempty"`
 }
 
 // String describes the source in a sentence.
@@ -69,6 +71,8 @@ type RecoveryOptions struct {
 	Prefer      Side `json:"prefer,omitempty"`
 	// AllowSingleCopy lets the database commit until it has a standby.
 	AllowSingleCopy bool `json:"allow_single_copy,omitempty"`
+	// AllowDamaged is Source.AllowDamaged for SideArchive.
+	AllowDamaged bool `json:"allow_damaged,omitempty"`
 }
 
 // Request is an operation and its arguments. A plan stores it without an ID.
@@ -87,7 +91,7 @@ type Request struct {
 	// Random makes Verify restore the time at this fraction of the recoverable ranges. Keep asks it to keep the copy.
 	Random *float64 `json:"random,omitempty"`
 	Keep   bool     `json:"keep,omitempty"`
-	// Query is a statement that CheckCopy runs in Database.
+	// Query has the statements that CheckCopy runs in Database. Each must pass.
 	Query    string `json:"query,omitempty"`
 	Database string `json:"database,omitempty"`
 }

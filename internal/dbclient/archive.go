@@ -72,13 +72,16 @@ func (c Client) AwaitJob(ctx context.Context, p kustomize.Profile, pod Pod, requ
 	}
 }
 
-// Origin returns the origin that the first responding replica reports, or nil.
-func (c Client) Origin(ctx context.Context, p kustomize.Profile, ids []regions.ReplicaID) *archive.Point {
-	for _, id := range ids {
-		stdout, err := c.query(ctx, Pod{ID: id}, archive.Request{Operation: archive.Status}.Hook(p.Archive, c.Topology))
-		if report, invalid := archive.ParseReport(id, stdout); err == nil && invalid == nil {
-			return report.Origin
+// Origin returns the origin that the first responding replica reports, which may be nil. It fails if none responds.
+func (c Client) Origin(ctx context.Context, p kustomize.Profile) (*archive.Point, error) {
+	var errs []error
+	for _, r := range regions.WithoutRemovedClusters(c.Topology).MemberReplicas() {
+		stdout, err := c.query(ctx, Pod{ID: r.ID}, archive.Request{Operation: archive.Status}.Hook(p.Archive, c.Topology))
+		report, invalid := archive.ParseReport(r.ID, stdout)
+		if err = cmp.Or(err, invalid); err == nil {
+			return report.Origin, nil
 		}
+		errs = append(errs, err)
 	}
-	return nil
+	return nil, fmt.Errorf("cannot determine the point that the restore has reached: %w", errors.Join(errs...))
 }

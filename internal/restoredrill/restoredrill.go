@@ -27,7 +27,7 @@ const DefaultRecoveryPoint = 5 * time.Minute
 const (
 	CodeAborted              = "aborted"
 	CodeRestoreFailed        = "restore-failed"
-	CodeWALMissing           = "wal-missing"
+	CodeWALMissing           = archive.CodeWALMissing
 	CodeArchivingFails       = "archiving-fails"
 	CodeRecoveryTime         = "recovery-time"
 	CodeRecoveryPoint        = "recovery-point"
@@ -171,8 +171,8 @@ func (r *Result) judgeLag(lag archive.Lag, c Comparison) {
 
 // Judge sets the verdict, the summary and what was not measured.
 func (r *Result) Judge() {
-	if r.Restored != nil && r.Restored.StoppedAtGap {
-		r.AddProblem(CodeWALMissing, "the archive lacks the WAL after LSN %s, so later commits cannot be restored", r.Restored.LSN)
+	if r.Restored != nil {
+		r.judgeRepository(*r.Restored)
 	}
 	if limit := r.Objectives.RecoveryTime; limit > 0 && r.RecoveryTime > limit {
 		r.AddProblem(CodeRecoveryTime, "the restore took %s, which exceeds the recovery time objective of %s", Round(r.RecoveryTime), limit)
@@ -189,6 +189,20 @@ func (r *Result) Judge() {
 		}
 	}
 	r.NotMeasured, r.Summary = r.listNotMeasured(), r.summarise()
+}
+
+// judgeRepository adds the damage that the restore has met. Corrupt pages before an earlier time may have been repaired long ago.
+func (r *Result) judgeRepository(p archive.Point) {
+	if p.StoppedAtGap {
+		r.AddProblem(CodeWALMissing, "%s", p.DescribeGap())
+	}
+	for _, skipped := range p.Skipped {
+		if skipped.Code != archive.CodeDamagedPages {
+			r.AddProblem(archive.CodeUnreadableBackup, "%s", skipped)
+		} else if !r.IsOfEarlierTime() {
+			r.AddProblem(archive.CodeDamagedPages, "%s", skipped)
+		}
+	}
 }
 
 func (r *Result) worsenVerdict(v drill.Verdict) {

@@ -17,6 +17,10 @@ func TestVerdicts(t *testing.T) {
 	behind := func(lag archive.Lag) *archive.Report { return &archive.Report{Lag: &lag} }
 	idle, earlier := behind(archive.Lag{}), archive.Point{Request: &archive.Source{Time: time.Unix(1, 0)}}
 	latest, unknown := archive.Point{}, CodeRecoveryPointUnknown
+	skipping := func(p archive.Point, code string) archive.Point {
+		p.Skipped = []archive.SkippedBackup{{Backup: "later", Code: code}}
+		return p
+	}
 	for name, c := range map[string]struct {
 		restored archive.Point
 		minutes  time.Duration
@@ -35,6 +39,9 @@ func TestVerdicts(t *testing.T) {
 		"a new primary":        {latest, 9, behind(archive.Lag{Seconds: 400, PromotedSecondsAgo: 390}), drill.Inconclusive, unknown},
 		"behind before that":   {latest, 9, behind(archive.Lag{Seconds: 1e5, PromotedSecondsAgo: 390}), drill.Failed, CodeRecoveryPoint},
 		"a gap":                {archive.Point{StoppedAtGap: true}, 1, idle, drill.Failed, CodeWALMissing},
+		"a damaged backup":     {skipping(latest, "damaged-pages"), 1, idle, drill.Failed, "damaged-pages"},
+		"damaged in the past":  {skipping(earlier, "damaged-pages"), 1, idle, drill.Passed, ""},
+		"an unreadable backup": {skipping(earlier, "unreadable-backup"), 1, idle, drill.Failed, "unreadable-backup"},
 		"failing":              {latest, 1, &archive.Report{Failing: true, Lag: idle.Lag}, drill.Failed, CodeArchivingFails},
 		"no Secret":            {latest, 1, &archive.Report{Problem: "no Secret", Lag: idle.Lag}, drill.Failed, CodeArchivingFails},
 		"no primary":           {latest, 1, nil, drill.Inconclusive, unknown},

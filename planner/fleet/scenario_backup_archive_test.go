@@ -190,6 +190,60 @@ func TestArchiveBackupAndRestore(t *testing.T) {
 	})
 }
 
+func TestRestoreThatEndsAtAGapFinishesAndFails(t *testing.T) {
+	w := postgresTopology().withArchive()
+	// run adds a gap to the origin in the replicas' responses. backup selects a fault in or after the first backup.
+	run := func(f *testSimulator, c *preparedRun, backup string) error {
+		c.onEvent = func(e rollout.Event) { c.events = append(c.events, e) }
+		return c.executeWithCommands(map[string]podExecFunc{
+			simulatedProgram: func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
+				isArchive, isBackedUp := simulatedVerb(argv) == verbArchive, false
+				f.readLocked(func() { isBackedUp = f.declaredDatabase().archive.backedUp })
+				switch {
+				case isArchive && backup == "fail" && parseArchiveRequest(argv).Operation == archive.Backup:
+					return jsonResult(archive.Job{State: archive.Failed}), nil
+				case isArchive && backup == "then no response" && parseArchiveRequest(argv).isQuery() && isBackedUp:
+					return rollout.ExecResult{ExitCode: 1}, nil
+				}
+				result, err := c.enginePorts().Pods.Exec(ctx, id, argv)
+				result.Stdout = strings.Replace(result.Stdout, `"origin":{`, `"origin":{"stopped_at_gap":true,"missing_wal":"0A",`, 1)
+				return result, err
+			},
+		})
+	}
+	assertGap := func(f *testSimulator, c *preparedRun) {
+		gap, _ := errors.AsType[archive.GapError](run(f, c, ""))
+		assert.Equal(f.t, gap.Point.MissingWAL, "0A")
+		end := c.events[len(c.events)-1]
+		assert.Check(f.t, end.Type == rollout.EventRunEnd && end.Code == "wal-missing" && end.Message != "done", "%+v", end)
+		f.assertArchive(true)
+	}
+	assertStopped := func(f *testSimulator, backup string) {
+		err := run(f, f.prepareArchiveRestore(w, archive.Source{}, "first"), backup)
+		assert.Assert(f.t, errors.As(err, new(*rollout.StoppedError)), err)
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"at once": func(f *testSimulator) {
+			assertGap(f, f.prepareArchiveRestore(w, archive.Source{}, "restore"))
+			f.assertConverged(w)
+		},
+		"resumed": func(f *testSimulator) {
+			assertStopped(f, "fail")
+			assertGap(f, f.prepareArchiveRestore(w, archive.Source{}, "again"))
+			f.assertConverged(w)
+		},
+		"a recovery": func(f *testSimulator) {
+			d, request := newPostgresDisaster(f), confirmUnfenced(recoverRequest(eastOnly...))
+			request.Archive.Prefer = archive.SideArchive
+			assertGap(f, d.prepareRecovery(request, "recover"))
+		},
+		"an unknown result is no success": func(f *testSimulator) {
+			assertStopped(f, "then no response")
+			assertGap(f, f.prepareArchiveRestore(w, archive.Source{}, "again"))
+		},
+	})
+}
+
 // newPostgresDisaster installs the database, and loses two regions.
 func newPostgresDisaster(f *testSimulator) *disaster {
 	d := &disaster{testSimulator: f, file: restorable(postgresTopology().withArchive())}
@@ -200,6 +254,7 @@ func newPostgresDisaster(f *testSimulator) *disaster {
 
 func TestPromotionNeedsTheUsersChoices(t *testing.T) {
 	const diverged = `"diverged":true,"archive":{"timeline":2,"lsn":"0/1"}`
+	const damaged = diverged + `,"restorable":true,"only_damaged":true`
 	scenarios := map[string]func(*testSimulator){}
 	for name, c := range map[string]struct {
 		report string
@@ -209,6 +264,9 @@ func TestPromotionNeedsTheUsersChoices(t *testing.T) {
 		"diverged":               {diverged, archive.RecoveryOptions{}, []string{"diverged"}},
 		"diverged, and chosen":   {diverged + `,"restorable":true`, archive.RecoveryOptions{Prefer: archive.SideArchive}, nil},
 		"diverged, with a gap":   {diverged, archive.RecoveryOptions{Prefer: archive.SideArchive}, []string{"no-backup"}},
+		"a damaged backup":       {damaged, archive.RecoveryOptions{Prefer: archive.SideArchive}, []string{"damaged-backup"}},
+		"damaged, and allowed":   {damaged, archive.RecoveryOptions{Prefer: archive.SideArchive, AllowDamaged: true}, nil},
+		"damaged, but not used":  {damaged, archive.RecoveryOptions{Prefer: archive.SideSurvivor}, nil},
 		"unreachable repository": {`"repository_error":"timeout"`, archive.RecoveryOptions{}, []string{"repository-unreachable"}},
 		"a failing query":        {`"primary":"unreadable"`, archive.RecoveryOptions{}, []string{"quorum-unknown"}},
 		"automatic failover":     {`"fails_over":true`, archive.RecoveryOptions{}, []string{"has-quorum"}},

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -133,6 +134,9 @@ func Run(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan)
 	if stopped, isCheck := errors.AsType[*CheckError](err); isCheck {
 		end.Checks = &planner.CheckResult{Refusals: stopped.Refusals, Unknown: stopped.Unknown}
 	}
+	if errors.As(err, new(archive.GapError)) {
+		end.Code = archive.CodeWALMissing
+	}
 	x.emitEvent(end)
 	return errors.Join(err, x.Journal.Append(journal.Entry{Event: journal.RunEnded, Detail: detail}))
 }
@@ -199,6 +203,10 @@ func (x *planExecution) runPlan(parent context.Context) error {
 		x.awaitFinalReadiness(ctx)
 		err = x.verifyFinalQuorum(ctx)
 	}
+	var origin *archive.Point
+	if err == nil && x.plan.RestoresArchive() && x.Profile.Archive != nil { // a previous run may have restored the data
+		origin, err = stepBase{run: x}.databaseClient().client().Origin(ctx, x.Profile)
+	}
 	x.history.setOutcome(parent, err)
 	if err == nil {
 		err = x.markInstalled(ctx)
@@ -209,6 +217,9 @@ func (x *planExecution) runPlan(parent context.Context) error {
 	defer x.history.recordRunEnd(parent, err)()
 	if err != nil {
 		return x.newStoppedError(ctx, x.explainFullRestartError(err))
+	}
+	if origin != nil && origin.StoppedAtGap { // the installation is recorded as complete, because nothing is left to resume
+		return archive.GapError{Point: *origin}
 	}
 	return nil
 }

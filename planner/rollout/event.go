@@ -38,7 +38,7 @@ type Event struct {
 	Elapsed time.Duration `json:"elapsed_ns,omitempty"` // since the step began or, for run_end, the run
 	Health  *Health       `json:"health,omitempty"`     // set for health events
 	Awaits  WaitReason    `json:"awaits,omitempty"`     // set for a step_wait on a user or a maintenance window
-	// Code identifies a note that is a warning.
+	// Code identifies a note that is a warning, or the end of a restore that has stopped at a gap.
 	Code string `json:"code,omitempty"`
 	// Checks is set for the run_end of a run that a repeated safety check stopped.
 	Checks *planner.CheckResult `json:"checks,omitempty"`

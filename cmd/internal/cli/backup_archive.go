@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -23,20 +22,28 @@ import (
 // This file has the forms of the backup commands that use spec.archive instead of a file.
 
 // sourceFlags select the data to restore or verify.
-type sourceFlags struct{ generation, time string }
+type sourceFlags struct {
+	generation, time string
+	allowDamaged     bool
+}
 
-func sourceFlagNames() []string { return []string{"generation", "time"} }
+const allowDamagedFlag = "allow-damaged-backup"
+
+func sourceFlagNames() []string { return []string{"generation", "time", allowDamagedFlag} }
 
 func (f *sourceFlags) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.generation, "generation", "", "with spec.archive, the `name` of the generation to read, which is its "+
 		"database's ID")
 	cmd.Flags().StringVar(&f.time, "time", "", "with spec.archive, restore the commits up to this `time`, such as "+
 		"'2026-03-02 04:00:00 UTC' (default: all)")
+	cmd.Flags().BoolVar(&f.allowDamaged, allowDamagedFlag, false, "with spec.archive, use a backup with corrupt pages if no sound one "+
+		"reaches the time")
 }
 
 // parse rejects an empty value, because an unset variable must not select the latest state.
 func (f *sourceFlags) parse(cmd *cobra.Command, now time.Time) (source archive.Source, err error) {
-	if source.Generation = f.generation; cmd.Flags().Changed("generation") && !archive.IsGenerationName(f.generation) {
+	source = archive.Source{Generation: f.generation, AllowDamaged: f.allowDamaged}
+	if cmd.Flags().Changed("generation") && !archive.IsGenerationName(f.generation) {
 		return source, failure.WithHint(failure.InvalidInput(fmt.Errorf("--generation: %q is not the name of a generation", f.generation)),
 			"pass the database ID that `quorate status` shows, or omit the flag to list the generations")
 	}
@@ -109,9 +116,8 @@ func (a backupCmd) verifyArchive(cmd *cobra.Command, cluster string, flags sourc
 	if !a.recordVerification(result) {
 		return withFallbackHint(err, "fix the cause shown above, or choose another cluster with --cluster, and re-run the command")
 	}
-	if result.Restored.StoppedAtGap {
-		err = errors.Join(err, failure.WithHint(errors.New("the latest commits cannot be restored ["+restoredrill.CodeWALMissing+"]"),
-			archive.Hint(restoredrill.CodeWALMissing)))
+	if len(result.Problems) > 0 {
+		err = errors.Join(err, failure.WithHint(errors.New(strings.Join(result.Reasons(), "; ")), archive.Hint(result.Problems[0].Code)))
 	}
 	return errors.Join(err, a.printArchiveResult(d, view.ArchiveReport{
 		Point: *result.Restored, Cluster: result.Cluster, Namespace: result.Namespace, Warnings: result.Warnings,
@@ -151,20 +157,29 @@ func (c *backupRestoreCmd) restoreArchive(cmd *cobra.Command) error {
 			return *p, err
 		},
 	})
-	if err != nil || c.approval.dryRun {
+	if !hasFinished(err) || c.approval.dryRun {
 		return err
 	}
-	for _, line := range describeOrigin(cmd.Context(), p.clusters) {
+	origin, queryErr := p.clusters.QueryOrigin(cmd.Context())
+	for _, line := range describeOrigin(origin) {
 		view.WriteWrappedLines(c.err, c.stderrStyle(), line)
 	}
-	return nil
+	switch {
+	case !p.plan.Empty(): // the run has checked the origin
+		return err
+	case origin != nil && origin.StoppedAtGap:
+		return archive.GapError{Point: *origin}
+	}
+	return queryErr
 }
 
-// describeOrigin states the point that a restore or recovery has reached.
-func describeOrigin(ctx context.Context, w *session.Clusters) []string {
-	origin := w.QueryOrigin(ctx)
+// hasFinished reports whether a run has completed all its steps. A restore that has ended at a gap fails all the same.
+func hasFinished(runErr error) bool { return runErr == nil || hasErrorType[archive.GapError](runErr) }
+
+// describeOrigin states the point that a restore or recovery has reached, if that is known.
+func describeOrigin(origin *archive.Point) []string {
 	if origin == nil {
-		return nil // the run has printed it too
+		return nil
 	}
 	return append([]string{"Restored " + origin.String() + "."}, origin.Remarks()...)
 }

@@ -142,7 +142,7 @@ func (a *app) runApprovedPlan(ctx context.Context, c changeRequest, p preparedPl
 		return err
 	}
 	a.hasChangedClusters = a.hasChangedClusters || !p.plan.Empty()
-	if err = cmp.Or(a.applyOnFailurePolicy(ctx, p.clusters, p.plan, err), session.DeferredStepsError(p.plan)); err == nil {
+	if err = cmp.Or(a.applyOnFailurePolicy(ctx, p.clusters, p.plan, err), session.DeferredStepsError(p.plan)); hasFinished(err) {
 		fmt.Fprint(a.err, connectionHints(p.clusters.Topology, p.clusters.Profile, p.clusters.Desired, p.plan))
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -48,6 +49,9 @@ func hintForErrorKind(err error) string {
 	switch {
 	case errors.Is(err, errNotApproved):
 		return "to proceed, re-run the command and confirm at the prompt, or pass --auto-approve"
+	case hasErrorType[archive.GapError](err):
+		return "use the database if you can accept the loss of those commits. If you can put the missing WAL back into the repository, " +
+			"delete this deployment with its data (docs/guides/uninstalling.md), and restore again"
 	case hasErrorType[*kube.LeaseHeldError](err):
 		return "wait for the other run to finish, then re-run the command. `quorate status` shows who holds the lock. If the other run " +
 			"is paused, or is waiting for a maintenance window or an approval, you can safely interrupt it"

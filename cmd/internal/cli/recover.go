@@ -61,6 +61,8 @@ func recoverCommand(a *app) *cobra.Command {
 		"survivor or archive")
 	flags.BoolVar(&c.request.Archive.AllowSingleCopy, "allow-single-copy", false, "acknowledge commits until a standby has "+
 		"been added, for a database that would block them")
+	flags.BoolVar(&c.request.Archive.AllowDamaged, allowDamagedFlag, false, "with --prefer archive, use a backup with corrupt pages if "+
+		"no sound one reaches the end of the archive")
 	c.addFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("lost", "keep")
 	return cmd
@@ -83,6 +85,8 @@ func (c *recoverCmd) recoverDatabase(ctx context.Context) (err error) {
 func checkArchiveOptions(t *regions.Topology, o archive.RecoveryOptions) error {
 	problem := ""
 	switch {
+	case o.AllowDamaged && o.Prefer != archive.SideArchive:
+		problem = "--" + allowDamagedFlag + " needs --prefer archive"
 	case o != (archive.RecoveryOptions{}) && t.ProfileFacts().Archive == nil:
 		problem = fmt.Sprintf("--skip-archive, --prefer and --allow-single-copy do not apply to profile %q", t.Spec.Profile)
 	case o.Prefer != "" && o.Prefer != archive.SideSurvivor && o.Prefer != archive.SideArchive:

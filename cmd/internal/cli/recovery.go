@@ -76,11 +76,11 @@ func (r *recoveryRun) runRecovery(ctx context.Context, c changeRequest, prepare 
 		}
 		return beforeRun()
 	}
-	if err := r.planAndRun(ctx, c); err != nil || r.approval.dryRun || r.prepared.plan.Empty() {
-		return err
+	err := r.planAndRun(ctx, c)
+	if hasFinished(err) && !r.approval.dryRun && !r.prepared.plan.Empty() {
+		r.reportResult(ctx)
 	}
-	r.reportResult(ctx)
-	return nil
+	return err
 }
 
 func (r *recoveryRun) planRecovery(ctx context.Context, file session.TopologyFile) (err error) {
@@ -169,7 +169,8 @@ func (r *recoveryRun) describeRestoredData(ctx context.Context) (lines []string)
 	case !recovery.ReplacesData || record == nil || record.Data == nil || record.Undone:
 		return nil
 	case w.Profile.Archive != nil:
-		return append(describeOrigin(ctx, w), "Later commits may be lost. "+retained)
+		origin, _ := w.QueryOrigin(ctx) // the run has printed it too
+		return append(describeOrigin(origin), "Later commits may be lost. "+retained)
 	}
 	later := "Writes after that revision are not in the snapshot."
 	if record.Snapshot == "" {

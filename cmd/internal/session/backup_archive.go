@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/helperpod"
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -182,10 +181,9 @@ func (s *Session) checkCopy(ctx context.Context, v *helperpod.ArchiveVerificatio
 	return err
 }
 
-// QueryOrigin asks the replicas from which point the database was restored or recovered. It returns nil if none responds.
-func (w *Clusters) QueryOrigin(ctx context.Context) *archive.Point {
+// QueryOrigin asks the replicas from which point the database was restored or recovered.
+func (w *Clusters) QueryOrigin(ctx context.Context) (*archive.Point, error) {
 	client := w.archiveClient()
 	client.Timeout = backupQueryTimeout
-	return client.Origin(ctx, w.Profile, lists.Map(regions.WithoutRemovedClusters(w.Topology).MemberReplicas(),
-		func(r regions.Replica) regions.ReplicaID { return r.ID }))
+	return client.Origin(ctx, w.Profile)
 }

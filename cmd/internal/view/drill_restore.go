@@ -66,7 +66,7 @@ func RestoreFacts(r restoredrill.Result) [][2]string {
 			[2]string{"Last commit", p.Time.UTC().Format(time.RFC3339) + ", LSN " + p.LSN}, [2]string{"Query result", p.QueryResult},
 			[2]string{"Disabled in the copy", strings.Join(p.Disabled, "; ")})
 		if p.Pages > 0 {
-			facts = append(facts, [2]string{"Pages", fmt.Sprintf("%d checked, none damaged", p.Pages)})
+			facts = append(facts, [2]string{"Pages", fmt.Sprintf("%d checked, no checksum errors", p.Pages)})
 		}
 	}
 	if s := r.Snapshot; s != nil {

@@ -67,14 +67,29 @@ func (d *postgresDeployment) sql(statement string) string {
 	return strings.TrimSpace(d.expectExit(0, "sql", "--execute", statement).Stdout)
 }
 
-// archiveNow waits until the primary has archived every commit so far.
-func (d *postgresDeployment) archiveNow() {
+// archiveNow waits until the primary has archived every commit so far, and returns the last segment's name.
+func (d *postgresDeployment) archiveNow() string {
 	d.t.Helper()
 	primary := d.primaryCluster()
 	segment := d.query(primary, "select pg_walfile_name(pg_switch_wal() - 1)")
 	eventually(d.t, "segment "+segment+" is archived", func() string {
 		return failureOf(d.inPod(primary, "test ! -e /data/pgdata/pg_wal/archive_status/"+segment+".ready"))
 	})
+	return segment
+}
+
+// takeDamagedBackup backs up a page that is damaged on the primary's volume, so that the repository's own checksums are right.
+func (d *postgresDeployment) takeDamagedBackup() {
+	primary := d.primaryCluster()
+	d.sql("create table damaged as select 1")
+	d.sql("checkpoint")
+	file := "/data/pgdata/" + d.query(primary, "select pg_relation_filepath('damaged')")
+	d.mustRunInPod(primary, "printf damage | dd of="+file+" bs=1 seek=4000 conv=notrunc")
+	d.expectExit(1, "backup", "create")
+}
+
+func (r repository) deleteSegment(generation, segment string) {
+	assert.Equal(r.t, failureOf(r.rclone("delete", "--include", segment+"-*", "store:backups/shop/"+generation)), "")
 }
 
 type postgresStatus struct {
@@ -313,7 +328,8 @@ func (d *postgresDeployment) waitForSecret(user string) {
 	}
 }
 
-// All clusters are replaced with new ones, twice. Only the topology, the repository's Secret and the saved CA remain.
+// All clusters are replaced with new ones, twice. Only the topology, the repository's Secret and the saved CA remain. The latest backup is
+// damaged the first time, and the archive has a gap the second time.
 func TestPostgresTotalLoss(t *testing.T) {
 	t.Cleanup(stopSharedSandbox) // the other tests need the images that the rebuilt clusters lack
 	d := newPostgresDeployment(t, "risen")
@@ -334,17 +350,31 @@ func TestPostgresTotalLoss(t *testing.T) {
 		d.useRepository(store, "uploader")
 	}
 
+	d.takeDamagedBackup()
+	assert.Equal(t, d.reportOf(1, "backup", "verify").Restore.Problems[0].Code, "damaged-pages")
 	loseClusters(300)
 	files := store.files(source)
 	d.mustRunAndLog("backup", "restore", "--ca-certificate", certificate, "--ca-key", key, "--auto-approve")
 	assert.Equal(t, d.query("ap1", "select count(*), max(n) from commits"), "300|300")
-	d.expectExit(0, "certs", "client", "after", "--output-dir", clientDir) // refused if ca.crt differs
+	assert.Equal(t, d.query("ap1", "table damaged"), "1")
 	restored := d.waitUntilRecoverable().DatabaseID
+	// pg_basebackup verifies the checksum of every page.
+	d.mustRunInPod(d.primaryCluster(), "pg_basebackup -h /tmp -t blackhole -X none -c fast -U replicator_"+restored[len(restored)-8:])
+	d.expectExit(0, "certs", "client", "after", "--output-dir", clientDir) // refused if ca.crt differs
 
-	loseClusters(400)
+	d.sql("insert into commits select generate_series(301, 400)")
+	d.archiveNow()
+	d.sql("create table unrelated ()")
+	missing := d.archiveNow()
+	loseClusters(500)
+	store.deleteSegment(restored, missing)
 	assert.Equal(t, store.files(source), files)
 	assert.Assert(t, cmp.Contains(d.expectExit(1, "backup", "restore", "--auto-approve").Stderr, "[ambiguous-generation]"))
-	d.mustRunAndLog("backup", "restore", "--generation", restored, "--auto-approve")
+	restore := []string{"backup", "restore", "--generation", restored, "--auto-approve"}
+	d.killAtStep("Take a backup", restore...)
+	r := d.expectExit(1, append(restore, "--output", "json")...)
+	t.Log(r.Stderr)
+	assert.Assert(t, strings.Contains(r.Stdout, `"code":"wal-missing"`) && strings.Contains(r.Stderr, missing), r.Stdout)
 	assert.Equal(t, d.query("ap1", "select count(*), max(n) from commits"), "400|400")
 	d.expectEmptyPlan()
 }

@@ -216,13 +216,8 @@ func (d restoreDrills) checkScheduledDrills() {
 	}
 }
 
-// checkDamagedPage backs up a page that is damaged on the primary's volume, so that the repository's own checksums are right.
 func (d restoreDrills) checkDamagedPage() {
-	d.sql("create table damaged as select generate_series(1, 100)")
-	d.sql("checkpoint")
-	file := "/data/pgdata/" + d.query("eu1", "select pg_relation_filepath('damaged')")
-	d.mustRunInPod("eu1", "printf damage | dd of="+file+" bs=1 seek=4000 conv=notrunc")
-	d.expectExit(1, "backup", "create")
+	d.takeDamagedBackup()
 	d.expect("damaged-pages")
 	d.sql("drop table damaged")
 	d.sql("checkpoint")

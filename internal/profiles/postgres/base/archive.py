@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from clients import Point, Side, SingleCopy, Source, StoredSettings
     from recovery_point import Lag
+    from repository import Backup
 
     # The protocol with quorate. The package internal/archive has the Go types Request, Range and Report.
 
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
         skip_archive: bool
         prefer: Side
         allow_single_copy: bool
+        allow_damaged: bool
         restored: Point
         random: float
         keep: bool
@@ -78,7 +80,7 @@ FULL_BACKUP_INTERVAL = 7 * 86400
 # For how long the creation of a stanza waits for the archiver's lock.
 LOCK_SECONDS = 120
 
-REPAIR_BACKUP = "run `quorate switchover` to leave the replica that it was taken from, replace that replica, and take another backup"
+REPAIR_BACKUP = "run `quorate switchover` to leave the replica that it was taken from, take another backup, and replace that replica"
 
 
 def stored_settings() -> StoredSettings:
@@ -231,6 +233,14 @@ def can_restore_present(repository: Repository) -> bool:
     return any(found["open"] for found in repository.read().ranges())
 
 
+def count_retained(backups: list[Backup], days: int) -> int:
+    """Returns how many full backups must stay, so that a sound one precedes the retention period. pgBackRest's own retention by time
+    would settle for a damaged one."""
+    full = [backup for backup in backups if backup["type"] == "full"]
+    start = time.time() - days * 86400
+    return len(full) - max((i for i, backup in enumerate(full) if not backup["error"] and backup["timestamp"]["stop"] < start), default=0)
+
+
 def back_up(request: Request, progress: jobs.OnProgress) -> Point:
     """Starts the generation if necessary. pgBackRest then deletes the generation's expired backups and WAL."""
     repository = own_repository()
@@ -245,8 +255,10 @@ def back_up(request: Request, progress: jobs.OnProgress) -> Point:
             progress(f"{percent[1]}% of the {kind} backup is copied" if percent else line.split(": ", 1)[-1].strip()[:100])
 
         repository.run("backup", f"--type={kind}", "--no-expire-auto", on_line=on_line)
-        if not repository.backups()[0][-1].get("error"):  # a damaged backup must not displace a sound one
-            repository.run("expire", on_line=on_line)
+        backups, _ = repository.backups()
+        if not backups[-1]["error"]:
+            count = count_retained(backups, stored_settings()["archive"]["retentionDays"])
+            repository.run("expire", "--repo1-retention-full-type=count", f"--repo1-retention-full={count}", on_line=on_line)
     backup = repository.backups()[0][-1]
     write_json(LISTING, {"key": destination(), "at": 0, "took": 0, "damaged": backup["label"] if backup.get("error") else ""})
     if backup.get("error") and not request.get("if_missing"):  # an apply may be the repair

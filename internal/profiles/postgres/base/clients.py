@@ -38,6 +38,7 @@ if TYPE_CHECKING:
         """What a restore was asked for (archive.Source in Go), or the preference of a recovery."""
         generation: str
         time: str
+        allow_damaged: bool
         prefer: Side
 
     class Point(TypedDict, total=False):
@@ -49,6 +50,9 @@ if TYPE_CHECKING:
         time: str | None
         lsn: str
         stopped_at_gap: bool
+        missing_wal: str
+        damaged: bool
+        skipped: list[dict[str, str]]
         disabled: list[str]
         request: Source | None
         dropped: list[str]

@@ -18,7 +18,8 @@ if TYPE_CHECKING:
     from clients import Point
 
     Code: TypeAlias = Literal["no-backup", "ambiguous-generation", "unrecoverable-time", "target-not-reached", "has-data", "diverged",
-                              "unreadable-repository", "unreadable-backup", "wal-missing", "damaged-pages", "query-failed"]
+                              "unreadable-repository", "unreadable-backup", "wal-missing", "damaged-backup", "damaged-pages",
+                              "query-failed"]
     OnProgress: TypeAlias = Callable[[str], None]
     Work: TypeAlias = Callable[[OnProgress], Point]
 

@@ -38,6 +38,7 @@ if TYPE_CHECKING:
         lsn: LogSpan
         timestamp: TimeSpan
         info: BackupInfo
+        prior: NotRequired[str | None]  # the label of the backup that it depends on
         error: NotRequired[bool]  # it contains pages with invalid checksums
 
     class Status(TypedDict):
@@ -196,10 +197,13 @@ class Repository:
         return self.info()["status"]["code"] in (0, 2)
 
     def backups(self) -> tuple[builtins.list[Backup], str]:
-        """Returns the complete backups, oldest first, and the directory of the WAL."""
+        """Returns the complete backups, oldest first, and the directory of the WAL. A backup inherits the error of its prior one."""
         stanza = self.info()
         if stanza["status"]["code"] not in (0, 1, 2, 3):  # 1 to 3: there is no stanza or no backup yet
             raise Failure(f"cannot read the repository: {first_lines(stanza['repo'][0]['status']['message'])}")
+        errors: dict[str | None, bool] = {}
+        for backup in stanza["backup"]:
+            errors[backup["label"]] = backup["error"] = backup.get("error") or errors.get(backup.get("prior"), False)
         archives = stanza.get("archive")
         return stanza["backup"], f"archive/{STANZA}/{archives[-1]['id']}" if archives else ""
 
@@ -225,7 +229,8 @@ class Contents:
     def __init__(self, backups: list[Backup], segments: dict[tuple[int, int], int], timeline: int, history: list[tuple[int, int]]) -> None:
         self.backups, self.segments, self.timeline, self.history = backups, segments, timeline, history
         # The last segment that a complete archive would have.
-        self.last = max([number for own, number in segments if own == timeline] + [(lsn >> SEGMENT_BITS) - 1 for _, lsn in history],
+        self.last = max([number for own, number in segments if own == timeline] + [(lsn >> SEGMENT_BITS) - 1 for _, lsn in history]
+                        + [parse_lsn(backup["lsn"]["stop"]) - 1 >> SEGMENT_BITS for backup in backups if self.is_on_timeline(backup)],
                         default=0)
 
     def timeline_of(self, number: int) -> int:
@@ -240,13 +245,19 @@ class Contents:
         """Reports whether the record at a position is part of the archive's latest timeline."""
         return timeline == self.timeline or lsn < dict(self.history).get(timeline, 0)
 
-    def ranges(self) -> list[Range]:
+    def is_on_timeline(self, backup: Backup) -> bool:
+        return self.is_ancestor(parse_segment(backup["archive"]["start"])[0], parse_lsn(backup["lsn"]["stop"]) - 1)
+
+    def segment_name(self, number: int) -> str:
+        return f"{self.timeline_of(number):08X}{number >> 8:08X}{number & 0xFF:08X}"
+
+    def ranges(self, *, with_damaged: bool = False) -> list[Range]:
         """Returns the periods that can be restored, oldest first, each with its backups. Only an open one reaches the last segment."""
         found: list[Range] = []
         for backup in self.backups:
-            timeline, number = parse_segment(backup["archive"]["start"])
+            _, number = parse_segment(backup["archive"]["start"])
             stop = parse_lsn(backup["lsn"]["stop"]) - 1
-            if not self.is_ancestor(timeline, stop):
+            if not self.is_on_timeline(backup) or (backup.get("error") and not with_damaged):
                 continue
             if found and number <= found[-1]["last"]:
                 number = found[-1]["last"] + 1

@@ -50,6 +50,7 @@ if TYPE_CHECKING:
         archive: volume.Position | None
         diverged: bool
         restorable: bool
+        only_damaged: bool
         target_timeline: TargetTimeline
 
     class Inspection(Comparison, total=False):
@@ -71,6 +72,9 @@ RESTORER = "quorate_restorer"
 
 # PostgreSQL takes most exit codes for the end of the archive, and would promote although the repository only failed to respond.
 RESTORE_COMMAND = """pgbackrest archive-get %f "%p"; code=$?; [ $code -le 1 ] && exit $code; exit 255"""
+
+# pgBackRest's errors for a file with a wrong checksum or format, one that is missing, and one that cannot be decrypted.
+DAMAGED_FILE = re.compile(r"\[0(26|29|55|95)\]")
 
 # The WAL may have been written with a higher limit than the backup has recorded, so the topology's counts too.
 CONTROL_LIMITS = {
@@ -145,16 +149,16 @@ def choose_generation(settings: ArchiveSettings) -> str:
     return found[0]
 
 
-def choose_backup(repository: Repository, ranges: list[Range], target: datetime.datetime | None) -> tuple[Backup, Range]:
-    """Returns the latest backup from which the target can be reached, and its range."""
+def find_backups(repository: Repository, ranges: list[Range], target: datetime.datetime | None) -> tuple[list[Backup], Range]:
+    """Returns the backups from which the target can be reached, latest first, and their range."""
     if not ranges:
         raise Refusal("no-backup", f"generation {repository.generation} has no backup")
     if not target:
-        return ranges[-1]["backups"][-1], ranges[-1]
+        return ranges[-1]["backups"][::-1], ranges[-1]
     at = target.timestamp()
     for found in reversed(ranges):
         if found["from"] <= at and (found["open"] or at <= found["to"]):
-            return [backup for backup in found["backups"] if backup["timestamp"]["stop"] + 1 <= at][-1], found
+            return [backup for backup in reversed(found["backups"]) if backup["timestamp"]["stop"] + 1 <= at], found
     raise Refusal("unrecoverable-time", f"generation {repository.generation} cannot restore that time. It has {describe_ranges(ranges)}")
 
 
@@ -168,17 +172,44 @@ def read_contents(repository: Repository) -> Contents:
 
 
 def restore_backup(request: Request, source: Source, progress: OnProgress) -> Point:
-    """Restores into STAGED, and returns the point that it reached."""
+    """Restores the latest sound backup that reaches the target into STAGED, and returns the point that it reached."""
     settings = request["configuration"]["archive"]
     progress("reading the repository")
     repository = Repository(settings, source.get("generation") or choose_generation(settings),
                             request["configuration"].get("profileRevision", 1))
     target = datetime.datetime.fromisoformat(source["time"]) if source.get("time") else None
     contents = read_contents(repository)
-    if not (ranges := contents.ranges()) and contents.backups:
+    if not (ranges := contents.ranges(with_damaged=True)) and contents.backups:
         raise Refusal("wal-missing", f"generation {repository.generation} has backups, but lacks the WAL that makes them consistent")
-    backup, found = choose_backup(repository, ranges, target)
+    backups, found = find_backups(repository, ranges, target)
+    usable = [backup for backup in backups if not backup["error"]]
+    if source.get("allow_damaged"):
+        usable += [backup for backup in backups if backup["error"]]
+    if not usable:
+        raise Refusal("damaged-backup", f"every backup that reaches the target has corrupt pages (the latest is {backups[0]['label']}). "
+                      f"Without them, generation {repository.generation} has {describe_ranges(contents.ranges())}")
+    for backup in usable:
+        try:
+            point = restore_from(repository, contents, backup, target, request, progress)
+            break
+        except Refusal as refusal:
+            if backup is usable[-1] or refusal.code != "unreadable-backup" or not DAMAGED_FILE.search(str(refusal)):
+                raise
+    if not target and (shortfall := describe_shortfall(point, (found["last"] + 1) << SEGMENT_BITS)):
+        raise Refusal("wal-missing", shortfall)
+    point["stopped_at_gap"] = not target and not found["open"]
+    if point["stopped_at_gap"]:
+        point["missing_wal"] = contents.segment_name(found["last"] + 1)
+    if backup["error"]:
+        point["damaged"] = True
+    if later := backups[:backups.index(backup)]:
+        point["skipped"] = [{"backup": b["label"], "code": "damaged-pages" if b["error"] else "unreadable-backup"} for b in later]
+    return {**point, "generation": repository.generation, "backup": backup["label"], "size_bytes": backup["info"]["size"],
+            "time": point["time"] or rfc3339(backup["timestamp"]["stop"])}
 
+
+def restore_from(repository: Repository, contents: Contents, backup: Backup, target: datetime.datetime | None, request: Request,
+                 progress: OnProgress) -> Point:
     def on_line(line: str) -> None:
         percent = re.search(r"([\d.]+)%\)", line)
         progress(f"{percent[1] if percent else 0}% of backup {backup['label']} is restored")
@@ -193,11 +224,7 @@ def restore_backup(request: Request, source: Source, progress: OnProgress) -> Po
         latest = contents if target else read_contents(repository)  # the primary may have changed meanwhile
         return replay(STAGED, (repository, latest.target_timeline()), request, parameters, progress)
 
-    point = restore_to_time(restore_to, target.isoformat(" ")) if target else restore_to()
-    if not target and (shortfall := describe_shortfall(point, (found["last"] + 1) << SEGMENT_BITS)):
-        raise Refusal("wal-missing", shortfall)
-    return {**point, "generation": repository.generation, "backup": backup["label"], "size_bytes": backup["info"]["size"],
-            "time": point["time"] or rfc3339(backup["timestamp"]["stop"]), "stopped_at_gap": not target and not found["open"]}
+    return restore_to_time(restore_to, target.isoformat(" ")) if target else restore_to()
 
 
 def restore_to_time(restore_to: RestoreTo, target: str) -> Point:
@@ -345,11 +372,13 @@ def compare_with_archive(directory: str, generation: str, request: Request) -> C
     if not settings or request.get("skip_archive"):
         return found
     contents = Repository(settings, generation).read()
+    restorable = any(r["open"] for r in contents.ranges(with_damaged=True))
     return {
         **found, "archive": volume.position(contents.timeline, (contents.last + 1) << SEGMENT_BITS) if contents.timeline else None,
         # An archive with an older timeline only lacks the survivor's latest WAL.
         "diverged": contents.timeline > timeline and not contents.is_ancestor(timeline, lsn),
-        "restorable": any(r["open"] for r in contents.ranges()), "target_timeline": contents.target_timeline(),
+        "restorable": restorable, "only_damaged": restorable and not any(r["open"] for r in contents.ranges()),
+        "target_timeline": contents.target_timeline(),
     }
 
 
@@ -406,6 +435,8 @@ def promote_survivor(request: Request, progress: OnProgress) -> Point:
     if conflict and prefer == "archive":
         if not found["restorable"]:
             raise Failure("the archive has a gap after its latest backup, so its end cannot be restored. Pass --prefer survivor")
+        if found.get("only_damaged") and not request.get("allow_damaged"):  # before the copy of the survivor may be deleted
+            raise Refusal("damaged-backup", "every backup that reaches the end of the archive has corrupt pages")
         return restore_over_survivor(request, generation, progress)
     shutil.rmtree(STAGED, ignore_errors=True)
     os.rename(directory, STAGED)
@@ -423,7 +454,7 @@ def restore_over_survivor(request: Request, generation: str, progress: OnProgres
     if os.path.exists(DISCARDED) or volume.tablespaces(survivor) or not volume.has_space_for_copy(survivor):
         write_json(DISCARDED, {})
         discard(survivor)
-    return restore_backup(request, {"generation": generation}, progress)
+    return restore_backup(request, {"generation": generation, "allow_damaged": request.get("allow_damaged", False)}, progress)
 
 
 def describe_shortfall(point: Point, end: int) -> str:

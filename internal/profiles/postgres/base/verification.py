@@ -1,6 +1,7 @@
 """Restores onto a scratch volume and checks the copy, for `quorate backup verify` and restore drills."""
 from __future__ import annotations
 
+import itertools
 import re
 import subprocess
 
@@ -14,13 +15,17 @@ from repository import SEGMENT_BITS, Repository, format_lsn
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from typing import Any
+
     from archive import Request
-    from clients import Point
+    from clients import Connection, Point
     from jobs import OnProgress
-    from repository import Range
+    from repository import Contents, Range
 
 # It is shorter than quorate's wait for progress.
 QUERY_TIMEOUT = "10min"
+
+BOOLEAN = 16  # the OID of that type
 
 
 def verify(request: Request, progress: OnProgress) -> Point:
@@ -32,7 +37,7 @@ def verify(request: Request, progress: OnProgress) -> Point:
         if not request.get("keep"):
             return point
         if "time" in source or "request" in point:
-            ranges = read_ranges(request, point["generation"])
+            ranges = read_contents(request, point["generation"]).ranges()
             point["archive_end"] = format_lsn(ranges[-1]["last"] + 1 << SEGMENT_BITS) if ranges else point["lsn"]
         is_kept = True
         return {**point, "kept": True}
@@ -41,8 +46,8 @@ def verify(request: Request, progress: OnProgress) -> Point:
             restore.discard(STAGED)
 
 
-def read_ranges(request: Request, generation: str) -> list[Range]:
-    return restore.read_contents(Repository(request["configuration"]["archive"], generation)).ranges()
+def read_contents(request: Request, generation: str) -> Contents:
+    return restore.read_contents(Repository(request["configuration"]["archive"], generation))
 
 
 def choose_time(ranges: list[Range], fraction: float) -> int:
@@ -58,8 +63,10 @@ def choose_time(ranges: list[Range], fraction: float) -> int:
 def restore_random_time(request: Request, progress: OnProgress) -> Point:
     """PostgreSQL can stop only before a commit. If none follows the time, this chooses again, or restores the latest state."""
     source = request["source"]
-    ranges = read_ranges(request, source["generation"])
-    while ranges and ranges[-1]["open"]:  # after a gap, the latest state shows what is wrong
+    contents = read_contents(request, source["generation"])
+    ranges = contents.ranges()
+    # After a gap or a damaged backup, the latest state shows what is wrong.
+    while ranges and ranges[-1]["open"] and not contents.backups[-1]["error"]:
         chosen = source.copy()
         chosen["time"] = rfc3339(at := choose_time(ranges, request["random"]))
         try:
@@ -105,27 +112,58 @@ def check_pages(progress: OnProgress) -> int:
 
 
 def run_query(request: Request) -> Point:
-    """It fails unless the first value of the last statement is true, or another value than false and NULL."""
+    """Runs the statements in one transaction. The result is the first row of the last one that returns rows."""
     import psycopg2
 
     jobs.update(message="running the query")
-    database = request.get("database") or "postgres"
+    database, result = request.get("database") or "postgres", None
     try:
         admit_reader(database)
-        with connect(restore.RESTORER, socket=restore.SOCKETS, database=database).cursor() as cursor:
-            cursor.execute(f"set statement_timeout = '{QUERY_TIMEOUT}'; set search_path = public")
-            cursor.execute(request["query"])
-            row = cursor.fetchone() if cursor.description else None
+        connection = connect(restore.RESTORER, socket=restore.SOCKETS, database=database)
+        statements = split_statements(connection, request["query"])
+        with connection.cursor() as cursor:
+            cursor.execute(f"set statement_timeout = '{QUERY_TIMEOUT}'; set search_path = public; begin")
+            for number, statement in enumerate(statements, 1):
+                cursor.execute(f"reset application_name; {statement}")  # psycopg2 rejects a statement that is only a comment
+                if cursor.description is not None:
+                    result = judge_rows(cursor.fetchall(), cursor.description, number)
+        if result is None:
+            raise Failure("no statement returns a row")
     except (Failure, psycopg2.Error) as error:
         raise Refusal("query-failed", f"the query failed: {' '.join(str(error).split())[:300]}") from None
-    text = " | ".join("NULL" if value is None else str(value).lower() if isinstance(value, bool) else str(value) for value in row or [])
-    if not row or row[0] is None or row[0] is False:
-        raise Refusal("query-failed", f"the query returned {text[:200] or 'no row'}")
-    return {"query_result": text[:200]}
+    return {"query_result": result}
+
+
+def split_statements(connection: Connection, text: str) -> list[str]:
+    """The server parses all statements before it runs the first, which here fails. An added parenthesis is a syntax error, unless it is
+    in a string, a quoted name or a comment."""
+    def is_separator(at: int) -> bool:
+        try:
+            query(connection, f"select 1 / 0; {text[:at]};){text[at + 1:]}")
+        except Failure as failure:
+            return not str(failure).startswith("division by zero")
+        return True
+
+    bounds = [-1, *(at for at, character in enumerate(text) if character == ";" and is_separator(at)), len(text)]
+    return [text[start + 1:end] for start, end in itertools.pairwise(bounds)]
+
+
+def judge_rows(rows: list[tuple[Any, ...]], columns: Any, number: int) -> str:
+    """Returns the first row. In every row, the first value and each boolean must be neither false nor NULL."""
+    def describe(row: tuple[Any, ...]) -> str:
+        return " | ".join("NULL" if value is None else str(value).lower() if isinstance(value, bool) else str(value) for value in row)[:200]
+
+    if not rows or not rows[0]:
+        raise Failure(f"statement {number} returned no row")
+    for row in rows:
+        if any(value is False or (value is None and (i == 0 or columns[i].type_code == BOOLEAN)) for i, value in enumerate(row)):
+            raise Failure(f"statement {number} returned {describe(row)}")
+    return describe(rows[0])
 
 
 def admit_reader(database: str) -> None:
     """The owner of a view or a function decides what the query runs. As the superuser, that could read the repository's Secret."""
     name = '"' + database.replace('"', '""') + '"'
     query(connect(socket=restore.SOCKETS), f"create role {restore.RESTORER} login bypassrls in role pg_read_all_data; "
+          f"alter role {restore.RESTORER} set log_min_messages = panic; "  # the server's log is a pipe that is no longer read
           f"alter database {name} connection limit -1; grant connect on database {name} to {restore.RESTORER}")

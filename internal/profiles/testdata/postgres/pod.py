@@ -38,12 +38,12 @@ def segment_name(timeline, number):
     return f"{timeline:08X}{number >> 8:08X}{number & 255:08X}"
 
 
-def backup(first, last=None, timeline=1, at=None, kind="full"):
+def backup(first, last=None, timeline=1, at=None, kind="full", **more):
     """Returns a backup that needs the segments from first to last. By default, it ends at 100 times the number of the last."""
     last = last or first
     at = at or 100 * last
     return {"label": f"at-{at}", "type": kind, "archive": {"start": segment_name(timeline, first)}, "lsn": {"stop": lsn(last, 0x100)},
-            "timestamp": {"stop": EPOCH + at}, "info": {"size": 4096}}
+            "timestamp": {"stop": EPOCH + at}, "info": {"size": 4096}, "error": False, **more}
 
 
 def segments(timeline, *numbers):
@@ -172,6 +172,7 @@ class Psycopg2:
 class PgBackRest:
     def __init__(self):
         self.generations, self.commands, self.error = {}, [], ""
+        self.restore_errors = {}  # by label
 
     def fill(self, backups, wal, histories=None, generation=GENERATION):
         """histories has the text of each timeline's history file."""
@@ -200,6 +201,8 @@ class PgBackRest:
                 output |= {"0000000100000000": {}, f"0000000100000000/{segment_name(1, 99)}.00000028.backup": {"time": 0}}
             case ["repo-get", path]:
                 output = histories[int(os.path.basename(path)[:8], 16)]
+            case ["restore", _, label] if error := self.restore_errors.get(label.removeprefix("--set=")):
+                return 1, "", error
             case ["restore", directory, label]:
                 write(f"{directory.removeprefix('--pg1-path=')}/PG_VERSION", label.removeprefix("--set="))
                 output = "DETAIL: restore file base/1 (8KB, 42.50%) checksum 5eed\n"

@@ -90,6 +90,22 @@ class Archive(pod.TestCase):
             self.now = EPOCH + 100 + age
             self.assertEqual(archive.back_up({}, quiet)["type"], want)
 
+    def test_damaged_backup_does_not_count(self):
+        self.pgbackrest.fill([backup(1), backup(2, error=True)], segments(1, 1, 2))
+        self.assertEqual(pod.output_of(archive.last_backup), "2026-03-01T00:01:40Z\n")
+        self.now += 100
+        self.pgbackrest.fill([backup(2, error=True)], segments(1, 2))
+        self.assertEqual(self.status("needs_backup", "ranges", "last_backup"), [True, [], None])
+        self.assertEqual(archive.back_up({"if_missing": True}, quiet)["backup"], "at-900")
+
+    def test_retention_starts_at_a_sound_full_backup(self):
+        self.now = EPOCH + 350 + 7 * 86400  # the first three are older than retentionDays
+        for damaged, kept in ((), 3), ((3,), 4), ((2, 3), 5), ((1, 2, 3), 5), ((1, 4), 3):
+            self.pgbackrest.fill([backup(n, error=n in damaged) for n in (1, 2, 3, 4)], segments(1, 1, 2, 3, 4))
+            with mock.patch("archive.FULL_BACKUP_INTERVAL", 0):
+                archive.back_up({}, quiet)
+            self.assertEqual(self.pgbackrest.calls("expire")[-1], ["--repo1-retention-full-type=count", f"--repo1-retention-full={kept}"])
+
     def test_if_missing_backs_up_only_after_a_gap(self):
         self.assertEqual(archive.back_up({"if_missing": True}, quiet)["backup"], "at-100")
         self.assertEqual(self.pgbackrest.calls("check"), [[]])

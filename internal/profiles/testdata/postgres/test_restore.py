@@ -31,7 +31,7 @@ class ChooseBackup(pod.TestCase):
     def choose(self, at, wal=(1, 2, 3, 4, 6, 7, 8), backups=(1, 3, 6, 7)):
         ranges = Contents([backup(number) for number in backups], segments(1, *wal), 1, []).ranges()
         target = datetime.datetime.fromtimestamp(EPOCH + at, datetime.UTC) if at else None
-        chosen, found = restore.choose_backup(Repository(SETTINGS, GENERATION), ranges, target)
+        [chosen, *_], found = restore.find_backups(Repository(SETTINGS, GENERATION), ranges, target)
         self.assertIn(chosen, found["backups"])
         return chosen["label"]
 
@@ -154,6 +154,50 @@ class RestoreBackup(pod.TestCase):
         self.pgbackrest.fill([backup(3)], segments(1, 3, 4, 5, 7))
         self.assertIs(self.restore()["stopped_at_gap"], True)
         self.assertIs(self.restore(time="2026-03-01T00:06:00Z")["stopped_at_gap"], False)
+
+    def test_gap_names_the_first_missing_segment(self):
+        self.pgbackrest.fill([backup(3)], segments(1, 3) | segments(2, 4, 5, 7), FORK_AFTER_SURVIVOR)
+        self.assertEqual(self.restore()["missing_wal"], "000000020000000000000006")
+
+    def test_later_backup_without_its_wal_shows_a_gap(self):
+        self.pgbackrest.fill([backup(3), backup(8)], segments(1, 3, 4, 5))
+        self.assertIs(self.restore()["stopped_at_gap"], True)
+
+    def test_skips_damaged_backups_and_those_that_depend_on_them(self):
+        self.pgbackrest.fill([backup(1), backup(2, error=True), backup(3, kind="diff", prior="at-200"),
+                              backup(4, timeline=2, kind="incr", prior="at-300")],
+                             segments(1, 1, 2, 3) | segments(2, 4, 5), {2: "1\t0/4000000\tx\n"})
+        for source, skipped in ({}, 3), ({"allow_damaged": True}, 3), ({"time": "2026-03-01T00:03:30Z"}, 1):
+            point = self.restore(**source)
+            self.assertEqual((contents_of(self.staged), len(point["skipped"]), point.get("damaged")), ("at-100", skipped, None))
+        self.assertEqual(point["skipped"], [{"backup": "at-200", "code": "damaged-pages"}])
+
+    def test_damaged_backup_must_be_asked_for(self):
+        abandoned = [backup(3), backup(5, timeline=2, error=True)], segments(1, 1, 2, 3) | segments(2, 2, 3, 4, 5), FORK_BEFORE_SURVIVOR
+        before_a_gap = [backup(1), backup(5, error=True)], segments(1, 1, 5)
+        for contents in abandoned, before_a_gap, ([backup(5, error=True)], segments(1, 5)):
+            self.pgbackrest.fill(*contents)
+            self.pgbackrest.commands.clear()
+            for source in {}, {"time": "2026-03-01T00:09:00Z"}:
+                with self.assert_failure("damaged-backup"):
+                    self.restore(**source)
+            self.assertEqual(self.pgbackrest.calls("restore"), [])
+            point = self.restore(allow_damaged=True)
+            self.assertEqual((point["backup"], point["damaged"]), ("at-500", True))
+
+    def test_falls_back_only_if_the_backups_own_files_are_damaged(self):
+        self.pgbackrest.restore_errors["at-300"] = "ERROR: [055]: unable to open missing file"
+        point = self.restore()
+        self.assertEqual((contents_of(self.staged), point["skipped"]), ("at-100", [{"backup": "at-300", "code": "unreadable-backup"}]))
+        for errors in {"at-300": "ERROR: [049]: unable to connect"}, dict.fromkeys(("at-100", "at-300"), "ERROR: [026]: checksum"):
+            self.pgbackrest.restore_errors = errors
+            with self.assert_failure("unreadable-backup"):
+                self.restore()
+
+    def test_random_time_does_not_hide_a_damaged_latest_backup(self):
+        self.pgbackrest.fill([backup(1), backup(3, error=True)], segments(1, 1, 2, 3, 4, 5))
+        point = verification.verify(request(source={"generation": GENERATION}, random=0), quiet)
+        self.assertEqual((point.get("request"), point["skipped"]), (None, [{"backup": "at-300", "code": "damaged-pages"}]))
 
     def test_time_is_the_backups_if_no_commit_follows(self):
         self.end_replay_at(5, at=None)
@@ -295,6 +339,11 @@ class Inspect(pod.TestCase):
             self.pgbackrest.fill([], wal, histories)
             self.assertEqual(self.inspect("diverged"), [want], (timeline, wal))
 
+    def test_reports_that_only_a_damaged_backup_reaches_the_end(self):
+        for backups, want in ([backup(1), backup(2, error=True)], False), ([backup(2, error=True)], True):
+            self.pgbackrest.fill(backups, segments(1, 1, 2))
+            self.assertEqual(self.inspect("restorable", "only_damaged"), [True, want])
+
     def test_empty_archive(self):
         self.assertEqual(self.inspect("archive", "diverged", "restorable"), [None, False, False])
 
@@ -374,6 +423,14 @@ class Recover(pod.TestCase):
         self.diverge(2, 3, 5)
         with self.assert_failure():
             self.promote(prefer="archive")
+
+    def test_preferred_archive_needs_a_sound_backup_before_the_survivor_is_deleted(self):
+        self.pgbackrest.fill([backup(1, error=True)], segments(1, 1) | segments(2, 2, 3, 4, 5), FORK_BEFORE_SURVIVOR)
+        self.free_bytes = 1
+        with self.assert_failure("damaged-backup"):
+            self.promote(prefer="archive")
+        self.assertEqual(contents_of(f"{self.recovered}/pgdata"), "survivor")
+        self.assertEqual(self.promote(prefer="archive", allow_damaged=True), ("at-100", [True]))
 
     def test_survivor_is_deleted_only_for_lack_of_space(self):
         self.diverge()

@@ -14,6 +14,7 @@ import repository
 import repository_check
 import restore
 import scratch
+import verification
 import volume
 from clients import DATA, IDENTITY, Failure, connect, query, run, write_json
 from lifecycle import RECOVERED, STAGED
@@ -163,6 +164,69 @@ class Histories(unittest.TestCase):
         self.assertRaisesRegex(Failure, "--undo", self.recover, prefer="survivor")
         self.recover(prefer="archive")
         self.assertEqual(self.staged(), [1, 2, 3, 4])
+
+    def test_damaged_backups_are_skipped_and_displace_no_sound_one(self):
+        def back_up():
+            with mock.patch("archive.FULL_BACKUP_INTERVAL", 0):
+                return archive.back_up({}, quiet)["backup"]
+
+        sql("create table public.unused as select 1")
+        commit_segment(1)
+        [(path,)] = sql("select pg_relation_filepath('public.unused')")
+        control("stop")
+        with open(f"{DATA}/{path}", "r+b") as file:
+            file.seek(4000)
+            file.write(b"damage")
+        fail_over()
+        self.assertRaises(Failure, back_up)
+        commit_segment(2)
+        sound, damaged = archive.own_repository().backups()[0]
+        self.assertEqual(restore.restore_backup(REQUEST, {}, quiet)["skipped"], [{"backup": damaged["label"], "code": "damaged-pages"}])
+        self.assertEqual(run("pg_checksums", "--check", STAGED).returncode, 0)
+
+        sql("drop table public.unused")
+        sql("checkpoint")
+        with mock.patch("archive.time", wraps=time) as clock:  # the retention period begins just after the damaged backup
+            clock.time.return_value = damaged["timestamp"]["stop"] + 0.5 + 7 * 86400
+            latest = back_up()
+        self.assertEqual(len(archive.own_repository().backups()[0]), 3)
+        for bundle in glob.glob(f"/tmp/repository/{GENERATION}/backup/db/{latest}/bundle/*"):
+            os.remove(bundle)
+        commit_segment(3)
+        with mock.patch.dict(os.environ, PGBACKREST_JOB_RETRY="0"):  # each retry takes 15 seconds
+            self.assertEqual(restore.restore_backup(REQUEST, {}, quiet)["backup"], sound["label"])
+        with mock.patch("archive.time", wraps=time) as clock:
+            clock.time.return_value = time.time() + 8 * 86400
+            latest = back_up()
+        self.assertEqual([backup["label"] for backup in archive.own_repository().backups()[0]], [latest])
+        crash()
+        self.assertEqual(self.staged(), [1, 2, 3])
+
+    def test_every_statement_row_and_check_of_a_query_counts(self):
+        def run_queries():
+            for text, want in cases.items():
+                try:
+                    results[text] = verification.run_query({"query": text})["query_result"]
+                except restore.Refusal as refusal:
+                    results[text] = None if refusal.code == "query-failed" and not want else str(refusal)
+                own = connect(socket=restore.SOCKETS)
+                query(own, f"drop owned by {restore.RESTORER}; drop role {restore.RESTORER}")
+            return {}
+
+        results, cases = {}, {
+            "select false; select true": None, "select true; select null": None, "select 1 where false; select true": None,
+            "select true, false": None, "select 1, null::bool": None, "values (true), (false)": None, "values (1), (null)": None,
+            "select true -- ;\n, false": None, "select ';'; select false; select $a$;$a$": None, "select true; select (": None,
+            "set work_mem = 100": None, "; -- select true": None, "select from t": None, "select 1 / 0; select true": None,
+            "select true, null::int, 0;": "true | NULL | 0", "select 1;; /* ; /* ; */ ; */ select 2; -- ; select false\n": "2",
+            "select 'a;b' \";\", E'\\';', $x$;$$;$x$, '%s'": "a;b | '; | ;$$; | %s", f"select length('{';' * 1500}')": "1500",
+            "set local search_path = pg_catalog; do $$begin null; end$$; select current_schema; reset all": "pg_catalog",
+        }
+        control("stop")
+        shutil.copytree(DATA, STAGED)
+        with mock.patch("jobs.update"):
+            restore.replay(STAGED, None, REQUEST, {}, quiet, run_queries)
+        self.assertEqual(results, cases)
 
     def test_preference_applies_only_to_a_conflict(self):
         commit_segment(1)
