@@ -96,7 +96,7 @@ func TestExec(t *testing.T) {
 	})
 	request := ExecRequest{Namespace: namespace, Pod: "p", Container: "c", Argv: []string{"echo", "a b", "$HOME"}}
 	result, err := c.Exec(t.Context(), request)
-	if err != nil || result.Stdout != "a b $HOME\n" || result.ExitCode != 0 || result.Truncated {
+	if err != nil || result.Stdout != "a b $HOME\n" || result.ExitCode != 0 {
 		t.Errorf("%+v, %v; want argv passed unchanged", result, err)
 	}
 	request.Argv = []string{"false"}

@@ -37,18 +37,7 @@ func (c podExecutor) Attach(ctx context.Context, request ExecRequest, s Streams)
 		return 0, err
 	}
 	operation := fmt.Sprintf("run a command in pod %s/%s", request.Namespace, request.Pod)
-	terminal := s.Sizes != nil
-	executor, err := c.newRemoteExecutor(request, corev1.PodExecOptions{Stdin: s.In != nil, Stdout: true, Stderr: !terminal, TTY: terminal})
-	if err != nil {
-		return 0, fmt.Errorf("cluster %s: %s: %w", c.name, operation, err)
-	}
-	options := remotecommand.StreamOptions{Stdin: s.In, Stdout: s.Out, Tty: terminal}
-	if terminal {
-		options.TerminalSizeQueue = terminalSizeQueue(s.Sizes)
-	} else {
-		options.Stderr = s.Err
-	}
-	err = executor.StreamWithContext(c.contextWithLogger(ctx), options)
+	err = c.stream(ctx, request, s)
 	code, _, exited := parseExitStatus(err)
 	if !exited {
 		return 0, c.classifyError(ctx, operation, err)

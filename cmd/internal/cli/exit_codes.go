@@ -25,7 +25,7 @@ const (
 	ExitRevertFailed   = 15 // an injected failure could not be removed
 	ExitStalePlan      = 16 // the inputs of a saved plan have changed
 	ExitUnreachable    = 17 // a cluster is unreachable, or steps were deferred
-	ExitClientFailed   = 18 // the database client failed
+	ExitClientFailed   = 18 // the database client failed, or its result is unknown
 	ExitGoalNotMet     = 19 // the survival goal is not met or cannot be determined, only with status --check
 	ExitSyncTimeout    = 20 // Argo CD or Flux did not sync in time
 )
@@ -53,7 +53,7 @@ func exitCode(err error) int {
 		return ExitOK
 	case hasErrorType[survivalCheckError](err):
 		return ExitGoalNotMet
-	case hasErrorType[clientExitError](err):
+	case hasErrorType[clientError](err):
 		return ExitClientFailed
 	case hasErrorType[drillFailedError](err), errors.Is(err, rollout.ErrNotRecovered):
 		return ExitDrillFailed

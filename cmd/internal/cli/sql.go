@@ -41,7 +41,7 @@ func sqlCommand(a *app) *cobra.Command {
 			"client's output. If the profile has loaders, the input may also be a compressed or binary dump.\n\n" +
 			"Arguments after -- are passed to the client. They are visible in process lists and in the cluster's " +
 			"audit log, so pass secrets on standard input.\n\nThe command needs the permissions printed by `quorate rbac --mode sql`. " +
-			"It takes no lock, and exits with code 18 if the client fails.",
+			"It takes no lock, and exits with code 18 if the client fails, or if the connection ends before the client has exited.",
 		Example: "  quorate sql\n" +
 			"  quorate sql --execute 'SHOW DATABASES' --cluster use1\n" +
 			"  quorate sql < schema.sql\n" +
@@ -58,15 +58,11 @@ func sqlCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// clientExitError reports a non-zero exit code of the database client, which has printed its own error.
-type clientExitError struct{ code int }
+// clientError means that the database client has failed, or was not seen to exit. It hides its cause, because the exit code of an
+// unreachable cluster would invite a script to repeat the statements.
+type clientError struct{ error }
 
-func (f clientExitError) Error() string {
-	if f.code < 0 {
-		return "the database client failed"
-	}
-	return fmt.Sprintf("the database client exited with code %d", f.code)
-}
+const checkEffectsHint = "check in the database what was executed before you run it again"
 
 func (a sqlCmd) runDatabaseClient(ctx context.Context, o sqlOptions, args []string) error {
 	w, err := a.session.OpenClusters(ctx)
@@ -94,8 +90,16 @@ func (a sqlCmd) runDatabaseClient(ctx context.Context, o sqlOptions, args []stri
 		}
 		return a.runWithInput(ctx, w, target, streams, args)
 	})
-	if err == nil && code != 0 {
-		return failure.WithHint(clientExitError{code}, "see the client's error message above")
+	switch {
+	case errors.Is(err, kube.ErrUnknownOutcome):
+		return failure.WithHint(clientError{err}, checkEffectsHint)
+	case err != nil && ctx.Err() != nil:
+		return failure.WithHint(fmt.Errorf("%w. The client may still be running", err), checkEffectsHint)
+	case err == nil && code < 0:
+		return failure.WithHint(clientError{errors.New("the database client failed")}, "see the client's error message above")
+	case err == nil && code > 0:
+		return failure.WithHint(clientError{fmt.Errorf("the database client exited with code %d", code)},
+			"see the client's error message above")
 	}
 	return err
 }
@@ -174,8 +178,8 @@ func (a sqlCmd) runWithStdio(ctx context.Context, run func(context.Context, kube
 	file, isFile := a.in.(*os.File)
 	if !a.inTerminal || !a.outTerminal || !isFile {
 		streams := kube.Streams{In: a.in, Out: a.dataOut, Err: view.Verbatim(a.err)}
-		if a.inTerminal {
-			streams.In = nil // the user sees no prompt, so do not wait for input
+		if a.inTerminal || isFile && isNullDevice(file) {
+			streams.In = nil // there is no input, or the user sees no prompt for it
 		}
 		return run(ctx, streams)
 	}
@@ -187,6 +191,12 @@ func (a sqlCmd) runWithStdio(ctx context.Context, run func(context.Context, kube
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	return run(ctx, kube.Streams{In: file, Out: a.rawOut, Sizes: watchTerminalSize(ctx, file)})
+}
+
+func isNullDevice(file *os.File) bool {
+	info, _ := file.Stat()
+	null, _ := os.Stat(os.DevNull)
+	return os.SameFile(info, null) // false if either is missing
 }
 
 // terminalSizePollInterval is needed because not every platform signals a terminal resize.

@@ -21,6 +21,8 @@ type execAPIServer struct {
 	mu       sync.Mutex
 	readyPod string
 	commands []string
+	// omitsStatus ends each session without an exit code.
+	omitsStatus bool
 }
 
 func (c *execAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -45,7 +47,7 @@ const (
 )
 
 func (c *execAPIServer) serveExec(w http.ResponseWriter, r *http.Request, pod string) {
-	upgrader := websocket.Upgrader{Subprotocols: []string{"v5.channel.k8s.io"}}
+	upgrader := websocket.Upgrader{Subprotocols: []string{"v5.channel.k8s.io", "v4.channel.k8s.io"}}
 	conn, err := upgrader.Upgrade(w, r, nil)
 	if err != nil {
 		return
@@ -53,6 +55,10 @@ func (c *execAPIServer) serveExec(w http.ResponseWriter, r *http.Request, pod st
 	defer func() { _ = conn.Close() }()
 	send := func(channel byte, text string) {
 		_ = conn.WriteMessage(websocket.BinaryMessage, append([]byte{channel}, text...))
+	}
+	if r.URL.Query().Get("command") == "sh" { // the container has none
+		send(channelError, `{"status": "Failure", "message": "executable file not found"}`)
+		return
 	}
 	c.mu.Lock()
 	c.commands = append(c.commands, pod+": "+strings.Join(r.URL.Query()["command"], " "))
@@ -69,6 +75,10 @@ func (c *execAPIServer) serveExec(w http.ResponseWriter, r *http.Request, pod st
 			typed += string(message[1:])
 			send(channelStdout, strings.ReplaceAll(string(message[1:]), "\x03", "<Ctrl-C>"))
 		}
+	}
+	if c.omitsStatus {
+		_ = conn.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
+		return
 	}
 	status, _ := json.Marshal(jsonObject{
 		"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": "NonZeroExitCode", "message": "command terminated",
@@ -143,6 +153,18 @@ func TestSQLWithPipedInput(t *testing.T) {
 	etcd := api.quorateCommand(t, "etcd", "client")
 	if result := subprocess.Run(t, etcd); result.Code != ExitInvalid {
 		t.Errorf("a client without a shell and without a command: exit %d\n%s", result.Code, result.Stderr)
+	}
+}
+
+func TestSQLFailsOnceIfTheExitCodeIsLost(t *testing.T) {
+	t.Parallel()
+	for _, args := range [][]string{{"cockroachdb", "sql", "--execute=SELECT 1"}, {"cockroachdb", "sql"}, {"etcd", "client", "defrag"}} {
+		api := &execAPIServer{emptyAPIServer: emptyAPIServer{"use1", "us", "v1.34.2"}, readyPod: "bank-1", omitsStatus: true}
+		call := api.quorateCommand(t, args[0], args[1:]...)
+		call.Stdin = strings.NewReader("end\n")
+		if result := subprocess.Run(t, call); result.Code != ExitClientFailed || len(api.commands) != 1 {
+			t.Errorf("%q: exit %d after %q\n%s", args, result.Code, api.commands, result.Stderr)
+		}
 	}
 }
 

@@ -72,7 +72,7 @@ func (e etcdAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (e etcdAPIServer) serveEtcdctl(w http.ResponseWriter, r *http.Request) {
-	conn, err := (&websocket.Upgrader{Subprotocols: []string{"v5.channel.k8s.io"}}).Upgrade(w, r, nil)
+	conn, err := (&websocket.Upgrader{Subprotocols: []string{"v4.channel.k8s.io"}}).Upgrade(w, r, nil)
 	if err != nil {
 		return
 	}

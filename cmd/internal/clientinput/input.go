@@ -1,5 +1,4 @@
-// Package clientinput passes standard input to a database client in a pod. input.go recognises dumps, and drain.go ends a command that
-// has left input unread.
+// Package clientinput passes standard input to a database client in a pod, and recognises dumps.
 package clientinput
 
 import (

@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"errors"
 	"io"
-	"os/exec"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -70,44 +69,4 @@ func TestIdleInputDoesNotDelayTheClientForLong(t *testing.T) {
 		assert.Equal(t, readAll(input.For(nil)), "")
 		assert.Equal(t, readAll(input.For(input.Loader(0))), "DUMP")
 	})
-}
-
-// Like an exec, Cmd.Run waits for its input to end.
-func TestDrainEndsWithTheCommand(t *testing.T) {
-	t.Parallel()
-	idle, open := io.Pipe()
-	defer func() { _ = open.Close() }()
-	endless := readerFunc(func(p []byte) (int, error) { return len(p), nil })
-	for _, in := range []io.Reader{idle, endless} {
-		var stderr bytes.Buffer
-		d := NewDrain([]string{"sh", "-c", `printf 'a\000b' >&2; exit 3`}, in, &stderr)
-		cmd := exec.CommandContext(t.Context(), d.Argv[0], d.Argv[1:]...)
-		cmd.Stdin, cmd.Stderr = d.In, d.Err
-		_ = cmd.Run()
-		assert.Check(t, cmd.ProcessState.ExitCode() == 3 && stderr.String() == "a\x00b", "%q", stderr.String())
-	}
-}
-
-// containerd can lose the end of an input that has no bytes.
-func TestDrainNeverSendsEmptyInput(t *testing.T) {
-	t.Parallel()
-	for _, input := range []string{"", "\n", "first\n\x00last"} {
-		d := NewDrain([]string{"cat"}, strings.NewReader(input), io.Discard)
-		var sent bytes.Buffer
-		cmd := exec.CommandContext(t.Context(), d.Argv[0], d.Argv[1:]...)
-		cmd.Stdin, cmd.Stderr = io.TeeReader(d.In, &sent), d.Err
-		received, err := cmd.Output()
-		assert.NilError(t, err)
-		assert.Equal(t, string(received), input)
-		assert.Check(t, sent.Len() > 0, "%q", input)
-	}
-}
-
-func TestMarkerMaySpanWrites(t *testing.T) {
-	t.Parallel()
-	var out bytes.Buffer
-	found := 0
-	f := &markerFilter{to: &out, marker: []byte("\x00END"), found: func() { found++ }}
-	_, err := io.Copy(f, iotest.OneByteReader(strings.NewReader("a\x00EN\x00ENDb")))
-	assert.Check(t, err == nil && found == 1 && out.String() == "a\x00ENb", "%q", out.String())
 }

@@ -164,7 +164,7 @@ func (n *fakeNetwork) serve(cluster string, w http.ResponseWriter, r *http.Reque
 }
 
 func writeExecOutput(w http.ResponseWriter, r *http.Request, stdout string) {
-	conn, err := (&websocket.Upgrader{Subprotocols: []string{"v5.channel.k8s.io"}}).Upgrade(w, r, nil)
+	conn, err := (&websocket.Upgrader{Subprotocols: []string{"v4.channel.k8s.io"}}).Upgrade(w, r, nil)
 	if err != nil {
 		return
 	}

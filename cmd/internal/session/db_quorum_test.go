@@ -27,7 +27,7 @@ import (
 // newFakeExecServer returns an API server that supports only exec. Exec is forbidden in pods that are not in the map.
 func newFakeExecServer(t *testing.T, stderrByPod map[string]string) *httptest.Server {
 	t.Helper()
-	upgrader := websocket.Upgrader{Subprotocols: []string{"v5.channel.k8s.io"}}
+	upgrader := websocket.Upgrader{Subprotocols: []string{"v4.channel.k8s.io"}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		parts := strings.Split(r.URL.Path, "/")
 		stderr, allowed := stderrByPod[parts[len(parts)-2]]

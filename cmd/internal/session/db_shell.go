@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-multierror"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"quorate.dev/quorate/cmd/internal/clientinput"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
@@ -139,11 +138,7 @@ func (w *Clusters) RunDatabaseClient(ctx context.Context, target ExecTarget, loa
 	if loader != nil {
 		request.Argv = slices.Concat(loader.Argv, args)
 	}
-	if target.Profile.Client.DiscardsUnreadInput && streams.In != nil && streams.Sizes == nil {
-		drain := clientinput.NewDrain(request.Argv, streams.In, streams.Err)
-		defer drain.Close()
-		request.Argv, streams.In, streams.Err = drain.Argv, drain.In, drain.Err
-	}
+	request.DiscardsUnreadInput = target.Profile.Client.DiscardsUnreadInput && streams.In != nil && streams.Sizes == nil
 	code, err := c.Attach(ctx, request, streams)
 	if isForbidden(err) && !errors.Is(err, regions.ErrProfileNotApproved) {
 		err = failure.WithHint(err, fmt.Sprintf("ask a cluster administrator to grant the permissions printed by `quorate rbac --mode %s "+

@@ -1,0 +1,199 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+
+	corev1 "k8s.io/api/core/v1"
+	spdystream "k8s.io/apimachinery/pkg/util/httpstream"
+	protocols "k8s.io/apimachinery/pkg/util/remotecommand"
+	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/tools/remotecommand"
+	"k8s.io/client-go/transport/spdy"
+	"k8s.io/streaming/pkg/httpstream"
+
+	"quorate.dev/quorate/internal/hooks"
+)
+
+// Every command in a container runs through this file, which accepts a success only with proof. The container runtime ends a stream with
+// a status, but client-go also returns nil if the stream ends without one, as it does when the kubelet restarts. For version 5 of the
+// WebSocket protocol, the API server runs that same client, and then reports a success itself (KEP-4006). It passes SPDY and version 4
+// through unchanged.
+
+// ErrUnknownOutcome is in the error of a command that may have started, but was not seen to end.
+var ErrUnknownOutcome = errors.New("its result is unknown, and it may still be running")
+
+var errNoStatus = fmt.Errorf("the connection ended before the command's exit code arrived, so %w", ErrUnknownOutcome)
+
+// stream runs a command over the first protocol that the connection supports. It returns nil only for a proven success.
+func (c podExecutor) stream(ctx context.Context, request ExecRequest, s Streams) error {
+	command, err := hooks.ParseCommand(request.Argv)
+	if err != nil {
+		return err
+	}
+	if command.HTTP != nil {
+		return errors.New("an HTTP request cannot run interactively")
+	}
+	request.Container, request.Argv = cmp.Or(command.Container, request.Container), command.Argv
+	ctx = c.contextWithLogger(ctx)
+	if s.In == nil { // version 4 needs the fewest round trips, but cannot end an input
+		if err := streamOutput(ctx, c.config, c.execURL(request, s), s); !isProtocolRejected(err) {
+			return err
+		}
+		return c.streamSPDY(ctx, request, s)
+	}
+	spdyErr := c.streamSPDY(ctx, request, s)
+	if isProtocolRejected(spdyErr) {
+		if err := c.streamTranslated(ctx, request, s); !isProtocolRejected(err) {
+			return err
+		}
+	}
+	return spdyErr
+}
+
+// isProtocolRejected reports whether the handshake failed, so that the command has not started.
+func isProtocolRejected(err error) bool {
+	return errors.As(err, new(spdyRejection)) || httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
+}
+
+func (c podExecutor) execURL(request ExecRequest, s Streams) *url.URL {
+	terminal := s.Sizes != nil
+	return c.clientset.CoreV1().RESTClient().Post().
+		Resource("pods").Namespace(request.Namespace).Name(request.Pod).SubResource("exec").
+		VersionedParams(&corev1.PodExecOptions{
+			Container: request.Container, Command: request.Argv, Stdin: s.In != nil, Stdout: true, Stderr: !terminal, TTY: terminal,
+		}, scheme.ParameterCodec).URL()
+}
+
+func (s Streams) options() remotecommand.StreamOptions {
+	if s.Sizes != nil {
+		return remotecommand.StreamOptions{Stdin: s.In, Stdout: s.Out, Tty: true, TerminalSizeQueue: terminalSizeQueue(s.Sizes)}
+	}
+	return remotecommand.StreamOptions{Stdin: s.In, Stdout: s.Out, Stderr: s.Err}
+}
+
+func (c podExecutor) streamSPDY(ctx context.Context, request ExecRequest, s Streams) error {
+	transport, upgrader, err := spdy.RoundTripperFor(c.config)
+	if err != nil {
+		return err
+	}
+	watcher := &statusWatcher{Upgrader: upgrader}
+	if request.DiscardsUnreadInput {
+		trailed := withTrailer(request.Argv, s)
+		defer trailed.endInput()
+		request.Argv, s = trailed.argv, trailed.streams
+	}
+	executor, err := remotecommand.NewSPDYExecutorForProtocols(transport, watcher, http.MethodPost, c.execURL(request, s),
+		protocols.StreamProtocolV4Name)
+	if err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- executor.StreamWithContext(ctx, s.options()) }()
+	select {
+	case err = <-ended:
+	case <-ctx.Done(): // the handshake ignores ctx
+		return ctx.Err()
+	}
+	if watcher.Connection == nil || watcher.hasStatus.Load() {
+		return err
+	}
+	return withoutStatus(ctx, err)
+}
+
+// withoutStatus returns the error of a stream that has ended without a status. err may be nil.
+func withoutStatus(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil:
+		return fmt.Errorf("%w (%w)", errNoStatus, err)
+	}
+	return errNoStatus
+}
+
+// statusWatcher notices whether anything arrives on the error stream of a SPDY connection.
+type statusWatcher struct {
+	spdy.Upgrader
+	spdystream.Connection
+	hasStatus atomic.Bool
+}
+
+// spdyRejection is the response of a server or proxy that did not switch to SPDY.
+type spdyRejection struct{ error }
+
+func (e spdyRejection) Unwrap() error { return e.error }
+
+func (w *statusWatcher) NewConnection(response *http.Response) (spdystream.Connection, error) {
+	connection, err := w.Upgrader.NewConnection(response)
+	if err != nil {
+		return nil, spdyRejection{err}
+	}
+	w.Connection = connection
+	return w, nil
+}
+
+func (w *statusWatcher) CreateStream(headers http.Header) (spdystream.Stream, error) {
+	stream, err := w.Connection.CreateStream(headers)
+	if err != nil || headers.Get(corev1.StreamType) != corev1.StreamTypeError {
+		return stream, err
+	}
+	return statusStream{stream, &w.hasStatus}, nil
+}
+
+type statusStream struct {
+	spdystream.Stream
+	hasData *atomic.Bool
+}
+
+func (s statusStream) Read(p []byte) (int, error) {
+	n, err := s.Stream.Read(p)
+	if n > 0 {
+		s.hasData.Store(true)
+	}
+	return n, err
+}
+
+// streamTranslated passes input through a proxy that rejects SPDY. The status proves no success here; only a shell's trailer can.
+func (c podExecutor) streamTranslated(ctx context.Context, request ExecRequest, s Streams) error {
+	run := func(argv []string, s Streams, protocol string) error {
+		request.Argv = argv
+		executor, err := remotecommand.NewWebSocketExecutorForProtocols(c.config, http.MethodGet, c.execURL(request, s).String(), protocol)
+		if err != nil {
+			return err
+		}
+		err = executor.StreamWithContext(ctx, s.options())
+		if _, _, exited := parseExitStatus(err); exited || isProtocolRejected(err) {
+			return err
+		}
+		return withoutStatus(ctx, err)
+	}
+	argv := request.Argv
+	if s.Sizes != nil { // a terminal's input has no end
+		return run(argv, s, protocols.StreamProtocolV4Name)
+	}
+	var probe strings.Builder
+	err := run([]string{"sh", "-c", "echo shell"}, Streams{Out: &probe, Err: io.Discard}, protocols.StreamProtocolV5Name)
+	if isProtocolRejected(err) || ctx.Err() != nil {
+		return err
+	}
+	if probe.String() != "shell\n" {
+		return cmp.Or(run(argv, s, protocols.StreamProtocolV5Name), errUnprovable)
+	}
+	trailed := withTrailer(argv, s)
+	defer trailed.endInput()
+	if err := run(trailed.argv, trailed.streams, protocols.StreamProtocolV5Name); err != nil || trailed.hasSucceeded() {
+		return err
+	}
+	return errNoStatus
+}
+
+var errUnprovable = fmt.Errorf("the container has no shell and a proxy before the API server rejects SPDY, so the end of the command "+
+	"cannot be confirmed: %w. Allow SPDY, or redirect standard input from /dev/null", ErrUnknownOutcome)
