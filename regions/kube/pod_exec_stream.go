@@ -30,7 +30,7 @@ import (
 // ErrUnknownOutcome is in the error of a command that may have started, but was not seen to end.
 var ErrUnknownOutcome = errors.New("its result is unknown, and it may still be running")
 
-var errNoStatus = fmt.Errorf("the connection ended before the command's exit code arrived, so %w", ErrUnknownOutcome)
+var errNoStatus = fmt.Errorf("the connection ended before the end of the command was seen, so %w", ErrUnknownOutcome)
 
 // stream runs a command over the first protocol that the connection supports. It returns nil only for a proven success.
 func (c podExecutor) stream(ctx context.Context, request ExecRequest, s Streams) error {

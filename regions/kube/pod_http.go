@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -35,7 +36,13 @@ func (c podExecutor) getFromPod(ctx context.Context, operation string, request E
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	result, err := exchangeHTTP(ctx, conn, call)
+	result, err := exchangeHTTP(ctx, confirmedEOFConn{conn, func() error {
+		probe, err := conn.(*forwardedConn).tunnel.openStreamWithContext(ctx, call.Port)
+		if err != nil {
+			return withoutStatus(ctx, err)
+		}
+		return probe.Close()
+	}}, call)
 	switch {
 	case err == nil:
 		return result, nil
@@ -45,6 +52,21 @@ func (c podExecutor) getFromPod(ctx context.Context, operation string, request E
 		return ExecResult{ExitCode: exitConnectionRefused, Stderr: fmt.Sprintf("connection to port %d refused", call.Port)}, nil
 	}
 	return ExecResult{}, fmt.Errorf("cluster %s: %s: %w", c.name, operation, err)
+}
+
+// confirmedEOFConn checks at the end of the data that the tunnel still works. Otherwise, a lost tunnel would complete a response that has
+// no declared length.
+type confirmedEOFConn struct {
+	net.Conn
+	checkTunnel func() error
+}
+
+func (c confirmedEOFConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if errors.Is(err, io.EOF) {
+		return n, cmp.Or(c.checkTunnel(), err)
+	}
+	return n, err
 }
 
 // readErrorConn ignores write errors. A TLS handshake would stop at one, but only the next read returns the kubelet's explanation.

@@ -39,6 +39,18 @@ func httpStream(responses map[string]string) func(data, errorStream httpstream.S
 	}
 }
 
+func TestLostTunnelCompletesNoHTTPResponse(t *testing.T) {
+	runOverWebSocketAndSPDY(t, func(t *testing.T, f *fakePortForwardServer, c *Cluster) {
+		f.serve = func(data, _ httpstream.Stream) {
+			_, _ = http.ReadRequest(bufio.NewReader(data))
+			_, _ = io.WriteString(data, "HTTP/1.0 200 OK\r\n\r\nthe first half")
+			f.dropConnections()
+		}
+		_, err := c.Exec(t.Context(), ExecRequest{Namespace: "db", Pod: "authority-0", Argv: []string{"@http", "8080", "/"}})
+		assert.Check(t, err != nil)
+	})
+}
+
 func TestHTTPRequestToPod(t *testing.T) {
 	runOverWebSocketAndSPDY(t, func(t *testing.T, f *fakePortForwardServer, c *Cluster) {
 		f.serve = httpStream(map[string]string{

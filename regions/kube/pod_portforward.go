@@ -169,7 +169,7 @@ func (t *podTunnel) openStream(port int) (net.Conn, error) {
 		return nil, err
 	}
 	local, remote := net.Pipe()
-	f := &forwardedConn{Conn: local, errorStreamDone: make(chan struct{})}
+	f := &forwardedConn{Conn: local, tunnel: t, errorStreamDone: make(chan struct{})}
 	go f.readErrorStream(errorStream, data)
 	go func() {
 		copyBidirectional(remote, data)
@@ -182,6 +182,7 @@ func (t *podTunnel) openStream(port int) (net.Conn, error) {
 // forwardedConn is a connection to a pod's port. The pipe adds deadlines, which streams lack.
 type forwardedConn struct {
 	net.Conn
+	tunnel          *podTunnel
 	errorStreamDone chan struct{}
 	serverError     string // valid once errorStreamDone is closed
 }
