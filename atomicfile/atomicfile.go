@@ -3,6 +3,7 @@
 package atomicfile
 
 import (
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
@@ -53,6 +54,11 @@ func Prepare(path string, data []byte, setup func(*os.File) error) (*Pending, er
 		return nil, err
 	}
 	return writeAndSync(OSFiles{}, f.Name(), f, data, setup)
+}
+
+// PrepareWithMode is Prepare with the given mode, less the umask.
+func PrepareWithMode(path string, data []byte, mode fs.FileMode) (*Pending, error) {
+	return PrepareAs(OSFiles{}, filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text()[:10]), data, mode)
 }
 
 // PrepareAs writes data to a temporary file with exactly this name. It replaces a file left by a killed process, so repeated crashes

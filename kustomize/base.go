@@ -22,7 +22,8 @@ type userBase struct {
 	volumes      map[string][]string // by StatefulSet
 	hasNamespace bool                // the manifests include a Namespace
 	// dns is keyed by cluster, then StatefulSet. The cluster "" holds the defaults.
-	dns map[string]map[string]podDNSSettings
+	dns   map[string]map[string]podDNSSettings
+	umask fs.FileMode // see Rendering.Umask
 }
 
 // readUserBase reads dir in root and checks everything that its kustomizations reference. Remote resources are rejected, because they
@@ -48,6 +49,7 @@ func readUserBase(root fs.FS, dir string) (userBase, error) {
 		b.volumes[sts.name] = sts.volumes
 	}
 	b.files, b.dir = tree.filesFromCommonRoot()
+	b.umask = tree.umask
 	return b, nil
 }
 

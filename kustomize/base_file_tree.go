@@ -24,6 +24,7 @@ type baseFileTree struct {
 	unreadable map[string]string // reason by path
 	loadedDirs []string          // each was loaded recursively
 	size       int64
+	umask      fs.FileMode // see Rendering.Umask
 	// largestFile is reported as the likely cause if the size limit is exceeded.
 	largestFile string
 	largestSize int64
@@ -108,6 +109,7 @@ func (t *baseFileTree) loadFile(files fs.FS, relPath, name string, d fs.DirEntry
 		return nil
 	}
 	t.files[name] = data
+	t.umask |= fs.ModePerm &^ info.Mode()
 	return nil
 }
 

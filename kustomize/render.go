@@ -22,6 +22,9 @@ type Rendering struct {
 	Files map[string][]byte
 	// Overlays are in topology order.
 	Overlays []Overlay
+	// Umask has the permissions that one of the user's files lacks. kustomize can copy a value from any file to any object, so it applies to
+	// all files.
+	Umask fs.FileMode
 }
 
 // Overlay is the kustomize directory of one cluster.
@@ -57,6 +60,7 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 		}
 	} else if userManifests, err = readUserBase(root, dir); err == nil {
 		userManifests.copyInto(r.Files)
+		r.Umask = userManifests.umask
 	}
 	if err != nil {
 		return Rendering{}, fmt.Errorf("cannot render the base of deployment %s: %w", t.Metadata.Name, err)

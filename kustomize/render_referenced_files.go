@@ -14,7 +14,7 @@ const maxReferencedBytes = 16 << 20
 
 // AddReferencedFiles adds the components and patch files that the topology references to the rendering. Components are copied to
 // topology/, and patches into the overlays that use them; YAML files are converted to UTF-8. Problems have a field path but no line.
-func (r Rendering) AddReferencedFiles(t *regions.Topology, topologyDir fs.FS) regions.Problems {
+func (r *Rendering) AddReferencedFiles(t *regions.Topology, topologyDir fs.FS) regions.Problems {
 	reader := referencedFileReader{root: topologyDir, files: map[string][]byte{}, visitedDirs: map[string]bool{}}
 	var problems regions.Problems
 	seen := map[string]bool{}
@@ -37,6 +37,7 @@ func (r Rendering) AddReferencedFiles(t *regions.Topology, topologyDir fs.FS) re
 			}
 		}
 	}
+	r.Umask |= reader.umask
 	return problems
 }
 
@@ -46,6 +47,7 @@ type referencedFileReader struct {
 	files       map[string][]byte // by path relative to the topology
 	visitedDirs map[string]bool
 	size        int
+	umask       fs.FileMode // see Rendering.Umask
 }
 
 // loadCustomization reads a component or patch file. On success the returned problem has no message.
@@ -107,6 +109,7 @@ func (r *referencedFileReader) loadFile(name string) error {
 		return fmt.Errorf("the total size of components and patches exceeds the limit of %d MiB (reached at file %s). Remove files that "+
 			"are not needed", maxReferencedBytes>>20, name)
 	}
+	r.umask |= fs.ModePerm &^ info.Mode()
 	if r.files[name], err = fs.ReadFile(r.root, real); err != nil {
 		return fmt.Errorf("cannot read %s: %w", name, err)
 	}

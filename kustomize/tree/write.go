@@ -35,13 +35,13 @@ type Options struct {
 // Write makes dir contain exactly the files of r and ChecksumFileName, and creates dir if necessary. It replaces each changed file
 // atomically, and follows no symlinks. If dir has unmanaged or manually edited files, it changes nothing and lists them in the error.
 func Write(dir string, r kustomize.Rendering, o Options) error {
-	if err := writeFiles(dir, r.Files, o); err != nil {
+	if err := writeFiles(dir, r, o); err != nil {
 		return fmt.Errorf("cannot write overlays to directory \"%s\": %w", dir, err)
 	}
 	return nil
 }
 
-func writeFiles(dir string, files map[string][]byte, o Options) error {
+func writeFiles(dir string, r kustomize.Rendering, o Options) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -50,7 +50,9 @@ func writeFiles(dir string, files map[string][]byte, o Options) error {
 		return err
 	}
 	defer root.Close()
-	t := outputDir{root: root, files: files, desired: computeChecksums(files), existing: map[string][]byte{}}
+	t := outputDir{
+		root: root, files: r.Files, mode: 0o600 | 0o044&^r.Umask, desired: computeChecksums(r.Files), existing: map[string][]byte{},
+	}
 	if err := t.scanExistingFiles(); err != nil {
 		return err
 	}
@@ -64,6 +66,7 @@ func writeFiles(dir string, files map[string][]byte, o Options) error {
 type outputDir struct {
 	root      *os.Root
 	files     map[string][]byte
+	mode      fs.FileMode
 	desired   checksumList
 	recorded  checksumList      // by the previous Write
 	existing  map[string][]byte // the content of existing recorded or desired files
@@ -163,7 +166,7 @@ func (t *outputDir) syncFiles() error {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.files)) {
-		if old, ok := t.existing[name]; ok && bytes.Equal(old, t.files[name]) {
+		if old, ok := t.existing[name]; ok && bytes.Equal(old, t.files[name]) && !t.isTooReadable(name) {
 			continue
 		}
 		if err := t.writeAtomically(name, t.files[name]); err != nil {
@@ -176,11 +179,16 @@ func (t *outputDir) syncFiles() error {
 	return t.writeAtomically(ChecksumFileName, t.desired.encode())
 }
 
+func (t *outputDir) isTooReadable(name string) bool {
+	info, err := t.root.Stat(name)
+	return err != nil || info.Mode()&0o044&^t.mode != 0
+}
+
 func (t *outputDir) writeAtomically(name string, data []byte) error {
 	if err := t.root.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
 	}
-	pending, err := atomicfile.PrepareAs(t.root, name+tempFileSuffix, data, 0o644)
+	pending, err := atomicfile.PrepareAs(t.root, name+tempFileSuffix, data, t.mode)
 	if err != nil {
 		return err
 	}

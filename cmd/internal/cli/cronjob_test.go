@@ -113,6 +113,11 @@ func TestScheduleRefusesWhatItsJobCannotHave(t *testing.T) {
 		"too large for client-side apply": {scheduleCerts, withPart, "--topology-in-image", []string{
 			kustomization, generate("a"), "part/a", strings.Repeat("<", 50_000), // < takes six bytes in JSON
 		}},
+		"key that starts with a slash": {
+			scheduleDrill, scheduledTopology + "  patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n", "AWS_SECRET_ACCESS_KEY",
+			[]string{"p.yaml", "- op: add\n  path: /spec/template/spec/containers/0/env/-\n" +
+				"  value: {name: AWS_SECRET_ACCESS_KEY, value: /" + secret + "}"},
+		},
 		"literal password": {
 			scheduleCerts, scheduledTopology + "  patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n", "PGPASSWORD",
 			[]string{"p.yaml", "- op: add\n  path: /spec/template/spec/containers/0/env/-\n" +

@@ -44,14 +44,14 @@ func replaceFileIfUnchanged(path string, before, after []byte) error {
 	return atomicfile.SyncDir(filepath.Dir(target))
 }
 
-// createFileAtomically creates a file with mode 0644, and never overwrites one.
+// createFileAtomically creates a file with mode 0644, less the umask, and never overwrites one.
 func createFileAtomically(path string, data []byte) error {
 	return createFileWithMode(path, data, 0o644)
 }
 
-// createFileWithMode is createFileAtomically with a given mode. Until the file is complete, only its owner can read it.
+// createFileWithMode is createFileAtomically with a given mode.
 func createFileWithMode(path string, data []byte, mode fs.FileMode) error {
-	pending, err := atomicfile.Prepare(path, data, func(f *os.File) error { return f.Chmod(mode) })
+	pending, err := atomicfile.PrepareWithMode(path, data, mode)
 	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -26,7 +27,8 @@ func renderCommand(a *app) *cobra.Command {
 		Short: "Generate a kustomize base and one overlay per cluster",
 		Long: "Generate the Kubernetes manifests as DIR/base and DIR/overlays/CLUSTER.\n\n" +
 			"The output is plain kustomize, which also works with `kubectl apply -k`, Argo CD and Flux. render deletes only files that " +
-			"it generated. It refuses to write to a directory that contains other files, or generated files that were edited manually.",
+			"it generated. It refuses to write to a directory that contains other files, or generated files that were edited manually. " +
+			"If other users cannot read one of your input files, they cannot read the output either.",
 		Example: "  quorate render -o rendered\n  kubectl kustomize rendered/overlays/use1",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.renderManifests(cmd.Context(), dir, force) },
@@ -43,6 +45,9 @@ func (a renderCmd) renderManifests(ctx context.Context, dir string, force bool) 
 	}
 	if err := session.CheckOutputDir(dir); err != nil {
 		return err
+	}
+	if info, err := os.Stat(d.File); err == nil && info.Mode().IsRegular() { // its inline patches are copied
+		d.Rendering.Umask |= fs.ModePerm &^ info.Mode()
 	}
 	if err := tree.Write(dir, d.Rendering, tree.Options{Force: force}); err != nil {
 		err = fmt.Errorf("deployment %s (-o %s): %w", d.Topology.Metadata.Name, dir, err)

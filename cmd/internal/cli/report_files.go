@@ -88,8 +88,13 @@ func (r reportFiles) writeAll() error {
 	return problems.ErrorOrNil()
 }
 
+// writeReportFile honours the umask and the mode of an existing file, because a report can contain a query's result.
 func writeReportFile(file string, text []byte) error {
-	pending, err := atomicfile.Prepare(file, text, func(f *os.File) error { return f.Chmod(0o644) }) // other users need to read it
+	mode := fs.FileMode(0o644)
+	if info, err := os.Stat(file); err == nil {
+		mode &= info.Mode()
+	}
+	pending, err := atomicfile.PrepareWithMode(file, text, mode)
 	if err != nil {
 		return err
 	}

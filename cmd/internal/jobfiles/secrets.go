@@ -20,8 +20,8 @@ var privateKeyPattern = regexp.MustCompile(`PRIVATE KEY-----(\s|\\[nr]|[\w-]+: \
 // secretVariablePattern matches the name of an environment variable that holds a secret, rather than its path or its Secret's name.
 var secretVariablePattern = regexp.MustCompile(`^\w*(PASSWORD|PASSWD|_PASS|_TOKEN|(SECRET|ACCESS|API|ACCOUNT)_KEY|(KEY|CLIENT)_SECRET)$`)
 
-// notSecretPattern matches a switch, a path and a reference to another variable.
-var notSecretPattern = regexp.MustCompile(`^(?i:|0|1|yes|no|true|false|on|off|/.*|\$\(\w+\))$`)
+// notSecretPattern matches a switch and a reference to another variable. A path could also be a key in base64.
+var notSecretPattern = regexp.MustCompile(`^(?i:|0|1|yes|no|true|false|on|off|\$\(\w+\))$`)
 
 // rejectSecrets checks the files, because a Secret can be deleted before it reaches an overlay, and the built objects, because a patch or
 // a replacement can fill one from any file.

@@ -34,7 +34,7 @@ func (d TopologyFile) withLineNumbers(problems regions.Problems) regions.Problem
 }
 
 // addReferencedFiles adds the component and patch files, whose paths are relative to the topology file.
-func (d TopologyFile) addReferencedFiles(r kustomize.Rendering, t *regions.Topology) error {
+func (d TopologyFile) addReferencedFiles(r *kustomize.Rendering, t *regions.Topology) error {
 	referencesFiles := func(o kustomize.Overlay) bool {
 		return slices.ContainsFunc(t.CustomizationsOf(o.Cluster), func(a regions.Customization) bool {
 			return a.Component+
