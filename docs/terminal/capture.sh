@@ -105,7 +105,7 @@ piped status-pipe.txt quorate status
 
 # Resume the interrupted upgrade and run a region-loss drill, each with an HTML report.
 quorate apply --auto-approve --report "$work/run.html"
-quorate drill run region-loss --lose us-east1 --duration 20s --observe 5s --max-recovery-time 30s --write --auto-approve \
+quorate drill run region-loss --lose us-east1 --duration 20s --observe 5s --max-recovery-time 30s --auto-approve \
   --report "$work/drill.html"
 for page in run drill; do
   chromium --headless --disable-gpu --disable-quic --no-first-run --disable-background-networking --disable-component-update --disable-sync \

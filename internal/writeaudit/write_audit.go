@@ -18,12 +18,14 @@ import (
 // Auditor checks one drill for lost writes.
 type Auditor struct {
 	Hooks *hooks.WriteLossAudit
-	// Exec runs a hook in a replica and returns its standard output. It fails if the hook fails or exceeds its timeout. The auditor
-	// makes one call at a time.
+	// Exec runs a hook in a replica and returns its standard output. It fails if the hook fails or exceeds its timeout, and with a
+	// drill.ProbeSkippedError if the hook could not run. The auditor makes one call at a time.
 	Exec     func(ctx context.Context, hook hooks.Hook, argument string) (string, error)
 	Progress io.Writer
 	// RetryPreparation is for a drill that waits for the first acknowledged write. Any other drill could miss its failure while retrying.
 	RetryPreparation bool
+
+	attempts []drill.Sample
 
 	mu      sync.Mutex
 	acked   map[int]bool
@@ -87,9 +89,14 @@ func (a *Auditor) writeUntilDone(ctx context.Context) {
 	defer cancel()
 	context.AfterFunc(ctx, func() { time.AfterFunc(max(lastWriteGracePeriod, a.Hooks.Write.DeclaredTimeout()), cancel) })
 	for n := 0; ctx.Err() == nil; n++ {
-		next := time.After(writeInterval)
+		next, attempt := time.After(writeInterval), drill.Sample{Number: n, Sent: time.Now()}
 		_, err := a.Exec(writeCtx, a.Hooks.Write, fmt.Sprint(n))
 		a.recordResult(n, err)
+		attempt.Ended = time.Now()
+		if err != nil {
+			attempt.Error, attempt.Blind = err.Error(), errors.As(err, new(drill.ProbeSkippedError))
+		}
+		a.attempts = append(a.attempts, attempt)
 		select {
 		case <-next:
 		case <-ctx.Done():
@@ -112,7 +119,7 @@ func (a *Auditor) recordResult(n int, err error) {
 
 // countLostWrites reads the numbers back and then deletes them.
 func (a *Auditor) countLostWrites(ctx context.Context) *drill.WriteAudit {
-	out := &drill.WriteAudit{Acknowledged: len(a.acked)}
+	out := &drill.WriteAudit{Acknowledged: len(a.acked), Attempts: a.attempts}
 	stored, err := a.readNumbersWithRetry(ctx)
 	if err != nil {
 		out.Unread = err.Error()

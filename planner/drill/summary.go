@@ -84,7 +84,7 @@ func describeWriteLoss(d regions.DrillRecord, n regions.DrillNote) string {
 	case d.WritesLost != nil, n.Audited:
 		return "; the check for lost writes was inconclusive"
 	}
-	return "; only reads were measured, and write loss was not checked (use --write)"
+	return "; only reads were measured, and write loss was not checked"
 }
 
 // describeWriteLossAfterAbort reports lost writes, which are certain even if the drill was aborted.

@@ -43,6 +43,8 @@ type WriteAudit struct {
 	Acknowledged int    `json:"acknowledged"`
 	Lost         int    `json:"lost"`             // acknowledged, but missing at the end
 	Unread       string `json:"unread,omitempty"` // why the check failed; empty: it succeeded
+	// Attempts are the test writes. They run one at a time, so they bound an outage only from below.
+	Attempts []Sample `json:"-"`
 }
 
 // Measurements holds everything that a drill observed.
@@ -146,6 +148,9 @@ func Evaluate(objectives Objectives, f Measurements) (Verdict, []string) {
 		e.checkProbeReport(a, f.Times)
 	}
 	e.checkWriteLoss(f.Writes)
+	if f.Writes != nil {
+		e.checkWriteOutages(FindOutages(f.Writes.Attempts), f.Times)
+	}
 	switch {
 	case len(e.failed) > 0:
 		return Failed, e.failed
@@ -224,6 +229,19 @@ func (e *evaluator) checkWriteLoss(w *WriteAudit) {
 		e.addInconclusive("could not check for lost writes: the database acknowledged none of the test writes")
 	case w.Lost > e.objectives.Lost:
 		e.addFailure("%d of %d acknowledged writes were lost", w.Lost, w.Acknowledged)
+	}
+}
+
+// checkWriteOutages covers a database that serves the probes' reads, but rejects writes.
+func (e *evaluator) checkWriteOutages(outages []Outage, at Timeline) {
+	for _, o := range outages {
+		switch {
+		case !at.predatesFailure(o) && o.MinDuration() > e.objectives.Recover:
+			e.addFailure("the test writes failed for at least %s, which exceeds the recovery time objective of %s: %s",
+				roundDuration(o.MinDuration()), e.objectives.Recover, o.Error)
+		case o.Before.IsZero() && !at.startsAfterRevert(o):
+			e.addInconclusive("the test writes were still failing when the drill finished: %s", o.Error)
+		}
 	}
 }
 

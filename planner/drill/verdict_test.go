@@ -91,6 +91,27 @@ func TestEvaluateWriteLoss(t *testing.T) {
 	}
 }
 
+// The probes of etcd and CockroachDB only read.
+func TestEvaluateRejectedWrites(t *testing.T) {
+	t.Parallel()
+	timeline := Timeline{Begun: time.Unix(0, 0), Struck: time.Unix(2, 0), Ended: time.Unix(8, 0), Whole: time.Unix(9, 0)}
+	for attempts, want := range map[string]Verdict{ // one per second: + succeeds, - fails, and ? cannot be sent
+		"+++---++++": Passed, "+++??????+": Passed, "++++++++++-": Passed,
+		"+++------+": Failed, "+++-------": Failed, "++++++----": Inconclusive,
+	} {
+		writes := &WriteAudit{Acknowledged: 3}
+		for i, result := range attempts {
+			s := Sample{Number: i, Sent: time.Unix(int64(i), 1), Ended: time.Unix(int64(i), 2), Blind: result == '?'}
+			if result != '+' {
+				s.Error = "rejected"
+			}
+			writes.Attempts = append(writes.Attempts, s)
+		}
+		verdict, reasons := Evaluate(Objectives{Recover: 4 * time.Second}, Measurements{Times: timeline, Writes: writes})
+		assert.Check(t, verdict == want, "%s: %s %q", attempts, verdict, reasons)
+	}
+}
+
 // Replicas that do not recover fail the drill, even if every probe succeeds.
 func TestEvaluateUnrecoveredReplicas(t *testing.T) {
 	t.Parallel()

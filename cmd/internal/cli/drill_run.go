@@ -25,6 +25,7 @@ type drillOptions struct {
 	probes                             []string
 	maxReplicas                        int // 0 means no limit
 	write, bypassEndpoints             bool
+	requiresAudit                      bool // the user asked for the count of lost writes, which not every profile supports
 	maxLostWrites                      int
 	expectUnavailable                  bool
 	skipBackupCheck                    bool
@@ -48,6 +49,7 @@ func (o *drillOptions) resolveAndValidate(cmd *cobra.Command, argument string, n
 		return "", err
 	}
 	o.fromFile, o.fullRestart = name != argument, drillTypes()[name].fault == planner.FaultFullRestart
+	o.requiresAudit = o.write && (cmd.Flags().Changed("write") || cmd.Flags().Changed("max-lost-writes"))
 	if o.fullRestart {
 		err = o.validateFullRestart(cmd.Flags())
 		o.write, o.target = true, allReplicasTarget
@@ -79,7 +81,7 @@ func (o drillOptions) validate() error {
 		},
 		{o.maxReplicas < 0, o.settingName("max-replicas") + " must not be negative"},
 		{o.maxLostWrites < 0, o.settingName("max-lost-writes") + " must not be negative"},
-		{o.maxLostWrites > 0 && !o.write, o.settingName("max-lost-writes") + " requires --write"},
+		{o.maxLostWrites > 0 && !o.write, o.settingName("max-lost-writes") + " cannot be combined with --write=false"},
 		{o.skipBackupCheck && !o.fullRestart, "--" + flagSkipBackupCheck + " applies only to drill type \"full-restart\""},
 	} {
 		if p.invalid {
@@ -112,12 +114,12 @@ func drillRunCommand(a *app) *cobra.Command {
 			"stay available. During region-loss and zone-loss, no pod can start in the deployment's namespaces in that region or zone. " +
 			"partition, dns-loss and api-loss use NetworkPolicies and leave the replicas running. failover-failback works like " +
 			"`quorate region evacuate`.\n\n" +
-			"full-restart causes an outage, so it requires --expect-unavailable and a recent backup. It always writes test data, as with " +
-			"--write, and passes only if every replica returns with the same volumes, the same database ID and every acknowledged " +
+			"full-restart causes an outage, so it requires --expect-unavailable and a recent backup. It always writes test data, " +
+			"and passes only if every replica returns with the same volumes, the same database ID and every acknowledged " +
 			"write.\n\n" +
 			"During the drill, quorate probes the database from each unaffected region, through its endpoint if it has one, and also " +
-			"probes each --probe address. It compares the downtime of each with --max-recovery-time. Without --write, it measures only " +
-			"reads. With --write, it also counts the acknowledged writes that were lost.\n\n" +
+			"probes each --probe address. It compares the downtime of each with --max-recovery-time. It writes test data, " +
+			"and counts the acknowledged writes that were lost, if the profile can. With --write=false, it measures only reads.\n\n" +
 			"Press Ctrl-C to end a drill early. If quorate is killed, injected failures expire after one minute; `quorate drill revert` " +
 			"removes them immediately. If failover-failback is killed, run `quorate region restore`. To simulate a failure without any " +
 			"risk, use `quorate rehearse --lose`.\n\nFILE defines a drill in YAML, and flags override its fields. The fields are drill " +
@@ -126,7 +128,7 @@ func drillRunCommand(a *app) *cobra.Command {
 			"the names of their flags.",
 		Example: "  quorate drill run region-loss --lose eu --max-recovery-time 30s \\\n    --probe https://shop.example.com/healthz\n" +
 			"  quorate drill run replica-loss --lose use1/bank-0 --auto-approve\n" +
-			"  quorate drill run failover-failback --lose eu --write\n  quorate drill run full-restart --expect-unavailable\n" +
+			"  quorate drill run failover-failback --lose eu\n  quorate drill run full-restart --expect-unavailable\n" +
 			"  quorate drill run restore --restore-time random --max-recovery-time 30m\n  quorate drill run eu.drill.yaml --dry-run",
 		ValidArgsFunction: cobra.FixedCompletions(drillTypeNames(), cobra.ShellCompDirectiveDefault),
 		Args:              exactlyOneArg(drillArgUsage()),
@@ -164,7 +166,7 @@ func (o *drillOptions) addFlags(cmd *cobra.Command) {
 		"http://…, https://…, tcp://host:port, dns://server/name and exec:command. From a pod: pod:command, which runs in one replica of "+
 		"each unaffected region")
 	flags.IntVar(&o.maxReplicas, "max-replicas", 0, "refuse a drill that affects more than `N` replicas; 0 means no limit")
-	flags.BoolVar(&o.write, "write", false, "write to the database during the drill, and count lost acknowledged writes")
+	flags.BoolVar(&o.write, "write", true, "measure commits and count lost writes; --write=false measures only reads")
 	flags.BoolVar(&o.bypassEndpoints, "bypass-endpoints", false, "probe the database directly, instead of through spec.endpoints")
 	flags.IntVar(&o.maxLostWrites, "max-lost-writes", 0, "number of acknowledged writes that may be lost without failing the drill")
 	flags.BoolVar(&o.expectUnavailable, "expect-unavailable", false, "proceed even if the database is expected to become unavailable")
@@ -244,7 +246,7 @@ func (a drillCmd) resolveTarget(ctx context.Context, name string, o drillOptions
 }
 
 // newWriteAuditor returns an auditor that writes through an unaffected replica or, in a full restart, the first one. It returns nil
-// without --write.
+// if there are no test writes.
 func newWriteAuditor(w *session.Clusters, loss fleet.Failure, o drillOptions) *writeaudit.Auditor {
 	for _, r := range w.Topology.MemberReplicas() {
 		if o.write && w.DrillDatabase().SupportsWriteAudit() && (o.fullRestart || !slices.Contains(loss.Replicas, r.ID)) {
@@ -275,7 +277,7 @@ func buildDrillProbes(w *session.Clusters, loss fleet.Failure, o drillOptions) (
 		}
 		probes = append(probes, more...)
 	}
-	if o.write && !database.SupportsWriteAudit() {
+	if o.requiresAudit && !database.SupportsWriteAudit() {
 		problems = multierror.Append(problems, errors.New("--write is not supported: profile \""+w.Topology.Spec.Profile+
 			"\" does not define a test write"))
 	}

@@ -66,8 +66,10 @@ func listNotMeasured(o drillOptions, result session.DrillMeasurement) []string {
 	switch {
 	case !o.write:
 		out = append(out, "writes, and whether any were lost: only reads were measured")
+	case result.Writes == nil:
+		out = append(out, "whether writes were lost, because the profile defines no test write")
 	case !result.ProbesEndpoints():
-		out = append(out, "the downtime of test writes, which were only checked for loss")
+		out = append(out, "the exact downtime of test writes, which were only checked for loss and against the objective")
 	}
 	if !o.fullRestart {
 		out = append(out, "clients next to the affected replicas")

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/writeaudit"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/regions"
 )
 
@@ -82,7 +83,10 @@ func (d Database) execHook(ctx context.Context, replica regions.ReplicaID, hook 
 		return "", err
 	}
 	result, err := d.Exec(ctx, replica, argv)
-	if err == nil && !result.Output().Succeeded(hook) {
+	switch {
+	case err != nil && ctx.Err() == nil:
+		err = drill.ProbeSkippedError{Err: err}
+	case err == nil && !result.Output().Succeeded(hook):
 		err = errors.New(describeExecFailure(result))
 	}
 	return result.Stdout, err

@@ -150,7 +150,7 @@ The clusters are still running. In another shell:
   export KUBECONFIG=$KUBECONFIG XDG_STATE_HOME=$work/state PATH=$bin:\$PATH
 
 Inject a region failure and measure the downtime:
-  quorate drill run region-loss --lose europe-west1 --duration 20s --observe 5s --write
+  quorate drill run region-loss --lose europe-west1 --duration 20s --observe 5s
 
 Stop and restart a control plane. To watch, repeat the cd and export in a third shell and run quorate status --watch:
   sandbox stop euw1 --name demo
