@@ -36,6 +36,15 @@ if TYPE_CHECKING:
 # The databases that this script has created. An import may replace one while it is empty.
 CREATED = "create table if not exists quorate.databases (oid oid primary key, name text not null)"
 
+# Without a policy, this keeps the members of pg_write_all_data out of a table.
+PROTECT = "alter table {} enable row level security"
+UNPROTECTED = "select oid::regclass::text from pg_class where relnamespace = to_regnamespace('quorate') and relkind = 'r' " \
+              "and not relrowsecurity order by 1"
+
+# A role can have several grants of one group. A role with CREATEROLE gets one without these options for each role that it creates.
+MEMBERSHIPS = "select pg_get_userbyid(member), pg_get_userbyid(roleid), bool_or(inherit_option) and bool_or(set_option) " \
+              "from pg_auth_members group by 1, 2"
+
 # The members of these can read the keys or the data files, run programs, or write into quorate's own schema.
 DANGEROUS = r"pg_(read|write)_server_files|pg_execute_server_program|(replicator|rewinder|quorate)(_[0-9a-f]{8})?"
 
@@ -60,7 +69,9 @@ class Plan:
         self.database_statements: list[tuple[str, str]] = []  # with the database in which each runs
         self.roles = {row[0]: row[1:] for row in query(connection, "select rolname, rolcanlogin, rolconnlimit, coalesce(rolpassword, ''), "
                                                                    "rolsuper or rolreplication, rolvaliduntil < now() from pg_authid")}
-        self.memberships = set(query(connection, "select pg_get_userbyid(member), pg_get_userbyid(roleid) from pg_auth_members"))
+        self.memberships = {(member, group): is_complete for member, group, is_complete in query(connection, MEMBERSHIPS)}
+        for table in column(connection, UNPROTECTED):
+            self.change(f"table {table}: row-level security", "", "enabled", PROTECT.format(table), database="postgres")
         for role in request["roles"]:
             self.plan_role(role)
         for role in request["roles"]:
@@ -98,10 +109,11 @@ class Plan:
         for group in role.get("memberOf", []):
             if group not in self.roles and all(group != other["name"] for other in self.request["roles"]):
                 self.problems.append(f"role {name} cannot be a member of {group}, which does not exist")
-            elif (name, group) not in self.memberships:
-                self.memberships.add((name, group))
-                self.change(f"role {name}: member of {group}", "no" * (name in self.roles), "yes",
-                            f"grant {identifier(group)} to {identifier(name)}")
+            elif not self.memberships.get((name, group)):
+                before = "without INHERIT or SET" if (name, group) in self.memberships else "no" * (name in self.roles)
+                self.memberships[name, group] = True
+                self.change(f"role {name}: member of {group}", before, "yes",
+                            f"grant {identifier(group)} to {identifier(name)} with inherit true, set true")
 
     def check_privileges(self, name: str) -> None:
         groups, pending = set[str](), [name]
@@ -128,7 +140,8 @@ class Plan:
             return
         if not found:
             self.change(f"database {name}: owner", "", owner, f"create database {quoted} template template0 owner {identifier(owner)}",
-                        f"{CREATED}; insert into quorate.databases select oid, datname from pg_database where datname = {literal(name)} "
+                        f"{CREATED}; {PROTECT.format('quorate.databases')}; "
+                        f"insert into quorate.databases select oid, datname from pg_database where datname = {literal(name)} "
                         "on conflict (oid) do update set name = excluded.name", database="postgres")
         elif found[0][0] != owner:
             self.change(f"database {name}: owner", found[0][0], owner, f"alter database {quoted} owner to {identifier(owner)}",
@@ -157,7 +170,8 @@ class Plan:
         query(self.connection, "".join(f"set {name} = {literal(text)};" for name, text in UNLOGGED.items()))
         passwords = [f"alter role {identifier(role)} password {literal(text)};" for role, text in self.request.get("verifiers", {}).items()]
         try:
-            commit(self.connection, "".join(passwords) + "select pg_logical_emit_message(true, 'quorate', '')")
+            query(self.connection, "begin;" + "".join(passwords))  # modules such as auto_explain log all text that is sent with a SELECT
+            commit(self.connection, "select pg_logical_emit_message(true, 'quorate', ''); commit")
         except Failure as failure:
             raise Failure(re.sub(r"SCRAM-SHA-256\S*", "...", str(failure).partition(" LINE 1: ")[0])) from None
 
