@@ -25,6 +25,8 @@ type Finding struct {
 	Next string `json:"next"`
 	// Blocks is true if a change of the leader could lose a replication slot, so that planned disruptions wait.
 	Blocks bool `json:"blocks,omitempty"`
+	// LosesCommits is true if a failover could lose acknowledged commits, so that the survival goal is not met. No plan depends on it.
+	LosesCommits bool `json:"loses_commits,omitempty"`
 }
 
 // Summary names the replica, its problem and the code.

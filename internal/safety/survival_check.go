@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -63,6 +65,8 @@ type SurvivalFacts struct {
 	NotWritable bool
 	// WritableUnknown is set if no replica reports whether a leader accepts writes, and one that may know has failed to report.
 	WritableUnknown bool
+	// LosesCommits are the reasons why a failover could lose acknowledged commits.
+	LosesCommits []diagnosis.Finding
 
 	// Unreachable are the unreachable clusters. HasUnplannedOutage is set if one of them is not evacuated.
 	Unreachable        []string
@@ -73,8 +77,8 @@ type SurvivalFacts struct {
 	Run        RunKind
 	WaitingFor WaitReason
 
-	// HasHealthCheck means that the profile has one. ReadinessOnly means that the user chose not to query the database.
-	HasHealthCheck, HealthUnchecked, HealthCheckFailed, ReadinessOnly bool
+	// HasHealthCheck means that the profile has one.
+	HasHealthCheck, HealthUnchecked, HealthCheckFailed bool
 
 	// SeparateDatabases are the tombstoned clusters with a quorum of their own. UnqueriedTombstones may have one.
 	SeparateDatabases, UnqueriedTombstones []string
@@ -151,6 +155,7 @@ func (f SurvivalFacts) toleranceRules() []checkRule {
 			GoalUnknown, "placement-unknown", placementUnknown,
 		},
 		{!f.meetsGoal(f.Optimistic), GoalNotMet, f.shortfallReason(), shortfall},
+		{len(f.LosesCommits) > 0, GoalNotMet, "asynchronous-commits", strings.Join(lists.Map(f.LosesCommits, diagnosis.Finding.Summary), "; ")},
 		{!f.meetsGoal(f.Observed) && (f.Missing == "" || f.HasUnplannedOutage), GoalUnknown, "unreachable", f.describeUnreachable()},
 	}
 }
@@ -164,11 +169,11 @@ func (f SurvivalFacts) evidenceRules() []checkRule {
 		{f.Missing == evidence.Placement && f.currentGoal() == regions.FailureRegion, GoalUnknown, "placement-unknown", placementUnknown},
 		// Pods can stay ready without a quorum.
 		{
-			f.HasHealthCheck && f.HealthUnchecked && !f.ReadinessOnly, GoalUnknown, "database-not-queried",
+			f.HasHealthCheck && f.HealthUnchecked, GoalUnknown, "database-not-queried",
 			"the database could not be queried; this needs the pods/exec permission and an approved profile",
 		},
 		{
-			f.Confirmed != nil && !f.meetsGoal(*f.Confirmed) && !f.ReadinessOnly, GoalUnknown, "database-not-queried",
+			f.Confirmed != nil && !f.meetsGoal(*f.Confirmed), GoalUnknown, "database-not-queried",
 			"the result depends on ready replicas that could not be queried; check that `kubectl exec` works in every cluster",
 		},
 		{

@@ -5,6 +5,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -39,7 +40,6 @@ func TestSurvivalCheck(t *testing.T) {
 		"healthy":                   {func(*ToleranceInput, *SurvivalFacts) {}, GoalMet, ""},
 		"a ready member is cut off": {cutOff, GoalNotMet, "low-fault-tolerance"},
 		"a member is unqueried":     {unqueried, GoalUnknown, "database-not-queried"},
-		"queries are disabled":      {func(in *ToleranceInput, f *SurvivalFacts) { unqueried(in, f); f.ReadinessOnly = true }, GoalMet, ""},
 		"a cluster is unreachable": {func(in *ToleranceInput, f *SurvivalFacts) {
 			unreachable(in, f)
 			in.Unobserved, f.HasUnplannedOutage = f.Unreachable, true
@@ -57,8 +57,11 @@ func TestSurvivalCheck(t *testing.T) {
 			func(in *ToleranceInput, _ *SurvivalFacts) { in.Reports[0].Members = in.Reports[0].Members[:1] }, GoalNotMet, "split-brain",
 		},
 		"a tombstoned replica is unqueried": {func(_ *ToleranceInput, f *SurvivalFacts) {
-			f.UnqueriedTombstones, f.ReadinessOnly = []string{"old"}, true
+			f.UnqueriedTombstones = []string{"old"}
 		}, GoalUnknown, "tombstone-not-queried"},
+		"a role commits asynchronously": {func(_ *ToleranceInput, f *SurvivalFacts) {
+			f.LosesCommits = []diagnosis.Finding{{Code: "asynchronous-commits"}}
+		}, GoalNotMet, "asynchronous-commits"},
 	} {
 		in := healthyMembers(t)
 		in.Topology.Spec.Survive.Failure, in.Topology.Spec.Survive.WhileUpdating = regions.FailureRegion, regions.FailureNone

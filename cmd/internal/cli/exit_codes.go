@@ -51,7 +51,7 @@ func exitCode(err error) int {
 	switch {
 	case err == nil:
 		return ExitOK
-	case hasErrorType[survivalCheckError](err):
+	case hasErrorType[survivalCheckError](err), hasErrorType[outageError](err):
 		return ExitGoalNotMet
 	case hasErrorType[clientError](err):
 		return ExitClientFailed

@@ -36,12 +36,12 @@ func monitorCommand(a *app) *cobra.Command {
 		Short: "Export fault tolerance and health as Prometheus metrics",
 		Long: "Serve Prometheus metrics about the deployment on /metrics, until interrupted.\n\n" +
 			"The metrics cover the survival goal, the quorum margin, replicas, certificates, backups, drills and runs. The command is " +
-			"read-only and takes no lock. `quorate rbac --mode monitor` prints the permissions that it needs.\n\n" +
+			"read-only and takes no lock. It needs the RBAC modes monitor and monitor-exec (`quorate rbac`).\n\n" +
 			"The clusters are read in the background, so a scrape never waits for them. Every refresh re-reads the topology file and the " +
 			"kubeconfig. If a refresh fails or is overdue, quorate_monitor_data_current is 0 and the deployment's metrics are " +
-			"withheld.\n\nWithout --query-database, the results are based on pod readiness, which can miss a loss of quorum.\n\n" +
+			"withheld.\n\nPods can stay ready without a quorum, so the survival check is unknown if the database is not queried.\n\n" +
 			"The endpoint has no TLS or authentication. See docs/guides/monitoring.md.",
-		Example: "  quorate monitor\n  quorate monitor --listen :9742 --query-database",
+		Example: "  quorate monitor\n  quorate monitor --listen :9742",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.serveMetrics(cmd.Context(), o) },
 	}
@@ -50,7 +50,7 @@ func monitorCommand(a *app) *cobra.Command {
 	flags.DurationVar(&o.interval, "refresh-interval", 30*time.Second, "time between two reads of the clusters")
 	flags.DurationVar(&o.timeout, "refresh-timeout", 45*time.Second, "time limit for one refresh; a cluster counts as unreachable after "+
 		"a third of it")
-	flags.BoolVar(&o.access.QueryDatabase, "query-database", false, "also query the replicas for health, quorum, leadership, disk and "+
+	flags.BoolVar(&o.access.QueryDatabase, "query-database", true, "query the replicas for health, quorum, leadership, disk and "+
 		"quota usage (needs the RBAC mode monitor-exec)")
 	flags.DurationVar(&o.access.Limiter.CacheTTL, "query-cache-ttl", 10*time.Minute, "how long to reuse the database's disk usage, "+
 		"backup time, ID and data placement while no pod changes; 0s disables the cache")
@@ -126,7 +126,6 @@ func (a monitorCmd) collectSnapshot(ctx context.Context, o monitorOptions) (moni
 		queries.Go(func() { snapshot.DatabaseBackup = w.QueryBackupTime(ctx, observed) })
 	}
 	snapshot.Status = statusCmd(a).collectStatus(ctx, w, observed, w.VerifyClusterIdentities(slices.Clone(observed)))
-	snapshot.Status.ReadinessOnly = !o.access.QueryDatabase
 	queries.Wait()
 	return snapshot, nil
 }

@@ -125,11 +125,12 @@ func TestMonitorRefreshReloadsFilesAndStaysWithinItsRole(t *testing.T) {
 	o := monitorOptions{timeout: time.Hour}
 	a.session = a.newSession("quorate monitor")
 	a.session.Monitor = &o.access
-	expectResult := func(want safety.CheckResult) {
+	expectUnknown := func(reason string) {
 		t.Helper()
 		snapshot, err := monitorCmd{a}.collectSnapshot(t.Context(), o)
 		assert.NilError(t, err)
-		assert.Equal(t, snapshot.Status.CheckSurvival().Result, want)
+		check := snapshot.Status.CheckSurvival()
+		assert.Check(t, check.Result == safety.GoalUnknown && check.Reason == reason, check)
 	}
 	sent := func(text string) (found bool) {
 		for request := range requests.Range {
@@ -137,14 +138,14 @@ func TestMonitorRefreshReloadsFilesAndStaysWithinItsRole(t *testing.T) {
 		}
 		return found
 	}
-	expectResult(safety.GoalUnknown)
+	expectUnknown("unreachable")
 	replaceInFile(t, kubeconfig, "token: expired", "token: rotated")
-	expectResult(safety.GoalMet)
+	expectUnknown("database-not-queried")
 	for _, text := range []string{"/exec", "/proxy", "/secrets", "POST", "PATCH", "PUT"} {
 		assert.Check(t, !sent(text), text)
 	}
 	o.access = session.MonitorAccess{QueryDatabase: true, QueryKubelets: true}
-	expectResult(safety.GoalUnknown) // the API servers deny exec
+	expectUnknown("database-not-queried") // the API servers deny exec
 	assert.Check(t, sent("/exec") && sent("/proxy"))
 	replaceInFile(t, topology, "profile:", "typo:")
 	_, err := monitorCmd{a}.collectSnapshot(t.Context(), o)

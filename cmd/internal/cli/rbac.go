@@ -42,7 +42,7 @@ func rbacCommand(a *app) *cobra.Command {
 			"    dns-verify    dns verify\n    dns-stub      dns stub (writes the DNS configuration in kube-system)\n" +
 			"    sql           sql\n    init          init (needs no topology; the same for every cluster)\n" +
 			"    monitor       monitor (reads no Secrets and runs no commands)\n" +
-			"    monitor-exec  monitor --query-database, in addition to monitor\n" +
+			"    monitor-exec  the database queries of monitor, in addition to that mode\n" +
 			"    logs          logs, and the log lines of failed runs and bundles\n" +
 			"    backup        backup create\n    backup-verify backup verify (cluster-wide, because it creates a namespace)\n" +
 			"    restore-drill drill run restore (cluster-wide, like backup-verify)\n" +

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
@@ -28,9 +29,10 @@ func statusCommand(a *app) *cobra.Command {
 			"the corresponding code. The details show each cluster's replicas and why any are not ready, their DNS records, the lock " +
 			"holder, the current fault tolerance, the highest disk usage, and PVCs that differ from the topology. For a database " +
 			"with a single leader, they also show each replica's role and replication lag.\n\n" +
-			"The command is read-only and takes no lock. It exits with code 17 if a cluster is unreachable.\n\n" +
-			"With --check, it exits with code 19 if the survival goal is not met or cannot be determined. That code takes precedence " +
-			"over 17. An evacuated region and a drill count as outages.\n\n" +
+			"The command is read-only and takes no lock. It exits with code 19 if the database is unavailable, corrupt or " +
+			"split, and otherwise with 17 if a cluster is unreachable.\n\n" +
+			"With --check, it also exits with code 19 if the survival goal is not met or cannot be determined. An evacuated region and " +
+			"a drill count as outages.\n\n" +
 			"With --watch, the output updates in place in a terminal. Otherwise, each change prints a new block or a line of JSON. " +
 			"Ctrl-C exits with code 0.",
 		Example: "  quorate status\n  quorate status --check\n  quorate status --watch\n  quorate status -o json",
@@ -75,8 +77,17 @@ func (a statusCmd) printStatus(ctx context.Context, check bool) error {
 	if unreachableErr != nil {
 		unreachableErr = session.WithRestoreRegionsHint(unreachableErr, status.RestorableRegions(), nextStepHint(unreachableErr))
 	}
-	return cmp.Or(checkErr, mismatchErr, unreachableErr, dnsErr)
+	var outageErr error
+	if state := status.Outage(); state != "" && (state != condition.QuorumUnknown || unreachableErr == nil) {
+		outageErr = failure.WithHint(outageError(state), "follow the step in the status above")
+	}
+	return cmp.Or(checkErr, mismatchErr, outageErr, unreachableErr, dnsErr)
 }
+
+// outageError is the state of a database that does not serve.
+type outageError condition.Code
+
+func (e outageError) Error() string { return "the database is in the state " + string(e) }
 
 // survivalCheckError reports that the survival goal is not met or cannot be determined.
 type survivalCheckError struct{ check safety.SurvivalCheck }

@@ -46,7 +46,7 @@ func TestRegionToleranceNeedsReplicationRulesAndPlacement(t *testing.T) {
 		"ranges depend on one region": {"3", "12", false, "not-met low-fault-tolerance", "", false},
 		"the placement query fails":   {"3", "", false, "unknown placement-unknown", evidence.Placement, false},
 		"the replication query fails": {"", "0", false, "unknown replication-unknown", evidence.Replication, false},
-		"queries are disabled":        {"", "", true, "met ", "", true},
+		"queries are disabled":        {"", "", true, "unknown database-not-queried", "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -182,11 +182,12 @@ func TestStatusQueriesEachMember(t *testing.T) {
 	for name, test := range map[string]struct {
 		members       [3]etcdAPIServer
 		state, quorum string
+		code          int
 	}{
-		"split brain":    {[3]etcdAPIServer{{voters: "a"}, healthy, healthy}, "split-brain", "split-brain"},
-		"one is cut off": {[3]etcdAPIServer{cutOff, healthy, healthy}, "exposed", "held"},
-		"no leader":      {[3]etcdAPIServer{cutOff, cutOff, cutOff}, "no-quorum", "lost"},
-		"no permission":  {[3]etcdAPIServer{{denyExec: true}, {denyExec: true}, {denyExec: true}}, "unseen", "presumed"},
+		"split brain":    {[3]etcdAPIServer{{voters: "a"}, healthy, healthy}, "split-brain", "split-brain", ExitGoalNotMet},
+		"one is cut off": {[3]etcdAPIServer{cutOff, healthy, healthy}, "exposed", "held", ExitOK},
+		"no leader":      {[3]etcdAPIServer{cutOff, cutOff, cutOff}, "no-quorum", "lost", ExitGoalNotMet},
+		"no permission":  {[3]etcdAPIServer{{denyExec: true}, {denyExec: true}, {denyExec: true}}, "unseen", "presumed", ExitOK},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -197,7 +198,7 @@ func TestStatusQueriesEachMember(t *testing.T) {
 				Unwell []string
 			}
 			assert.NilError(t, json.Unmarshal([]byte(output), &got))
-			assert.Equal(t, code, ExitOK)
+			assert.Equal(t, code, test.code)
 			assert.Equal(t, got.State+" "+got.Quorum.State, test.state+" "+test.quorum, output)
 			assert.Equal(t, len(got.Unwell), 0, "healthy members are blamed: %v", got.Unwell)
 		})

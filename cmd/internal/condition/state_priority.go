@@ -166,6 +166,17 @@ func Classify(f Facts) (Code, Severity) {
 	return s.code, s.severity
 }
 
+// Outage returns the first state in which the database does not serve, or is not known to, even if a more important state hides it. It is
+// "" if there is none.
+func Outage(f Facts) Code {
+	for _, s := range statesByPriority() {
+		if slices.Contains([]Code{SplitBrain, Corrupt, NoQuorum, NotWritable, QuorumUnknown, NoSpace}, s.code) && s.matches(f) {
+			return s.code
+		}
+	}
+	return ""
+}
+
 // Describe returns a one-sentence summary that starts with the status label, and the next step, which may be empty.
 func Describe(f Facts) (summary, next string) {
 	text, next := f.firstMatchingState().describe(f)

@@ -26,7 +26,7 @@ func TestAlertRulesAndMetricsPassPromtool(t *testing.T) {
 // monitorUser is the ServiceAccount of docs/examples/monitoring/serviceaccount.yaml.
 const monitorUser = "system:serviceaccount:quorate-monitor:bank"
 
-// A real Prometheus scrapes a monitor that has only the printed role. A stopped replica and a stopped control plane each change the gauges
+// A real Prometheus scrapes a monitor that has only the printed roles. A stopped replica and a stopped control plane each change the gauges
 // in the next refresh, fire their alerts, and fail `status --check`.
 func TestMonitorFiresAlerts(t *testing.T) {
 	t.Parallel()
@@ -35,9 +35,12 @@ func TestMonitorFiresAlerts(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) { s.TLS = "" })
 	d.mustApply()
 	root := t.TempDir()
-	m := d.startMonitorWithMinimalRole(root)
-	prometheus := startPrometheus(t, m.address)
+	d.checkMonitorRole(root)
 	projectFile(t, filepath.Join(root, "kubeconfig", "config"), d.deployMonitorExample())
+	m := startExampleMonitor(t, root)
+	m.expectAfterOneRefresh(map[string]float64{`quorate_survival_check{result="unknown"}`: 1})
+	d.grantRBACMode("monitor-exec", monitorUser)
+	prometheus := startPrometheus(t, m.address)
 	const (
 		ready, reachable = "quorate_cluster_replicas_ready", "quorate_cluster_reachable"
 		use1, euw1       = `{cluster="use1",region="us-east1"}`, `{cluster="euw1",region="europe-west1"}`
@@ -46,12 +49,12 @@ func TestMonitorFiresAlerts(t *testing.T) {
 	)
 	healthy := map[string]float64{
 		`quorate_survival_check{result="met"}`: 1, toleratesRegion: 1, "quorate_quorum_margin": 2, ready + use1: 2, reachable + euw1: 1,
-		`quorate_data_available{kind="certificates",cluster="use1"}`: 1,
+		`quorate_data_available{kind="certificates",cluster="use1"}`: 1, `quorate_data_available{kind="database-health"}`: 1,
+		`quorate_data_available{kind="disk",cluster="euw1"}`: 1, `quorate_data_available{kind="backup"}`: 1,
 	}
-	m.expectAfterOneRefresh(healthy)
+	assert.Check(t, m.expectAfterOneRefresh(healthy)[`quorate_disk_capacity_bytes{cluster="euw1",replica="bank-0",pvc=""}`] > 0)
 	prometheus.waitForAlerts(neverDrilled)
 	d.expectSurvivalCheck(0, "met")
-	d.checkMonitorQueriesDatabase(root)
 
 	setImage := func(tag string) {
 		h.kubectl(t, "", "--context", "use1", "-n", "bank", "set", "image", "pod/bank-1", "*=cockroachdb/cockroach:"+tag)
@@ -90,9 +93,9 @@ func (d *testDeployment) expectSurvivalCheck(code int, result string) {
 	assert.Equal(d.t, status.Check.Result, result, r.stdout)
 }
 
-// startMonitorWithMinimalRole starts the monitor behind the recording proxy, and checks that it uses every printed permission and needs
+// checkMonitorRole runs a monitor without queries behind the recording proxy, and checks that it uses every printed permission and needs
 // no other. To cover the permissions for in-cluster DNS servers, the running monitor briefly gets a topology that has them.
-func (d *testDeployment) startMonitorWithMinimalRole(root string) runningMonitor {
+func (d *testDeployment) checkMonitorRole(root string) {
 	d.t.Helper()
 	mounted, applied := filepath.Join(root, "topology", "topology.yaml"), mustReadFile(d.t, d.topologyPath())
 	d.enableInClusterDNS(62)
@@ -100,7 +103,7 @@ func (d *testDeployment) startMonitorWithMinimalRole(root string) runningMonitor
 	proxied, usage := d.sandbox.impersonateUser(d.t, monitorUser)
 	projectFile(d.t, mounted, applied)
 	projectFile(d.t, filepath.Join(root, "kubeconfig", "config"), mustReadFile(d.t, proxied.kubeconfig))
-	m := startExampleMonitor(d.t, root)
+	m := startExampleMonitor(d.t, root, "--query-database=false")
 	projectFile(d.t, mounted, mustReadFile(d.t, d.topologyPath()))
 	m.expectAfterOneRefresh(map[string]float64{`quorate_data_available{kind="dns-credentials",cluster="use1"}`: 0})
 	projectFile(d.t, mounted, applied)
@@ -112,7 +115,8 @@ func (d *testDeployment) startMonitorWithMinimalRole(root string) runningMonitor
 	}
 	assert.Check(d.t, len(usage.deniedRequests()) == 0, "denied: %q", usage.deniedRequests())
 	assert.Check(d.t, len(usage.writeRequests()) == 0, "the monitor wrote: %q", usage.writeRequests())
-	return m
+	assert.NilError(d.t, m.Signal(syscall.SIGTERM))
+	assert.Equal(d.t, m.Wait(), 0, m.Output())
 }
 
 // deployMonitorExample follows the guide: it creates the ServiceAccounts, and the example Deployment in a namespace that enforces the
@@ -137,18 +141,4 @@ func (d *testDeployment) deployMonitorExample() (kubeconfig string) {
 		return err == nil && len(pods.Items) == 1, err
 	})
 	return kubeconfig
-}
-
-// checkMonitorQueriesDatabase runs a second monitor with --query-database and the mode monitor-exec.
-func (d *testDeployment) checkMonitorQueriesDatabase(root string) {
-	d.t.Helper()
-	d.grantRBACMode("monitor-exec", monitorUser)
-	m := startExampleMonitor(d.t, root, "--query-database")
-	samples := m.expectAfterOneRefresh(map[string]float64{
-		`quorate_survival_check{result="met"}`: 1, `quorate_data_available{kind="database-health"}`: 1,
-		`quorate_data_available{kind="disk",cluster="euw1"}`: 1, `quorate_data_available{kind="backup"}`: 1,
-	})
-	assert.Check(d.t, samples[`quorate_disk_capacity_bytes{cluster="euw1",replica="bank-0",pvc=""}`] > 0, "%v", samples)
-	assert.NilError(d.t, m.Signal(syscall.SIGTERM))
-	assert.Equal(d.t, m.Wait(), 0, m.Output())
 }

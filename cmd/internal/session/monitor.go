@@ -18,7 +18,7 @@ type MonitorAccess struct {
 }
 
 // errQueriesDisabled counts as a missing permission (isForbidden), so the results are those of a user without pods/exec.
-var errQueriesDisabled = errors.New("database queries are disabled; pass --query-database")
+var errQueriesDisabled = errors.New("database queries are disabled; remove --query-database=false")
 
 // denyExec is the [kube.ExecGuard] of a monitor that may not query the database.
 type denyExec struct{}

@@ -93,8 +93,6 @@ type Status struct {
 	ProfileNotApprovedIn []string `json:"profile_not_approved_in,omitempty"`
 	// HasHealthCheck means that the profile can check the database's health.
 	HasHealthCheck bool `json:"-"`
-	// ReadinessOnly means that the user chose not to query the database.
-	ReadinessOnly bool `json:"-"`
 	// HealthUnchecked means that the database was not queried.
 	HealthUnchecked bool `json:"-"`
 	// CanRemoveMembers means that the profile can decommission members.

@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/safety"
 )
 
@@ -20,7 +21,7 @@ func (s *Status) CheckSurvival() safety.SurvivalCheck {
 		HasDownReplicas: len(f.Down)+len(f.Missing) > 0, HasEvacuation: len(f.Evacuated) > 0,
 		Run: runKindOf(f.ActiveRun), WaitingFor: s.runActivity(f).WaitingFor,
 		HasHealthCheck: s.HasHealthCheck, HealthUnchecked: s.HealthUnchecked, HealthCheckFailed: len(s.HealthProblems) > 0,
-		ReadinessOnly:     s.ReadinessOnly,
+		LosesCommits:      lists.Filter(s.Warnings, func(f diagnosis.Finding) bool { return f.LosesCommits }),
 		SeparateDatabases: f.Tombstones.WithQuorum, UnqueriedTombstones: f.Tombstones.UnqueriedClusters,
 		TombstoneConflict: f.Tombstones.Conflict,
 		WritableUnknown:   s.Writable == nil && slices.ContainsFunc(s.Warnings, diagnosis.Finding.IsFailure),
@@ -73,6 +74,9 @@ func (s *Status) runActivity(f condition.Facts) RunActivity {
 func (s *Status) Classify() (condition.Code, condition.Severity) {
 	return condition.Classify(s.collectFacts())
 }
+
+// Outage returns the state in which the database does not serve, or is not known to. It is "" otherwise.
+func (s *Status) Outage() condition.Code { return condition.Outage(s.collectFacts()) }
 
 // describeSurvivalCheck returns "" if the check was not requested.
 func describeSurvivalCheck(c *safety.SurvivalCheck) string {

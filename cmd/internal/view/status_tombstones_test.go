@@ -114,7 +114,7 @@ func TestUnqueriedTombstonedReplicasMayBeASplitBrain(t *testing.T) {
 	assert.Equal(t, s.buildStatus().Tombstones[0].UnqueriedReplicas, 1)
 }
 
-// A monitor without --query-database relies on pod readiness, which says nothing about a second database.
+// Pod readiness says nothing about a second database.
 func TestRunningTombstonedReplicasAreNeverAssumedHarmless(t *testing.T) {
 	t.Parallel()
 	for name, edit := range map[string]func(s *statusFixture, last *regions.ReplicaReport){
@@ -130,14 +130,12 @@ func TestRunningTombstonedReplicasAreNeverAssumedHarmless(t *testing.T) {
 		tombstoneStatusCases()["tombstone-reachable"].edit(s)
 		edit(s, &s.reports[len(s.reports)-1])
 		status := s.buildStatus()
-		status.ReadinessOnly = true
 		assert.Check(t, status.CheckSurvival().Reason == "tombstone-not-queried" && status.Tombstones[0].UnqueriedReplicas == 1, name)
 	}
 
 	s := newStatusFixture(t)
 	tombstoneStatusCases()["tombstone-conflict"].edit(s)
 	status := s.buildStatus()
-	status.ReadinessOnly = true
 	assert.Equal(t, status.CheckSurvival().Reason, "tombstone-not-queried")
 }
 

@@ -21,7 +21,7 @@ func TestStatusCommandsFreeQuotaSpace(t *testing.T) {
 	for _, keywords := range [][]string{{"-- del "}, {"-- compact ", "-- defrag ", " disarm"}} {
 		var statusText string
 		eventually(t, "status shows the recovery steps", func() string { // on a busy machine the database query may time out
-			if statusText = d.expectExit(0, "status").Stdout; strings.Contains(statusText, keywords[0]) {
+			if statusText = d.run("status").Stdout; strings.Contains(statusText, keywords[0]) {
 				return ""
 			}
 			return statusText

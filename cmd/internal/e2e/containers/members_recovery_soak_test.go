@@ -55,13 +55,13 @@ func TestCorruptMemberIsReportedAndReplaced(t *testing.T) {
 				Corruption planner.Corruption
 			}
 			eventually(t, "the status reports the alarm", func() string {
-				output := d.expectExit(0, "status", "--output", "json").Stdout
+				output := d.run("status", "--output", "json").Stdout
 				if assert.NilError(t, json.Unmarshal([]byte(output), &status)); status.State != "corrupt" {
 					return output
 				}
 				return ""
 			})
-			t.Log(d.expectExit(0, "status").Stdout)
+			t.Log(d.expectExit(19, "status").Stdout)
 			assert.Equal(t, fmt.Sprint(status.Corruption.Replicas), "["+corrupt+"]")
 			assert.DeepEqual(t, status.Corruption.Commands, []string{"quorate replace " + corrupt})
 			d.expectExit(12, "replace", "eu1/"+d.firstPodName(), "--auto-approve")

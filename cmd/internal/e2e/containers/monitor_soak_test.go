@@ -36,7 +36,7 @@ func TestMonitorDuringPartitions(t *testing.T) {
 }
 
 func (d *etcdDeployment) startMonitorProcess() (monitor *subprocess.Process, address string) {
-	monitor = subprocess.Start(d.t, d.quorateCommand("monitor", "--query-database", "--listen=127.0.0.1:0", "--refresh-interval=10s"))
+	monitor = subprocess.Start(d.t, d.quorateCommand("monitor", "--listen=127.0.0.1:0", "--refresh-interval=10s"))
 	return monitor, monitor.WaitForSubmatch(d.t, regexp.MustCompile(`http://(127\.0\.0\.1:\d+)/metrics`))
 }
 

@@ -22,6 +22,7 @@ func TestPostgresFrozenVolume(t *testing.T) {
 	admin.install()
 	d := &postgresDeployment{etcdDeployment: admin.withRoles("apply")}
 	waitForSamples := admin.withRoles("monitor", "monitor-exec").startMonitor()
+	waitForAlerts := admin.withRoles("monitor", "monitor-exec").startAlerting("NotWritable")
 	const nextTransaction = "select pg_snapshot_xmax(pg_current_snapshot())"
 	admin.query("eu1", "analyze") // otherwise, autovacuum may commit
 	idle := admin.query("eu1", nextTransaction)
@@ -73,7 +74,8 @@ func TestPostgresFrozenVolume(t *testing.T) {
 	d.mustRunAndLog("apply", "--auto-approve")
 	whileFrozen("quorate switchover", func(primary, synchronous, other string) {
 		waitForSamples(`quorate_database_writable.* 0`, `quorate_not_writable_info.*cluster="`+primary+`".*code="volume-stalled".* 1`)
-		t.Log(d.expectExit(19, "status", "--check").Stdout)
+		waitForAlerts("NotWritable")
+		t.Log(d.expectExit(19, "status").Stdout)
 		d.expectExit(exitRefused, "switchover", d.regionOf(other), "--auto-approve")
 		d.mustRunAndLog("switchover", d.regionOf(synchronous), "--auto-approve")
 		assert.Equal(t, admin.mustKubectl(primary, "-n", d.settings.Name, "get", "pod", d.firstPodName(), "-o",

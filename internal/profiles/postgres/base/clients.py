@@ -166,6 +166,8 @@ LAUNCHER = 6
 
 # docs/examples/postgres/quorate_commit.c, and the setting that exempts a session from it. An exempt session must check its warnings.
 MODULE, CANCELLABLE = "quorate_commit", "quorate_commit.cancellable"
+# After SELECT or PERFORM, this makes a probe's commit wait for a standby, whatever ALTER ROLE or ALTER DATABASE has set.
+AWAIT_STANDBY = "set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') <> 'remote_apply'"
 
 
 class Failure(Exception):

@@ -50,6 +50,7 @@ if TYPE_CHECKING:
         message: str
         next: str
         blocks: NotRequired[bool]
+        loses_commits: NotRequired[bool]
 
     class Usage(TypedDict):
         used_bytes: int
@@ -81,6 +82,7 @@ if TYPE_CHECKING:
         has_module: bool
         is_streaming: bool
         checksum_failures: int | None
+        asynchronous_settings: list[tuple[str | None, str | None, str]] | None
         standbys: list[tuple[str, bool, float | None, bool]] | None
 
 # After a crash, the postmaster starts a new checkpointer. A standby replies at least every ten seconds.
@@ -98,6 +100,11 @@ select row_to_json(s) from (select pg_is_in_recovery() as standby,
   exists (select from pg_settings where name = '{CANCELLABLE}') as has_module,
   exists (select from pg_stat_wal_receiver) as is_streaming,
   (select sum(checksum_failures) from pg_stat_database) as checksum_failures,
+  (select json_agg(json_build_array(quote_ident(rolname), quote_ident(d.datname), option_value) order by rolname, d.datname)
+    from pg_db_role_setting left join pg_roles r on r.oid = setrole left join pg_database d on d.oid = setdatabase,
+      pg_options_to_table(setconfig)
+    where option_name = 'synchronous_commit' and option_value !~* '^(on|true|yes|1|remote_apply)$' and rolcanlogin is not false)
+    as asynchronous_settings,
   (select json_agg(json_build_array(application_name, {IS_REQUIRED}, extract(epoch from
     case current_setting('synchronous_commit') when 'remote_apply' then replay_lag else flush_lag end),
     reply_time > now() - interval '20s') order by application_name)
@@ -199,11 +206,25 @@ def connection_finding(message: str) -> Finding:
     return finding("connections-exhausted", message, "close idle connections, use a pooler, or raise max_connections in spec.parameters")
 
 
+def asynchronous_finding(settings: list[tuple[str | None, str | None, str]]) -> Finding:
+    """It is no health problem, because that would block rollouts."""
+    role, database, value = settings[0]
+    subject = f"ROLE {role or 'ALL'}"
+    if database:
+        subject = f"{subject} IN DATABASE {database}" if role else f"DATABASE {database}"
+    others = f" (and {len(settings) - 1} more in pg_db_role_setting)" if settings[1:] else ""
+    return {**finding("asynchronous-commits", f"{subject} has synchronous_commit = {value}{others}, so a failover can lose "
+                      "acknowledged commits", f"run ALTER {subject} RESET synchronous_commit in `quorate sql`, then reconnect the "
+                      "applications"), "loses_commits": True}
+
+
 def server_findings(server: Server) -> Iterator[Finding]:
     if server["connections"] * 100 >= server["connection_limit"] * CONNECTION_PERCENT:
         yield connection_finding(f"{server['connections']} connections are open, and applications can have {server['connection_limit']}")
     if server["standby"]:
         return
+    if server["asynchronous_settings"]:
+        yield asynchronous_finding(server["asynchronous_settings"])
     if server["id_age"] >= ID_AGE_WARNING:
         yield id_age_finding(server)
     backlog = archive.waiting_wal(server["archiver_failed"])
@@ -322,4 +343,6 @@ def diagnose() -> None:
         report.update({"format_version": "1.1", "followers": list(find_followers(server, store))})
     if any("blocks" in item for item in findings):
         report["format_version"] = "1.2"
+    if any("loses_commits" in item for item in findings):
+        report["format_version"] = "1.3"
     print(json.dumps({**report, "findings": findings}))

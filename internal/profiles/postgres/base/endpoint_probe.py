@@ -10,7 +10,7 @@ import socket
 import threading
 import time
 
-from clients import CANCELLABLE, TLS, role
+from clients import AWAIT_STANDBY, CANCELLABLE, TLS, role
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -29,11 +29,12 @@ APPLICATION = "quorate-drill"
 
 # A backend that waits for a standby does not notice that its client has left, but in a DO block, statement_timeout ends that wait. An
 # attempt fails rather than wait in a reserved connection slot, which pg_rewind needs while the applications' commits fill all others.
-COMMIT = """do $$ begin
+COMMIT = f"""do $$ begin
   if (select sum(numbackends) from pg_stat_database) > current_setting('max_connections')::int
     - current_setting('reserved_connections')::int - current_setting('superuser_reserved_connections')::int then
     raise 'all connections for applications are in use';
   end if;
+  perform {AWAIT_STANDBY};
   perform pg_logical_emit_message(true, 'quorate', '');
   commit;
 end $$"""

@@ -10,6 +10,7 @@ import threading
 import fitness
 import probes
 from clients import (
+    AWAIT_STANDBY,
     CLUSTER,
     DATA,
     IS_MEMBER,
@@ -39,11 +40,12 @@ MAX_REPLAY_LAG = 64 << 20
 # At this age, PostgreSQL stops assigning transaction IDs.
 ID_AGE_LIMIT = (1 << 31) - 3_000_001
 
+# A synchronous_commit from ALTER ROLE or ALTER DATABASE hides the server's own. The diagnosis reports it.
 MEMBER_STATE = """
 select pg_is_in_recovery(), (select status from pg_stat_wal_receiver),
   pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn(), case when pg_is_in_recovery() then pg_is_wal_replay_paused() end,
-  (select json_object_agg(name, reset_val) from pg_settings
-    where name in ('synchronous_standby_names', 'synchronous_commit', 'fsync', 'full_page_writes'))
+  (select json_object_agg(name, case when source in ('global', 'database', 'user', 'database user') then 'on' else reset_val end)
+    from pg_settings where name in ('synchronous_standby_names', 'synchronous_commit', 'fsync', 'full_page_writes'))
 """
 
 
@@ -62,7 +64,7 @@ def weakened_setting(store: Store, live: dict[str, str], is_primary: bool, allow
     allowed = {"synchronous_commit": ("on", "remote_apply"), "fsync": ("on",), "full_page_writes": ("on",)}
     for name, values in allowed.items():
         if live[name] not in values:
-            return f"{name} is {live[name]}; run `quorate apply`, and reset any value from ALTER SYSTEM, ROLE or DATABASE"
+            return f"{name} is {live[name]}; run `quorate apply`, and remove it from postgresql.auto.conf"
     names = live["synchronous_standby_names"]
     count = names.count('"') // 2  # a quorum is safe only if it needs every standby in it
     is_safe = re.fullmatch(rf'"[^"]+"|(ANY {count}|\d+) \(("[^"]+",?)+\)', names) or names == "*" and allows_wildcard
@@ -229,7 +231,7 @@ def commit(statement: str) -> None:
     timer = threading.Timer(4, connection.cancel)
     timer.daemon = True
     timer.start()
-    rows = query(connection, statement)
+    rows = query(connection, f"select {AWAIT_STANDBY}; {statement}")
     if connection.notices:
         raise Failure("no standby confirmed the commit")
     for row in rows:

@@ -3,6 +3,7 @@ import base64
 import hashlib
 import hmac
 import json
+import re
 import shlex
 import subprocess
 import unittest
@@ -58,6 +59,49 @@ class AccountTests(import_case.TestCase):
         self.assertEqual(self.primary.query("select rolconnlimit, pg_has_role(oid, 'pg_monitor', 'USAGE') from pg_roles where "
                                             "rolname ~ '^o' order by 1"), "3|t\n5|t")
         self.assertNotIn(verifier("new")[-20:], self.primary.log())
+
+    def test_memberships_grant_what_they_say_and_no_more(self):
+        self.configure(parameters={**self.settings["parameters"], "shared_preload_libraries": "auto_explain",
+                                   "auto_explain.log_min_duration": "0"})
+        self.expect_success(self.primary.admin("restart"))
+        self.wait_until_healthy()
+        primary = self.leader()
+        primary.psql("create role maker login createrole; create role adopted login noinherit; set role maker; create role readers")
+        primary.psql("create table secrets as select 1 n; grant select on secrets to readers")
+        primary.psql("create table quorate.databases (oid oid primary key, name text not null)")  # as ae066ec9 created it
+        roles = [{"name": name, "memberOf": ["readers"]} for name in ("maker", "adopted")] + [{"name": "w", "memberOf": ["pg_write_all_data"]}]
+        self.accounts(roles, apply=True, w=verifier("logged"))
+        for name in "maker", "adopted":
+            with self.subTest(name):
+                self.expect_success(primary.psql(f"set session authorization {name}; table secrets; set role readers"))
+        forge = "set session authorization w; insert into quorate.databases values (1, 'forged')"
+        with self.subTest("an existing table"):
+            self.assertEqual(primary.psql(forge).returncode, 1)
+        with self.subTest("the log"):
+            self.assertIn("pg_logical_emit_message", primary.log())
+            self.assertNotIn(verifier("logged")[-20:], primary.log())
+        primary.psql("drop table quorate.databases")
+        databases = [{"name": "new", "owner": "w"}]
+        self.accounts(roles, databases, apply=True)
+        self.assertEqual((primary.psql(forge).returncode, self.accounts(roles, databases)["changes"]), (1, []))
+
+    def test_asynchronous_commits_are_reported_but_are_no_health_problem(self):
+        def reported():
+            findings = json.loads(self.expect_success(self.primary.admin("diagnose")))["findings"]
+            return [finding for finding in findings if finding.get("loses_commits")]
+
+        self.primary.psql('create role "Web" login; create role idle; alter role idle set synchronous_commit = off')
+        self.primary.psql('alter role "Web" set synchronous_commit = remote_apply')
+        self.assertEqual(reported(), [])
+        for subject, value in (('role "Web"', "OFF"), ("database postgres", "local"), ("role all", "remote_write"),
+                               ("role postgres in database postgres", "0")):
+            self.expect_success(self.primary.psql(f"alter {subject} set synchronous_commit = '{value}'"))
+            [finding] = reported()
+            self.assertEqual((finding["code"], self.primary.is_healthy()), ("asynchronous-commits", True))
+            self.expect_success(self.primary.psql(re.search("ALTER .* synchronous_commit", finding["next"])[0]))
+            self.assertEqual(reported(), [])
+        self.primary.psql("alter role all set synchronous_commit = off")
+        self.assertEqual(self.expect_success(self.primary.admin("commit", "show synchronous_commit")).strip(), "on")
 
     def test_an_import_replaces_only_an_empty_declared_database(self):
         roles, databases = [{"name": "app"}], [{"name": "shop", "owner": "app", "extensions": ["citext"]}]
