@@ -22,8 +22,8 @@ import (
 // FormatVersion is the version of Report, and of a Request that has neither Options nor SkipRefresh.
 const FormatVersion = "1.0"
 
-// OptionsVersion is the version of any other Request, and of a Proposal from a command that understands it.
-const OptionsVersion = "1.1"
+// OptionsVersion is the version of any other Request, unless it has an option that needs LatestVersion.
+const OptionsVersion, LatestVersion = "1.1", "1.2"
 
 // SecretName returns the name of the Secret with the source's address and credentials.
 func SecretName(deployment string) string { return deployment + "-import" }
@@ -77,11 +77,15 @@ type Options struct {
 	ExcludeTables     []string          `json:"exclude_tables,omitempty"`
 	ExcludeExtensions []string          `json:"exclude_extensions,omitempty"`
 	RenameRoles       map[string]string `json:"rename_roles,omitempty"`
+	// These need LatestVersion.
+	ExcludeTableData  []string `json:"exclude_table_data,omitempty"`
+	ExcludeFunctions  []string `json:"exclude_functions,omitempty"`
+	AllowUnlimitedWAL bool     `json:"allow_unlimited_wal,omitempty"`
 }
 
 // Normalise sorts the lists, so that equal options compare equal, and adds renames of the form OLD=NEW.
 func (o *Options) Normalise(renames []string) error {
-	for _, names := range []*[]string{&o.ExcludeSchemas, &o.ExcludeTables, &o.ExcludeExtensions} {
+	for _, names := range []*[]string{&o.ExcludeSchemas, &o.ExcludeTables, &o.ExcludeExtensions, &o.ExcludeTableData, &o.ExcludeFunctions} {
 		slices.Sort(*names)
 		*names = slices.Compact(*names)
 	}
@@ -102,6 +106,9 @@ func (o *Options) Normalise(renames []string) error {
 }
 
 func (r Request) version() string {
+	if o := r.Options; len(o.ExcludeTableData)+len(o.ExcludeFunctions) > 0 || o.AllowUnlimitedWAL {
+		return LatestVersion
+	}
 	if reflect.ValueOf(r.Options).IsZero() && len(r.SkipRefresh) == 0 {
 		return FormatVersion
 	}
@@ -155,7 +162,7 @@ type Job struct {
 
 // Understands reports whether the command has considered all of the request. An earlier one would ignore an exclusion.
 func (p Proposal) Understands(r Request) bool {
-	return r.version() == FormatVersion || p.FormatVersion != ""
+	return r.version() <= cmp.Or(p.FormatVersion, FormatVersion)
 }
 
 // Approve returns the job that performs the proposal.

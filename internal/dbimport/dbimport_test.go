@@ -67,6 +67,15 @@ func TestOptions(t *testing.T) {
 	for _, r := range []Request{r, {SkipRefresh: r.SkipRefresh}} {
 		assert.Check(t, !Proposal{}.Understands(r) && Proposal{FormatVersion: OptionsVersion}.Understands(r))
 	}
+	for key, o := range map[string]Options{
+		`"exclude_table_data":["s.t"]`: {ExcludeTableData: []string{"s.t", "s.t"}}, `"allow_unlimited_wal":true`: {AllowUnlimitedWAL: true},
+		`"exclude_functions":["s.f"]`: {ExcludeFunctions: []string{"s.f", "s.f"}},
+	} {
+		assert.NilError(t, o.Normalise(nil))
+		r := Request{Options: o}
+		assert.Equal(t, r.Hook(spec, Check).Command("", 1)[0], `{"format_version":"1.2","operation":"check","options":{`+key+`}}`)
+		assert.Check(t, !Proposal{FormatVersion: OptionsVersion}.Understands(r) && Proposal{FormatVersion: LatestVersion}.Understands(r))
+	}
 	var plain Request
 	assert.Check(t, plain.Options.Normalise(nil) == nil && Proposal{}.Understands(plain))
 	for _, renames := range [][]string{{"a"}, {"a="}, {"=b"}, {"a=a"}, {"a=b", "a=c"}, {"a=" + strings.Repeat("b", 64)}} {

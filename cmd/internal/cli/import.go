@@ -52,6 +52,10 @@ func importActionCommand(a *app, request *dbimport.Request, approval *approvalOp
 		flags.StringArrayVar(&o.ExcludeSchemas, "exclude-schema", nil, "do not copy the schema with this `name` (repeatable)")
 		flags.StringArrayVar(&o.ExcludeTables, "exclude-table", nil, "do not copy the table or view `SCHEMA.NAME` (repeatable)")
 		flags.StringArrayVar(&o.ExcludeExtensions, "exclude-extension", nil, "do not copy the extension with this `name` (repeatable)")
+		flags.StringArrayVar(&o.ExcludeFunctions, "exclude-function", nil, "do not copy the functions named `SCHEMA.NAME` (repeatable)")
+		flags.StringArrayVar(&o.ExcludeTableData, "exclude-table-data", nil,
+			"create the unlogged table `SCHEMA.NAME` without its rows (repeatable)")
+		flags.BoolVar(&o.AllowUnlimitedWAL, "allow-unlimited-wal", false, "accept that an interrupted import can fill the source's disk")
 		flags.StringArrayVar(&renames, "rename-role", nil, "import a role under another name, given as `OLD=NEW` (repeatable)")
 	}
 	return cmd

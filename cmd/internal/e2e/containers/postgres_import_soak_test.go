@@ -54,7 +54,7 @@ func (d *postgresDeployment) startStandalone(tag string) standalone {
 			"capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}}}]}}`, "--command", "--", "bash", "-ec",
 		`PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; cd /tmp; initdb -D data -U postgres --no-sync --encoding=UTF8
 		echo 'host all all all scram-sha-256' >> data/pg_hba.conf
-		exec postgres -D data -k /tmp --listen_addresses='*' --wal_level=logical --fsync=off --max_wal_size=256MB`)
+		exec postgres -D data -k /tmp --listen_addresses='*' --wal_level=logical --fsync=off --max_wal_size=256MB --max_slot_wal_keep_size=8GB`)
 	s := standalone{postgresDeployment: d}
 	eventually(d.t, "the standalone server runs", func() string { return failureOf(s.try("pg_isready")) })
 	s.address = d.mustKubectl("ap1", "get", "pod", "standalone", "-o", "jsonpath={.status.podIP}")

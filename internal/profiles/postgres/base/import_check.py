@@ -14,8 +14,8 @@ from import_exclusions import IS_DEPLOYMENT
 from import_findings import Findings
 from import_roles import Roles
 from import_source import KEPT, RELATIONS, THIS_DATABASE, Source
-from import_state import literal, value
-from import_tables import TablePlan, check_late_size, contains_type
+from import_state import connect_target, literal, value
+from import_tables import TablePlan, check_late_size, contains_type, find_inexact
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -29,6 +29,17 @@ SUPERUSER_SESSIONS = f"""
 select distinct usename from pg_stat_activity a join pg_roles r on r.oid = a.usesysid where datname = current_database() and rolsuper
   and backend_type = 'client backend' and application_name !~ '^(Patroni|quorate_[0-9a-f]+_)'
   and not (client_addr is null and {IS_DEPLOYMENT})
+"""
+
+HIDDEN_MAPPINGS = """
+select usename, srvname from pg_user_mappings where umoptions is null and not current_setting('is_superuser')::bool
+  and not (umuser = 0 and pg_has_role((select srvowner from pg_foreign_server where oid = srvid), 'USAGE'))
+"""
+
+# In GiB: the WAL of a few checkpoints, and more for a database whose tables take long to copy.
+WAL_LIMIT = """
+select greatest(4 * pg_size_bytes(current_setting('max_wal_size')), pg_database_size(current_database()) / 4) + (1 << 30) - 1 >> 30
+where current_setting('max_slot_wal_keep_size') = '-1'
 """
 
 # These can arise without DDL, so the cutover checks them again behind the fence.
@@ -75,7 +86,7 @@ SCHEMA: list[Rule] = [
      "triggers or rules on these tables would fire a second time in the target", "change them with ALTER TABLE ... ENABLE TRIGGER or RULE"),
     ("partitioning", f"select {NAME} from {RELATIONS} and exists (select from pg_partitioned_table where partrelid = c.oid and partstrat = "
      "'h' and (exists (select from pg_opclass where oid = any (partclass) and opcintype = 'anyenum'::regtype) or exists (select from "
-     "pg_attribute a where attrelid = c.oid and attnum = any (partattrs) and " + contains_type("a.atttypid", "y.typtype = 'e'") + ")))",
+     "pg_attribute a where attrelid = c.oid and attnum = any (partattrs) and " + contains_type("y.typtype = 'e'") + ")))",
      "these tables are hash-partitioned by an enum, so their rows belong to other partitions in the target",
      "add --exclude-table, and copy them after the cutover with pg_dump --load-via-partition-root"),
 ]
@@ -83,8 +94,8 @@ REMARKS = [
     (f"select {NAME} from {RELATIONS} and c.relkind = 'm'", "the cutover refreshes these materialised views, before it fences the source"),
     (f"select {NAME} from {RELATIONS} and c.relkind = 'f'", "check the user mappings and the network for these foreign tables"),
     (f"select {NAME} from {RELATIONS} and c.reltablespace <> 0", "these move to the default tablespace"),
-    ("select usename || ' on ' || srvname from pg_user_mappings where umoptions is null",
-     "the import's role cannot read any options of these user mappings, so set those in the target"),
+    (f"select usename || ' on ' || srvname from ({HIDDEN_MAPPINGS}) m",
+     "the import's role cannot read the options of these user mappings, so set those in the target before the cutover"),
     (f"select subname from pg_subscription where subdbid = {THIS_DATABASE} and not subenabled", "these subscriptions are not copied"),
     ("select pg_describe_object(classid, objid, 0) from pg_shdepend where classid::regclass::text ~ 'pg_parameter_acl'",
      "the grants on these are not copied"),
@@ -93,8 +104,6 @@ REMARKS = [
     ("select rolname from pg_roles where rolsuper and rolcanlogin", "these superusers can write to the source even after the cutover"),
     (f"select slot_name from pg_replication_slots where datoid = {THIS_DATABASE} and slot_name !~ $own",
      "the consumers of these slots need new slots in the target"),
-    ("select 'max_slot_wal_keep_size' where current_setting('max_slot_wal_keep_size') = '-1'",
-     "an interrupted import can fill the source's disk with WAL, unless you set"),
 ]
 
 
@@ -114,6 +123,10 @@ def check_source(source: Source, connection: Connection, found: Findings) -> Non
     import_exclusions.check(connection, source.options, found)
     apply_rules(source, connection, [*SETTINGS, *PRIVILEGES, *SCHEMA, *WRITERS, *(("", *remark, "") for remark in REMARKS)], found)
     check_other_database(source, connection, found)
+    if not source.options.get("allow_unlimited_wal") and (size := value(connection, WAL_LIMIT)):
+        found.refuse("wal-retention", "max_slot_wal_keep_size is -1, so an interrupted import can fill the source's disk with WAL",
+                     f"run `ALTER SYSTEM SET max_slot_wal_keep_size = '{size}GB';` and `SELECT pg_reload_conf();` in the source, or set it "
+                     "in its provider's settings. Choose less if its disk has less space. To accept the risk, add --allow-unlimited-wal")
     try:
         source.identify()
     except Failure as failure:
@@ -166,20 +179,32 @@ def check_start(source: Source) -> Findings:
         import_settings.check(roles, found)
         found.note(roles.without_password(), "passwords are not copied. Before the cutover, set them for")
         if major < 17:
-            found.note(import_deferred.pins(connection, [])[0], "PostgreSQL 17 and newer run REINDEX, ANALYZE and REFRESH without your "
-                       "search_path. If these functions need it, run ALTER FUNCTION ... SET search_path after the cutover")
+            import_deferred.check_search_paths(connection, found)
         return found
 
 
+def check_user_mappings(source: Source, connection: Connection, found: Findings) -> None:
+    if hidden := {(source.renamed(role), server) for role, server in query(connection, HIDDEN_MAPPINGS)}:
+        with contextlib.closing(connect_target(source.own.database)) as target:
+            empty = set(query(target, "select usename, srvname from pg_user_mappings where umoptions is null"))
+        found.add("broken-objects", [f"{role} on {server}" for role, server in hidden & empty],
+                  "these user mappings have no options in the target, because the import's role cannot read them",
+                  "set them in `quorate sql`, with ALTER USER MAPPING ... OPTIONS (ADD user '...', ADD password '...')")
+
+
 def check_cutover(source: Source, connection: Connection) -> tuple[Findings, int]:
-    """Also returns the number of objects that the target lacks."""
-    found, roles = Findings(), Roles(source, connection)
+    """Also returns the number of objects that the target lacks. An import that began without an obstacle's check can finish despite it."""
+    found, roles = Findings(("broken-objects", "session-defaults") if source.own.predates_1_2 else ()), Roles(source, connection)
     apply_rules(source, connection, PRIVILEGES + WRITERS, found)
     check_other_database(source, connection, found)
     roles.check(found)
     roles.check_logins(found)
+    roles.check_owners(found)
     import_settings.check_properties(roles, found)
+    import_settings.check_defaults(source, found)
+    check_user_mappings(source, connection, found)
     check_late_size(source, connection, found)
+    find_inexact(connection, found)
     found.note([f"{constraint['name']} of {constraint['on']}" for constraint in source.own.record.get("deferred", [])
                 if constraint["is_partitioned"]],
                "these foreign keys are attached during the pause, which takes longer with more partitions")

@@ -7,10 +7,10 @@ import json
 import re
 
 from clients import Failure, query
-from import_findings import NAMES_PER_LINE, listed
+from import_findings import NAMES_PER_LINE, Findings, listed
 from import_source import Source
 from import_state import array, literal, value
-from import_tables import COLUMNS, CONDITION
+from import_tables import COLUMNS, CONDITION, LateCopy, find_inexact
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -36,6 +36,9 @@ if TYPE_CHECKING:
 # The limits of a sample. A table up to SMALL_BYTES is compared completely, and so is one without a key up to KEYLESS_BYTES. No table is
 # begun after SAMPLE_SECONDS.
 SMALL_BYTES, KEYLESS_BYTES, SAMPLE_ROWS, SAMPLE_SECONDS = 8 << 20, 32 << 20, 1000, 1.5
+
+# A table without a key is corrected in this many parts.
+BUCKETS = 4096
 
 # Every table and sequence that is not PostgreSQL's own, whatever the copy has made of it. A key is omitted if its operators are not in
 # the search_path.
@@ -108,10 +111,11 @@ def checksum(table: Relation, keys: str | None) -> str:
 
 
 class Comparison:
-    """The constructor does everything that need not wait for the fence. late has the tables that the cutover copies."""
+    """The constructor does everything that need not wait for the fence."""
 
-    def __init__(self, source: Source, connection: Connection, target: Connection, late: list[str], is_full: bool) -> None:
-        self.connection, self.target, self.is_full = connection, target, is_full
+    def __init__(self, source: Source, connection: Connection, target: Connection, late: LateCopy, is_full: bool) -> None:
+        self.connection, self.target, self.late, self.is_full = connection, target, late, is_full
+        self.inexact = find_inexact(connection, Findings())
         for side in connection, target:
             query(side, f"set quorate.search_path = {literal(source.own.search_path)}")
         excluded = set(value(connection, "select current_setting('quorate.excluded')::bigint[]"))
@@ -122,10 +126,10 @@ class Comparison:
         self.sequences = [relation["name"] for relation in theirs if relation["is_sequence"] and relation["name"] in self.ours]
         tables = [relation for relation in theirs if not relation["is_sequence"]]
         self.require_same_tables(tables)
-        self.emptied = [table["name"] for table in tables if table["is_unlogged"] and table["name"] not in late]
+        self.emptied = [table["name"] for table in tables if table["is_unlogged"] and table["name"] not in late.names]
         tables = [table for table in tables if table["name"] not in self.emptied]
         self.total = len(tables)
-        always = {*late, *source.own.record.get("inexact", []), *(table["name"] for table in tables if table["name"] not in self.ours)}
+        always = {*late.names, *self.inexact, *(table["name"] for table in tables if table["name"] not in self.ours)}
         required = [table for table in tables if is_full or table["name"] in always]
         others = sorted((table for table in tables if not is_full and table["name"] not in always), key=self.rank)
         self.skipped = [table["name"] for table in others if not table["key"] and table["size"] > KEYLESS_BYTES]
@@ -154,10 +158,12 @@ class Comparison:
         return (2 if not size else 1 if not table["key"] or size <= SMALL_BYTES else 0, size)
 
     def run(self, progress: OnProgress, required: int) -> list[list[str]]:
-        timeout = 0 if self.is_full else max(10, sum(table["size"] for table in self.tables[:required]) >> 20)
-        query(self.connection, f"set statement_timeout = '{timeout}s'")
+        return self.run_on_both_sides(progress, "tables", required, sum(table["size"] for table in self.tables[:required]))
+
+    def run_on_both_sides(self, progress: OnProgress, name: str, required: int, size: int) -> list[list[str]]:
+        query(self.connection, f"set statement_timeout = '{0 if self.is_full else max(10, size >> 20)}s'")
         results = in_parallel(progress, "comparing the rows", *(
-            functools.partial(run_each, side, "tables", required, SAMPLE_SECONDS) for side in (self.connection, self.target)))
+            functools.partial(run_each, side, name, required, SAMPLE_SECONDS) for side in (self.connection, self.target)))
         query(self.connection, "reset statement_timeout")
         return results
 
@@ -174,10 +180,28 @@ class Comparison:
             query(self.target, f"select count(setval(s, v, c)) from unnest({array(names)}::regclass[], {array(values, 'bigint')}, "
                                f"{array(called, 'bool')}) u(s, v, c)")
 
+    def correct(self, table: Relation, progress: OnProgress) -> list[str]:
+        """Replaces the rows in the hash buckets that differ, and returns the new checksums."""
+        def on_both_sides(statement: str) -> list[str]:
+            for side in self.connection, self.target:
+                send(side, "rows", [statement])
+            return [rows for [rows] in self.run_on_both_sides(progress, "rows", 1, table["size"])]
+
+        digest = f"hashtextextended(row({table['columns']})::text, 0)"
+        theirs, ours = (set(map(tuple, json.loads(text))) for text in on_both_sides(
+            f"select coalesce(json_agg(b), '[]') from (select array[h & {BUCKETS - 1}, count(*), sum(h)] b from (select {digest} h "
+            f"from only {table['name']} offset 0) t group by h & {BUCKETS - 1}) s"))
+        condition = f"where {digest} & {BUCKETS - 1} = any ({array({bucket for bucket, _, _ in theirs ^ ours}, 'bigint')})"
+        query(self.connection, f"set statement_timeout = '{max(60, table['size'] >> 19)}s'")
+        in_parallel(progress, f"correcting {table['name']}", functools.partial(self.late.replace_rows, table["name"], condition))
+        return on_both_sides(checksum(table, None))
+
     def compare(self, progress: OnProgress) -> str:
         """Returns what it has covered, and what not."""
         results = list(zip(self.tables, *self.run(progress, self.required), strict=False))
         for table, expected, found in results:
+            if expected != found and table["name"] in self.inexact:
+                expected, found = self.correct(table, progress)
             if expected != found:
                 theirs, ours = expected.split()[0], found.split()[0]
                 raise Failure(f"table {table['name']} differs: the source has {theirs} of the compared rows, and the target has {ours}" +

@@ -17,7 +17,7 @@ from import_roles import Roles
 from import_schema import restore_script, schema_digests
 from import_source import IS_MEMBER, KEPT, THIS_DATABASE, Source, read_services, store_service
 from import_stalls import Stalls
-from import_state import Import, column, commit, connect_target, identifier, literal, value
+from import_state import VERSION, Import, column, commit, connect_target, identifier, literal, value
 from lifecycle import wait_for
 
 TYPE_CHECKING = False
@@ -82,13 +82,12 @@ def start(source: Source, progress: OnProgress) -> None:
         source.find_databases(connection)
         system, timeline = source.identify()
         tables, roles = import_tables.TablePlan(source, connection, Findings()), Roles(source, connection)
-        own.update(";".join(roles.creation()), format_version="1.1", phase="preparing", source_database=source.database,
+        own.update(";".join(roles.creation()), format_version=VERSION, phase="preparing", source_database=source.database,
                    source=f"{source.service['host']}:{source.service['port']}", system=system, timeline=timeline,
                    slot=own.record.get("slot", 0) + 1, roles=sorted({*map(source.renamed, roles.new), *own.record.get("roles", [])}),
                    connection_limit=value(connection, f"select datconnlimit from pg_database where oid = {THIS_DATABASE}"),
                    options=source.options, databases=source.databases, identities=tables.identities, late=tables.late,
-                   inexact=tables.inexact, publications=column(connection, "select pubname from pg_publication"),
-                   properties=import_settings.properties(roles))
+                   publications=column(connection, "select pubname from pg_publication"), properties=import_settings.properties(roles))
         import_tables.set_identities(source, connection, progress)
         progress("copying the schema")
         import_settings.create_database(source, connection)

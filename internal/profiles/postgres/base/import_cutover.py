@@ -107,7 +107,7 @@ def decide(source: Source, is_full: bool, skipped_views: list[str], progress: On
     catalogs = value(connection, f"select {CATALOGS}")
     in_parallel(progress, "comparing the schemas", lambda: require_same_schemas(source, connection))
     import_deferred.reinstate(own, target, progress, is_late=False)
-    comparison = Comparison(source, connection, target, late.names, is_full)
+    comparison = Comparison(source, connection, target, late, is_full)
     comparison.rehearse(progress)
     found, missing = check_cutover(source, connection)
     found.require_no_obstacle()

@@ -6,25 +6,33 @@ import functools
 from clients import query
 from import_exclusions import PG_CLASS, PG_EXTENSION, PG_PROC
 from import_schema import if_it_exists
+from import_source import KEPT
 from import_state import Import, array, column, identifier, literal, value, with_short_locks
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from clients import Connection
+    from import_findings import Findings
     from import_schema import Additions
     from import_state import Constraint
     from jobs import OnProgress
 
-# The functions that run when a row is stored or a materialised view is refreshed, and that use their caller's search_path.
+# The objects whose functions run in REINDEX, ANALYZE and REFRESH, and those whose functions run there or when a row is stored.
+MAINTAINED = f"""select c.tableoid, c.oid from {KEPT} and c.relkind in ('i', 'I', 'm')
+  union all select tableoid, oid from pg_statistic_ext where stxrelid in (select c.oid from {KEPT})"""
+STORED = f"""{MAINTAINED} union all select c.tableoid, c.oid from {KEPT} and c.relkind in ('r', 'p')
+  union all select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> ''
+  union all select tableoid, oid from pg_constraint where oid >= 16384 and contype = 'c'"""
+
+# The functions that those objects call, and that use their caller's search_path. In PostgreSQL 14, a generated column's
+# dependency on one is automatic (a).
 PATH_FUNCTIONS = f"""
 with recursive used(classid, objid) as (
-  select tableoid, oid from pg_class where oid >= 16384 and relpersistence <> 't' and relkind in ('r', 'p', 'i', 'I', 'm')
-  union all select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> ''
-  union all select tableoid, oid from pg_constraint where oid >= 16384 and contype = 'c'
-  union all select tableoid, oid from pg_statistic_ext
+  $objects
   union select d.* from used u, lateral (
-    select refclassid, refobjid from pg_depend where (classid, objid) = (u.classid, u.objid) and deptype = 'n'
-      and refclassid in ({PG_CLASS}, {PG_PROC}, 'pg_operator'::regclass)
+    select refclassid, refobjid from pg_depend where (classid, objid) = (u.classid, u.objid) and deptype in ('n', 'a')
+      and (refclassid in ({PG_PROC}, 'pg_operator'::regclass)
+        or refclassid = {PG_CLASS} and (select relkind from pg_class where oid = refobjid) = 'v')
     union all select tableoid, oid from pg_rewrite where u.classid = {PG_CLASS} and ev_class = u.objid and rulename = '_RETURN') d
 )
 select p.oid, (select refobjid from pg_depend where (classid, objid, deptype) = (p.tableoid, p.oid, 'e')),
@@ -32,6 +40,15 @@ select p.oid, (select refobjid from pg_depend where (classid, objid, deptype) = 
 from pg_proc p join pg_language l on l.oid = prolang join pg_namespace n on n.oid = pronamespace
 where (p.tableoid, p.oid) in (select * from used) and p.oid >= 16384 and prokind = 'f' and lanname not in ('c', 'internal')
   and prosqlbody is null and not exists (select from unnest(proconfig) s where s ~ '^search_path=')
+"""
+
+# The functions with the unqualified name of an object that PostgreSQL does not define itself.
+UNQUALIFIED = r"""
+with names(oid, name) as (select oid, proname from pg_proc union all select oid, typname from pg_type
+  union all select oid, relname from pg_class where relkind = 'S' union all select oid, cfgname from pg_ts_config
+  union all select oid, dictname from pg_ts_dict)
+select p.oid from pg_proc p, regexp_matches(prosrc, '(?<![\w."])"?(\w+)\M(?!"?\.)', 'g') m where p.oid = any ($functions)
+  and lower(m[1]) collate "C" in (select lower(name) from names group by 1 having min(oid) >= 16384)
 """
 
 # A check that calls such a function can reject a row that it accepted on the source.
@@ -68,10 +85,21 @@ def pins(connection: Connection, search_path: list[str]) -> tuple[dict[str, str]
     schemas = column(connection, "select nspname from pg_namespace where nspname !~ '^(pg_|information_schema$)' order by oid limit 50")
     paths: dict[str, str] = {}
     additions: Additions = {}
-    for oid, extension, function, schema in query(connection, PATH_FUNCTIONS):
+    for oid, extension, function, schema in query(connection, PATH_FUNCTIONS.replace("$objects", STORED)):
         paths[function] = ", ".join(map(identifier, dict.fromkeys([*search_path, schema, *schemas])))
         additions.setdefault((PG_EXTENSION, extension) if extension else (PG_PROC, oid), []).append(pin(function, paths[function]))
     return paths, additions
+
+
+def check_search_paths(connection: Connection, found: Findings) -> None:
+    """For a source before PostgreSQL 17. An extension's functions come from the target's version of it."""
+    rows = query(connection, PATH_FUNCTIONS.replace("$objects", MAINTAINED))
+    functions = {oid: name for oid, extension, name, _ in rows if not extension}
+    failing = set(column(connection, UNQUALIFIED.replace("$functions", array(functions, "oid"))))
+    cause = "PostgreSQL 17 and newer run REFRESH, REINDEX and ANALYZE without your search_path"
+    found.add("broken-objects", [functions[oid] for oid in failing], f"{cause}, and these functions have unqualified names",
+              "in the source, run ALTER FUNCTION ... SET search_path = SCHEMA, ... for each")
+    found.note([functions[oid] for oid in functions.keys() - failing], f"{cause}. Check that these functions need none for an operator")
 
 
 def pin(function: str, path: str) -> str:

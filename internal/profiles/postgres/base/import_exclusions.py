@@ -26,6 +26,8 @@ with recursive named(classid, objid, name) as (
       and relkind in ('r', 'p', 'v', 'm', 'f')
   union all select tableoid, oid, 'extension ' || extname from pg_extension
     where extname = any ({array(options.get("exclude_extensions", []))}) and oid >= 16384
+  union all select p.tableoid, p.oid, 'function ' || nspname || '.' || proname from pg_proc p join pg_namespace n on n.oid = pronamespace
+    where nspname || '.' || proname = any ({array(options.get("exclude_functions", []))}) and p.oid >= 16384
   union all select tableoid, oid, null from pg_namespace where nspname = 'quorate' and {IS_DEPLOYMENT}
   union all select tableoid, oid, null from {OWN_PUBLICATIONS}
 ), gone(classid, objid, objsubid) as (
@@ -59,12 +61,13 @@ IS_IN_GONE = "(g.objsubid > 0 and (g.classid, g.objid, 0) in (select * from gone
 def check(connection: Connection, options: Options, found: Findings) -> None:
     wanted = [*(f"schema {name}" for name in options.get("exclude_schemas", [])),
               *(f"table {name}" for name in options.get("exclude_tables", [])),
+              *(f"function {name}" for name in options.get("exclude_functions", [])),
               *(f"extension {name}" for name in options.get("exclude_extensions", []))]
     if not wanted:
         return
     rules: list[Rule] = [
         ("exclusions", f"select unnest({array(wanted)}) except select name from named", "the source has no such object to exclude",
-         "give the exact name without quotes, and a table's as SCHEMA.TABLE"),
+         "give the exact name without quotes, and that of a table or function as SCHEMA.NAME"),
         ("exclusions", f"{CASUALTIES} and {IS_NEEDED} and not {IS_IN_GONE}", "these need an excluded object",
          "exclude their tables too, or do not exclude that object"),
         ("", f"{CASUALTIES} and not {IS_NEEDED}", "these are not copied, because they depend on an excluded object", ""),

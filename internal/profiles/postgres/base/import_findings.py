@@ -5,7 +5,7 @@ from clients import Failure, query
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Container, Iterable
     from typing import TypeAlias, TypedDict
 
     from clients import Connection
@@ -33,7 +33,8 @@ def obstacle(code: str, message: str, remedy: str) -> Obstacle:
 
 
 class Findings:
-    def __init__(self) -> None:
+    def __init__(self, waived: Container[str] = ()) -> None:
+        self.waived = waived  # the codes that are only notes
         self.obstacles: list[Obstacle] = []
         self.notes: list[str] = []
 
@@ -42,7 +43,7 @@ class Findings:
         texts = sorted({str(name) for name in names})
         for first in range(0, len(texts), NAMES_PER_LINE):
             text = f"{message}: {listed(texts[first:first + NAMES_PER_LINE])}"
-            if code:
+            if code and code not in self.waived:
                 self.obstacles.append(obstacle(code, text, remedy))
             else:
                 self.notes.append(text)

@@ -15,6 +15,7 @@ from import_tables import CONDITION
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Container
     from typing import TypedDict
 
     from clients import Connection
@@ -103,12 +104,22 @@ def try_extensions(source: Source, connection: Connection, found: Findings) -> t
         return created, {made["name"]: made for made in read_objects(trial)}
 
 
+def changing_extensions(source: Source, connection: Connection) -> dict[str, str]:
+    versions = dict(query(source.own.connection, "select name, default_version from pg_available_extensions"))
+    return {name: f"{name} {version} to {versions[name]}"
+            for name, version in query(connection, f"select extname, extversion from pg_extension e where {is_kept(source)}")
+            if versions.get(name, version) != version}
+
+
+def is_code(item: Object, changing: Container[str | None]) -> bool:
+    """Reports whether it is a view or a function, and no new version of its extension accounts for a difference."""
+    return item["name"].startswith(("view ", "materialized view ", "function ", "procedure ", "aggregate ")) and \
+        item["extension"] not in changing
+
+
 def report_missing(source: Source, connection: Connection, missing: list[Object], found: Findings) -> None:
     """A table may be missing only if it is empty, and belongs to an extension whose version changes."""
-    versions = dict(query(source.own.connection, "select name, default_version from pg_available_extensions"))
-    changing = {name: f"{name} {version} to {versions[name]}"
-                for name, version in query(connection, f"select extname, extversion from pg_extension e where {is_kept(source)}")
-                if versions.get(name, version) != version}
+    changing = changing_extensions(source, connection)
     found.note(changing.values(), "these extensions change their version")
     sizes = dict(query(connection, f"select c.oid, pg_relation_size(c.oid) from {KEPT} and c.relkind in ('r', 'p')"))
     lost = [item for item in missing if item["catalog"] == PG_CLASS and item["oid"] in sizes and
@@ -119,7 +130,11 @@ def report_missing(source: Source, connection: Connection, missing: list[Object]
               "add --exclude-table")
     found.add("schema", [item["name"] for item in lost if not item["extension"]], "the target does not get these tables",
               "move them out of a system schema or add --exclude-table. If they are newer than the import, abort it and start again")
-    found.note([item["name"] for item in missing if item not in lost], "these objects are not copied")
+    found.add("broken-objects", [item["name"] for item in missing if is_code(item, changing)],
+              "the target does not get these views and functions",
+              "move them out of a system schema, make them ordinary with ALTER EXTENSION ... DROP, or add --exclude-table or "
+              "--exclude-function. If the import has started, abort it first")
+    found.note([item["name"] for item in missing if item not in lost and not is_code(item, changing)], "these objects are not copied")
 
 
 def check_start(source: Source, connection: Connection, found: Findings) -> None:
@@ -130,7 +145,7 @@ def check_start(source: Source, connection: Connection, found: Findings) -> None
     report_missing(source, connection, [
         item for item in objects if (item["extension"] in tried and item["name"] not in made if item["extension"] else
                                      item["schema"] in ('"pg_catalog"', '"information_schema"') or item["oid"] in invalid)], found)
-    compare_traits([(item, made[item["name"]]) for item in objects if item["name"] in made], found, "")
+    compare_traits([(item, made[item["name"]]) for item in objects if item["name"] in made], None, found)
     hidden = ("select c.oid::regclass from pg_class c where relnamespace = 'information_schema'::regnamespace and not (has_table_privilege("
               "'public', oid, 'SELECT') and has_schema_privilege('public', relnamespace, 'USAGE')) and relkind in ('r', 'v')")
     found.note(set(column(connection, hidden)) - set(column(source.own.connection, hidden)), "every role can read these in the target")
@@ -154,17 +169,19 @@ def check_cutover(source: Source, connection: Connection, found: Findings) -> in
     report_missing(source, connection, missing, found)
     pairs = [(item, ours[name]) for item in theirs if (name := in_target(item["name"])) in ours]
     compare_roles(source, connection, pairs, found)
-    compare_traits(pairs, found, "extension-data")
+    compare_traits(pairs, changing_extensions(source, connection), found)
     return len(missing)
 
 
-def compare_traits(pairs: list[tuple[Object, Object]], found: Findings, code: str) -> None:
-    """code is that of the obstacle for lost row security, or "" for a note. The import itself sets the search_path of some functions."""
-    changes = [(f"{theirs['name']} ({trait})", trait) for theirs, ours in pairs if theirs["extension"]
-               for trait in {*theirs["traits"]} ^ {*ours["traits"]} if trait in theirs["traits"] or not trait.startswith("search_path=")]
-    message = "these parts of extensions were altered, which is not copied. Alter them in the target before the cutover"
-    found.note([text for text, trait in changes if not trait.startswith("row security")], message)
-    found.add(code, [text for text, trait in changes if trait.startswith("row security")], message, "use `quorate sql`")
+def compare_traits(pairs: list[tuple[Object, Object]], changing: Container[str | None] | None, found: Findings) -> None:
+    """changing is None before the start, when nothing can be altered yet. The import itself sets the search_path of some functions."""
+    for theirs, ours in pairs:
+        for trait in sorted({*theirs["traits"]} ^ {*ours["traits"]}) if theirs["extension"] else ():
+            if trait in theirs["traits"] or not trait.startswith("search_path="):
+                code = ("" if changing is None else "extension-data" if trait.startswith("row security") else
+                        "broken-objects" * is_code(theirs, changing))
+                found.add(code, [f"{theirs['name']} ({trait})"], "this part of an extension was altered, which is not copied. Alter it "
+                          "in the target before the cutover", "use `quorate sql`")
 
 
 def compare_roles(source: Source, connection: Connection, pairs: list[tuple[Object, Object]], found: Findings) -> None:

@@ -4,10 +4,10 @@ from __future__ import annotations
 import re
 
 from clients import query
-from import_exclusions import IS_DEPLOYMENT, OWN_PUBLICATIONS
+from import_exclusions import IS_DEPLOYMENT, OWN_PUBLICATIONS, PG_CLASS, PG_PROC
 from import_findings import Findings
 from import_schema import SUPERUSER_OBJECTS
-from import_source import RELATIONS, THIS_DATABASE, Source
+from import_source import IS_MEMBER, RELATIONS, THIS_DATABASE, Source
 from import_state import column, identifier, literal, value
 
 TYPE_CHECKING = False
@@ -52,21 +52,36 @@ select distinct usename from pg_stat_activity a join pg_roles r on r.oid = usesy
   and backend_type = 'client backend' and application_name !~ '^quorate_[0-9a-f]+_' and usename !~ '^{INTERNAL}$'
 """
 
-# The objects that run with their owner's privileges.
-DEFINERS = f"""
-select pg_get_userbyid(relowner), c.oid::regclass::text from {RELATIONS} and c.relkind in ('v', 'm')
-union all select pg_get_userbyid(proowner), oid::regprocedure::text from pg_proc p where prosecdef and oid >= 16384 and not exists (
-  select from pg_depend where (classid, objid, deptype) = (p.tableoid, p.oid, 'e'))
+# The objects that run with their owner's privileges, and need more than its ownership: each owner, OID of a function, name, and the
+# attributes that may matter. pg_depend omits the system catalogs, which belong to postgres in the target, like the tables of extensions.
+DEFINERS = rf"""
+select pg_get_userbyid(relowner), 0, c.oid::regclass::text, array['bypassrls'] from {RELATIONS} and (
+  exists (select from pg_rewrite, regexp_matches(ev_action::text, ':relid (\d+)', 'g') m, pg_class x
+    where ev_class = c.oid and x.oid = m[1]::oid and (rulename <> '_RETURN' or concat(c.reloptions) !~* 'security_invoker=(t|on|y|1)')
+      and (x.relforcerowsecurity or case when x.oid < 16384 or {IS_MEMBER.replace("c.oid", "x.oid")}
+        then x.relrowsecurity or not has_table_privilege('public', x.oid, 'SELECT') else x.relowner <> c.relowner end))
+  or c.relkind = 'm' and exists (select from pg_rewrite w join pg_depend on (classid, objid) = (w.tableoid, w.oid) where ev_class = c.oid
+    and (refclassid = {PG_PROC} or refclassid = {PG_CLASS} and refobjid in (select oid from pg_class where relkind = 'v')))
+  or c.oid in (select unnest(array[conrelid, confrelid]) from pg_constraint where contype = 'f') and n.nspowner <> c.relowner
+    and not exists (select from aclexplode(n.nspacl) where grantee in (0, c.relowner) and privilege_type = 'USAGE'))
+union all select pg_get_userbyid(proowner), p.oid::bigint, p.oid::regprocedure::text, array['bypassrls',
+    case when prosrc ~* '\m(create|alter|drop)\s+(role|user|group)\M' then 'createrole' end,
+    case when concat(prosrc, pg_get_function_sqlbody(p.oid)) ~* 'pg_\w*(replication_slot\M|logical_slot_)' then 'replication' end]
+  from pg_proc p join pg_namespace n on n.oid = pronamespace where prosecdef and nspname !~ '^(pg_|information_schema$)' and not exists (
+    select from pg_depend where (classid, objid, deptype) = (p.tableoid, p.oid, 'e'))
+"""
+DEFINITIONS = f"""
+select pg_describe_object(tableoid, oid, 0) as name, text from (
+  select tableoid, oid, concat(pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)) from pg_policy
+  union all select tableoid, oid, concat(pg_get_function_sqlbody(oid), prosrc, proconfig) from pg_proc
+  union all select tableoid, oid, pg_get_constraintdef(oid) from pg_constraint
+  union all select tableoid, oid, pg_get_triggerdef(oid) from pg_trigger
+  union all select tableoid, oid, pg_get_expr(adbin, adrelid) from pg_attrdef
+  union all select c.tableoid, c.oid, pg_get_viewdef(c.oid) from {RELATIONS} and c.relkind in ('v', 'm')) s(tableoid, oid, text)
+where oid >= 16384
 """
 MENTIONS = f"""
-select pg_describe_object(tableoid, oid, 0) from pg_policy where
-  concat(pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)) ~ $1
-union all select 'function ' || oid::regprocedure from pg_proc where oid >= 16384 and
-  concat(pg_get_function_sqlbody(oid), prosrc, proconfig) ~ $1
-union all select pg_describe_object(tableoid, oid, 0) from (
-  select tableoid, oid, pg_get_constraintdef(oid) from pg_constraint union all select tableoid, oid, pg_get_triggerdef(oid) from pg_trigger
-  union all select tableoid, oid, pg_get_expr(adbin, adrelid) from pg_attrdef) s(tableoid, oid, text) where oid >= 16384 and text ~ $1
-union all select 'view ' || c.oid::regclass from {RELATIONS} and c.relkind in ('v', 'm') and pg_get_viewdef(c.oid) ~ $1
+select name from ({DEFINITIONS}) d where text ~ $1
 union all select 'the rows of ' || c.oid::regclass from {RELATIONS} and c.relkind = 'r' and exists (select from pg_attribute
   where attrelid = c.oid and atttypid = any (array['regrole', 'regrole[]', 'aclitem', 'aclitem[]']::regtype[]))
 """
@@ -130,15 +145,13 @@ class Roles:
 
     def check(self, found: Findings) -> None:
         is_started = self.source.own.phase in ("following", "fencing")
-        self.check_names(found, "abort the import, and start it again with " if is_started else "add ")
+        how = "abort the import, and start it again with " if self.source.own.record else "add "
+        self.check_names(found, how)
         found.add("roles", [text for name in self.copied.keys() - self.new.keys() for text in self.gains(name)],
                   "these roles have privileges in the target that they lack in the source",
                   "revoke those in `quorate sql`" + ", or add --rename-role ROLE=NEW" * (not is_started))
         found.note([text for name in self.copied for text in self.losses(name)], "these roles lose privileges")
-        demoted = {name for name in self.theirs if self.is_superuser(name) and not self.is_superuser_here(name)}
-        found.note([f"{item} ({owner})" for owner, item in query(self.connection, DEFINERS) if owner in demoted],
-                   "these views and SECURITY DEFINER functions lose their owner's SUPERUSER, unless the import starts with --rename-role "
-                   "OWNER=postgres")
+        self.check_definers(found, how)
         owners = query(self.connection, f"""
             select name, pg_get_userbyid(owner) from ({SUPERUSER_OBJECTS}) s(name, owner, classid, objid)
             where not exists (select from pg_depend d where (d.classid, d.objid, deptype) = (s.classid, s.objid, 'e'))""")
@@ -165,6 +178,48 @@ class Roles:
         found.add("roles", column(self.connection, f"select c.oid::regclass::text from {RELATIONS} and {IS_DEPLOYMENT} and "
                                                    "pg_get_userbyid(relowner) in ('quorate', 'rewinder')"),
                   "quorate's own roles own these", "give them another owner on the source")
+
+    def definers(self) -> dict[str, list[tuple[str, list[str]]]]:
+        """Returns the name and the attributes of each, by its owner."""
+        excluded, found = (self.source.excluded or {}).get(PG_PROC, []), dict[str, list[tuple[str, list[str]]]]()
+        for owner, oid, name, attributes in query(self.connection, f"{DEFINERS} order by 1"):
+            if oid not in excluded and not self.is_superuser_here(owner):
+                found.setdefault(owner, []).append((name, attributes))
+        return found
+
+    def inherited_losses(self, name: str) -> set[str]:
+        """Returns the source's names of the groups whose privileges a role has only there."""
+        ours = self.source.renamed(name)
+        kept = all_groups(self.ours, ours, "inherit") if ours in self.ours else set()
+        return {group for group in all_groups(self.theirs, name, "inherit")
+                if self.source.renamed(group) not in kept and (group.startswith("pg_") or self.theirs[group]["is_referenced"])}
+
+    def check_definers(self, found: Findings, how: str) -> None:
+        """Finds the losses that no statement in the target should make up for."""
+        for owner, items in self.definers().items():
+            names, cause = [name for name, _ in items], f"these run with the privileges of their owner {owner}, which loses"
+            if self.is_superuser(owner):
+                found.add("broken-objects", names, f"{cause} SUPERUSER",
+                          f"{how}--rename-role {owner}=postgres, or give them an owner with enough privileges in the source")
+            elif groups := sorted(group for group in self.inherited_losses(owner) if self.is_superuser(group) and
+                                  self.is_superuser_here(group)):
+                found.add("broken-objects", names, f"{cause} its membership in the superuser {groups[0]}",
+                          "before the import starts, replace that membership with grants in the source, or give them another owner")
+
+    def check_owners(self, found: Findings) -> None:
+        """Finds the other losses, once the roles exist in the target."""
+        for owner, items in self.definers().items():
+            name = self.source.renamed(owner)
+            if self.is_superuser(owner) or name not in self.ours:
+                continue
+            needed = {attribute for _, needs in items for attribute in needs}
+            lost = needed & set(self.theirs[owner]["attributes"]) - set(self.ours[name]["attributes"])
+            grants = [f"GRANT {identifier(self.source.renamed(group))} TO {identifier(name)} WITH INHERIT TRUE;"
+                      for group in sorted(self.inherited_losses(owner)) if not self.is_superuser_here(group)]
+            changes = [f"ALTER ROLE {identifier(name)} {text.upper()};" for text in sorted(lost)]
+            found.add("broken-objects", [item for item, needs in items if grants or lost & set(needs)],
+                      f"these run with the privileges of their owner {name}, which has fewer in the target",
+                      f"run `{' '.join(changes + grants)}` in `quorate sql`")
 
     def gains(self, name: str) -> list[str]:
         """An existing role matters if it can use anything in the database."""

@@ -120,6 +120,10 @@ def digest(script: str) -> str:
     return hashlib.sha256("\n".join(kept).encode(errors="surrogateescape")).hexdigest()
 
 
+# The user sets those in the target that the import cannot read.
+MAPPING_OPTIONS = re.compile(r"(?ms)^(CREATE USER MAPPING [^\n]*) OPTIONS \(\n.*?\n\);$")
+
+
 def schema_digests(source: Source, connection: Connection, restore: Callable[[str], None] | None = None) -> list[str]:
     """Returns the digests of the source's columns, its schema, and the target's schema. restore receives the source's script."""
     own, path, columns = source.own, source.own.path("dump"), value(connection, COLUMNS)
@@ -131,7 +135,8 @@ def schema_digests(source: Source, connection: Connection, restore: Callable[[st
         if restore:
             restore(read_script(path, excluded, "--verbose"))
         dump_schema(path, target_environment(own), option)
-        return [columns, dumped, digest(read_script(path, {}))]
+        script = read_script(path, {})
+        return [columns, dumped, digest(script if own.predates_1_2 else MAPPING_OPTIONS.sub(r"\1;", script))]
     finally:
         with contextlib.suppress(FileNotFoundError):
             os.remove(path)

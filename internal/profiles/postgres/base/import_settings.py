@@ -5,11 +5,13 @@ import contextlib
 import re
 import zlib
 
-from clients import query
+from accounts import UNLOGGED
+from clients import Failure, Store, connect, query
+from configuration import parameters_of
 from import_findings import Findings, fails
-from import_roles import Roles
+from import_roles import DEFINITIONS, Roles
 from import_source import THIS_DATABASE, Source
-from import_state import array, column, connect_target, identifier, literal, value
+from import_state import INPUT_SETTINGS, array, column, connect_target, identifier, literal, value
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -34,16 +36,52 @@ OWNER = f"select pg_get_userbyid(datdba), shobj_description(oid, 'pg_database') 
 UNSAFE = r"^(session_authorization|synchronous_commit|\w+_tablespaces?)$|_libraries$"
 
 # These can change the result of a query.
-RESULT_SETTINGS = ["TimeZone", "timezone_abbreviations", "DateStyle", "IntervalStyle", "lc_monetary", "lc_numeric", "lc_time", "xmlbinary",
-                   "extra_float_digits", "default_text_search_config", "bytea_output", "xmloption", "standard_conforming_strings"]
+RESULT_SETTINGS = """TimeZone timezone_abbreviations DateStyle IntervalStyle lc_monetary lc_numeric lc_time xmlbinary xmloption search_path
+    extra_float_digits default_text_search_config bytea_output standard_conforming_strings backslash_quote array_nulls transform_null_equals
+    quote_all_identifiers default_transaction_isolation session_replication_role gin_fuzzy_search_limit""".split()
+
+# So can these. No catalog lists a setting whose module is not loaded, or an application's own, so the schema's text supplies the latter.
+CUSTOM_SETTINGS = rf"""
+select unnest(array['plpgsql.variable_conflict', 'pg_trgm.similarity_threshold', 'pg_trgm.word_similarity_threshold',
+  'pg_trgm.strict_word_similarity_threshold', 'hnsw.ef_search', 'ivfflat.probes'])
+union select lower(m[1]) from ({DEFINITIONS}) d, regexp_matches(text, $$current_setting"?\s*\(\s*'(\w+\.[\w.]+)'$$, 'gi') m
+except select lower(name) from pg_settings where context not in ('user', 'superuser') or source = 'default'
+"""
+
+# A session's own settings hide the defaults of other sessions.
+OWN_SETTINGS = f"""
+select split_part(s, '=', 1) from pg_db_role_setting, unnest(setconfig) s
+where pg_get_userbyid(setrole) = session_user and setdatabase in (0, {THIS_DATABASE})
+"""
+DEFAULTS = (f"select name, reset_val from pg_settings where name = any ({array(RESULT_SETTINGS)}) and source <> 'client' "
+            f"and name not in ({OWN_SETTINGS})")
+SERVER_DEFAULTS = """
+select name, coalesce((select f.setting from pg_file_settings f where lower(f.name) = lower(s.name) order by seqno desc limit 1), boot_val,
+  reset_val, '') from pg_settings s
+"""
 
 
 def session_defaults(source: Source) -> tuple[dict[str, str], list[str]]:
     """Returns what a session in the source's database starts with, and the schemas that it searches."""
     with contextlib.closing(source.open("query", source.database, {"statement_timeout": "60s"})) as connection:
-        rows = query(connection, "select name, reset_val from pg_catalog.pg_settings where source not in ('user', 'database user') "
-                                 f"and name = any ({array(RESULT_SETTINGS)})")
-        return dict(rows), value(connection, "select pg_catalog.current_schemas(false)::text[]")
+        schemas = value(connection, "select pg_catalog.current_schemas(false)::text[]")
+        return dict(query(connection, f"set search_path = pg_catalog; {DEFAULTS}")), schemas
+
+
+def all_defaults(roles: Roles) -> dict[str, str]:
+    """Adds those that the import's record must not have, or that a refresh must not use."""
+    source, found = roles.source, dict[str, str]()
+    for name in set(column(roles.connection, CUSTOM_SETTINGS)) - set(column(roles.connection, OWN_SETTINGS)):
+        with contextlib.suppress(Failure):  # only a superuser can read it
+            found.update(query(roles.connection, f"select {literal(name)}, s from current_setting({literal(name)}, true) s where s <> ''"))
+    with contextlib.suppress(Failure), contextlib.closing(source.open("query", source.database, {"client_encoding": ""})) as connection:
+        found.update(query(connection, "select name, reset_val from pg_catalog.pg_settings where name = 'client_encoding' and "
+                                       "source not in ('user', 'database user') and reset_val <> pg_catalog.getdatabaseencoding()"))
+    return {**found, **session_defaults(source)[0]}
+
+
+def declared_parameters() -> set[str]:
+    return {name.lower() for name in parameters_of(Store().json("config"))}
 
 
 def database_options(connection: Connection) -> dict[str, str]:
@@ -70,7 +108,7 @@ def describe(setting: Setting) -> str:
 
 def plan_settings(roles: Roles) -> tuple[list[Setting], list[Setting]]:
     """Returns the target's settings, and the source's that it does not get. A setting that would change another database, through an
-    existing role or ALTER ROLE ALL, is limited to this one."""
+    existing role, ALTER ROLE ALL or the server's configuration, is limited to this one."""
     source, target = roles.source, roles.source.own.connection
     existing, created = set(query(target, STORED.format(0))), {*map(source.renamed, roles.new), *source.own.record.get("roles", [])}
     planned: dict[tuple[str, bool, str], str] = {}
@@ -85,24 +123,53 @@ def plan_settings(roles: Roles) -> tuple[list[Setting], list[Setting]]:
             omitted.append(setting)
         elif is_local or ours in created or (ours, False, name, text) not in existing:
             planned[ours, is_local or ours not in created, name] = text
+    declared, server = declared_parameters(), dict(query(target, SERVER_DEFAULTS))
+    for name, text in all_defaults(roles).items():
+        if ("", True, name) in planned or name.lower() not in declared and text.lower() != server.get(name, "").lower():
+            planned["", True, name] = text
     return [(*key, text) for key, text in planned.items()], omitted
 
 
+def is_rejected(target: Connection, name: str, text: str) -> bool:
+    """The time zone localtime is another one here. An application's text search configuration arrives with the schema."""
+    if name not in (*RESULT_SETTINGS, "lc_messages") or name == "default_text_search_config" and not text.startswith("pg_catalog."):
+        return False
+    return (name, text) == ("TimeZone", "localtime") or fails(target, f"select set_config({literal(name)}, {literal(text)}, true)")
+
+
 def check(roles: Roles, found: Findings) -> None:
-    target = roles.source.own.connection
+    target, stored, declared = roles.source.own.connection, stored_settings(roles), declared_parameters()
     planned, omitted = plan_settings(roles)
-    found.add("settings", [f"{name}={text}" for _, _, name, text in planned if re.match(r"(?i)timezone$|lc_", name) and
-                           fails(target, f"select set_config({literal(name)}, {literal(text)}, true)")],
-              "the image rejects these settings of the database or its roles",
-              "use a current time zone name, such as America/New_York, or add the locale to the image")
+    defaults, of_database = session_defaults(roles.source)[0], {name for role, _, name, _ in stored if not role}
+    found.add("settings", [f"{name}={text}" for _, _, name, text in planned if is_rejected(target, name, text)],
+              "the target cannot use these settings of the source", "add the locale to the image, or choose another value, such as "
+              "America/New_York: in spec.parameters for a setting of the server, or else with ALTER DATABASE or ROLE in the source")
+    hidden = set(column(roles.connection, f"{OWN_SETTINGS} and setdatabase = 0")) & set(RESULT_SETTINGS) - of_database
+    found.add("session-defaults", [name for name in hidden if name.lower() not in declared],
+              "the import's role has its own values of these settings, which hide the server's",
+              "import with a role that has no settings, or set these in spec.parameters")
+    paths = {role: text for role, _, name, text in sorted(stored) if name == "search_path"}
+    schemas = column(roles.connection, f"select nspname from pg_namespace where nspname = any ({array(roles.renames)})")
+    found.add("session-defaults", [role for role in schemas if role in roles.copied and not roles.is_superuser(role) and
+                                   "$user" in paths.get(role, defaults.get("search_path", ""))],
+              "once these roles are renamed, $user in their search_path no longer finds their schemas",
+              "in the source, run ALTER ROLE ... SET search_path with the schema's name")
     found.note(map(describe, omitted), "these stored settings are not copied")
-    found.note([setting[2] for setting in stored_settings(roles) if not setting[0] and not setting[1] and setting not in omitted],
-               "these settings of ALTER ROLE ALL become settings of the database")
-    defaults, _ = session_defaults(roles.source)
-    of_server = defaults.keys() - {name for role, _, name, _ in planned if not role}
-    ours = dict(query(target, f"select name, reset_val from pg_settings where name = any ({array(of_server)})"))
-    found.note([f"{name} ({defaults[name]}; here {ours[name]})" for name in ours if ours[name] != defaults[name]],
-               "server parameters are not copied, and these differ. Set those that you need in spec.parameters")
+    found.note({name for role, _, name, _ in planned if not role} - {name for role, is_local, name, _ in stored if is_local and not role},
+               "these settings of the server or of ALTER ROLE ALL become settings of the database")
+    found.note([f"{name} ({text})" for name, text in defaults.items() if name.lower() in declared and name not in of_database],
+               "spec.parameters overrides these settings of the source's server")
+
+
+def check_defaults(source: Source, found: Findings) -> None:
+    """At the cutover. The user may have chosen a value that differed from the start."""
+    theirs, recorded = session_defaults(source)[0], source.own.record.get("settings", {})
+    with contextlib.closing(connect(database=source.own.database)) as target:
+        differing = {name: f"{name} ({theirs[name]}; here {text})" for name, text in query(target, DEFAULTS)
+                     if theirs.get(name, text).lower() != text.lower()}
+    for name, text in differing.items():
+        found.add("session-defaults" * (recorded.get(name) != theirs[name]), [text], "the source's sessions start with another value",
+                  f"run `ALTER DATABASE {identifier(source.own.database)} SET {name} = {literal(theirs[name])};` in `quorate sql`")
 
 
 def properties(roles: Roles) -> list[str]:
@@ -134,14 +201,16 @@ def create_database(source: Source, connection: Connection) -> None:
 
 
 def copy_settings(roles: Roles) -> None:
-    """FROM CURRENT takes a list such as search_path as it is."""
+    """FROM CURRENT takes a list of names as it is."""
     database = f"database {identifier(roles.source.own.database)}"
     with contextlib.closing(connect_target(roles.source.own.database)) as target:
-        query(target, f"alter role postgres in {database} set lc_monetary = 'C'")  # for the subscription
+        query(target, "".join(f"set {name} = {literal(text)};" for name, text in UNLOGGED.items()))  # a value can be a secret
+        for name, text in {**INPUT_SETTINGS, "default_transaction_isolation": "read committed"}.items():  # for the subscription
+            query(target, f"alter role postgres in {database} set {name} = {literal(text)}")
         for role, is_local, name, text in plan_settings(roles)[0]:
             alter = "alter " + (f"role {identifier(role)} {'in' * is_local} " if role else "") + database * is_local
-            query(target, f"{alter} set role = {literal(text)}" if name == "role" else
-                  f"select pg_catalog.set_config({literal(name)}, {literal(text)}, true); {alter} set {identifier(name)} from current")
+            query(target, f"{alter} set {identifier(name)} = {literal(text)}" if name != "search_path" else
+                  f"select pg_catalog.set_config('search_path', {literal(text)}, true); {alter} set search_path from current")
 
 
 def check_locales(connection: Connection, target: Connection, found: Findings) -> None:

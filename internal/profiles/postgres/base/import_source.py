@@ -116,7 +116,7 @@ class Source:
         try:
             connection = psycopg2.connect(psycopg2.extensions.make_dsn(**{
                 **self.service, "dbname": database, "application_name": f"{self.own.name}_{purpose}",
-                "options": " ".join(f"-c {name}={text}" for name, text in {**settings, "client_encoding": "UTF8"}.items())}))
+                "options": " ".join(f"-c {name}={text}" for name, text in {"client_encoding": "UTF8", **settings}.items() if text)}))
         except psycopg2.Error as error:
             raise Failure("cannot connect to the source: " + " ".join(str(error).split())) from None
         connection.autocommit = True

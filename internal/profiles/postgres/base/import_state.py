@@ -27,6 +27,9 @@ if TYPE_CHECKING:
         exclude_tables: list[str]
         exclude_extensions: list[str]
         rename_roles: dict[str, str]
+        exclude_table_data: list[str]
+        exclude_functions: list[str]
+        allow_unlimited_wal: bool
 
     class Constraint(TypedDict):
         """It is absent from the target until the cutover."""
@@ -59,7 +62,6 @@ if TYPE_CHECKING:
         identities: dict[str, list[str]]  # for each altered table, the import's replica identity and the previous one
         publications: list[str]  # that the source had at the start
         late: list[str]  # the tables that are copied at the cutover
-        inexact: list[str]  # the published tables in which a change can match the wrong row
         deferred: list[Constraint]
         pinned: dict[str, str]  # the search_path that each function has until the cutover
         settings: dict[str, str]  # the defaults of the source's sessions
@@ -74,18 +76,31 @@ if TYPE_CHECKING:
 
     Result = TypeVar("Result")
 
+# Of the record, and the latest of a request.
+VERSION = "1.2"
+
 TABLE = "create table if not exists quorate.imports (database text primary key, version bigint not null, record jsonb not null)"
+
+# Row security without a policy keeps out pg_read_all_data and pg_write_all_data. The trigger also stops a writer with BYPASSRLS.
+PROTECT = """do $$ begin if to_regclass('{0}') is not null and not exists (select from pg_trigger where tgrelid = to_regclass('{0}')) then
+  alter table {0} enable row level security;
+  create or replace function quorate.refuse() returns trigger language plpgsql as 'begin raise insufficient_privilege; end';
+  create or replace trigger superusers_only before insert or update or delete on {0}
+    when (not current_setting('is_superuser')::bool) execute function quorate.refuse();
+end if; end $$"""
 IS_SYNCHRONOUS = "select current_setting('synchronous_standby_names') not in ('', '*')"
 COMMIT_SECONDS, LOCK_SECONDS, INVALID = 20, 60, -2
 
 # A source that retains more WAL for an import is reported.
 RETENTION_WARNING = 4 << 30
 
+# The target must read values as the source has printed them, whatever the settings of its database.
+INPUT_SETTINGS = {"lc_monetary": "C", "array_nulls": "on", "xmloption": "content"}
+
 # Both sides must print values and names alike, whatever their defaults and keywords.
 OUTPUT_SETTINGS = {
     "search_path": "pg_catalog", "standard_conforming_strings": "on", "TimeZone": "UTC", "DateStyle": "ISO", "IntervalStyle": "postgres",
-    "extra_float_digits": "3", "bytea_output": "hex", "lc_monetary": "C", "row_security": "off", "quote_all_identifiers": "on",
-    "jit": "off",
+    "extra_float_digits": "3", "bytea_output": "hex", "row_security": "off", "quote_all_identifiers": "on", "jit": "off", **INPUT_SETTINGS,
 }
 
 
@@ -195,6 +210,10 @@ class Import:
         return self.record.get("format_version") == "1.0"
 
     @property
+    def predates_1_2(self) -> bool:
+        return self.record.get("format_version") in ("1.0", "1.1")
+
+    @property
     def search_path(self) -> str:
         """Planning a query inlines the functions of the table's indexes, so reading the source's tables needs their search_path."""
         return ", ".join(dict.fromkeys(["pg_catalog", *self.record.get("pinned", {}).values()]))
@@ -225,11 +244,11 @@ class Import:
 
     def update(self, also: str = "", **changes: Unpack[Record]) -> None:
         """Writes the record in two regions, unless another process has changed it. No process with an earlier version can write again."""
-        record: Record = {"format_version": "1.1", "generation": read_identity()["generation"], **self.record, **changes}
+        record: Record = {"format_version": VERSION, "generation": read_identity()["generation"], **self.record, **changes}
         if record["phase"] == "done":  # every diagnosis reads it
             record.update({"deferred": [], "pinned": {}, "properties": [], "identities": {}, "late": []})
         if not self.version:
-            query(self.connection, TABLE)
+            query(self.connection, f"{TABLE}; {PROTECT.format('quorate.imports')}")
         row = f"{literal(self.database)}, {self.version + 1}, {literal(json.dumps(record))}"
         if not commit(self.connection, f"{also}; insert into quorate.imports as i values ({row}) on conflict (database) do update set "
                       f"version = excluded.version, record = excluded.record where i.version = {self.version} returning 1"):

@@ -13,7 +13,7 @@ import jobs
 from clients import CLUSTER, LOGS, POD, Failure, query, read_json
 from import_findings import Findings, obstacle
 from import_source import RELATIONS, Source, identity_statements, read_services, service_of
-from import_state import Import, column, connect_target, literal, names, value
+from import_state import PROTECT, VERSION, Import, column, connect_target, literal, names, value
 from import_tables import TablePlan
 
 TYPE_CHECKING = False
@@ -73,6 +73,7 @@ def import_database(text: str) -> None:
     connection = connect_target()
     if value(connection, "select pg_is_in_recovery()"):
         raise Failure("this replica is not the primary")
+    query(connection, PROTECT.format("quorate.imports"))  # an earlier release may have created it
     result: object
     if request["operation"] == "status":
         found = [Import(name, connection) for name in names(connection) if request.get("database", name) == name]
@@ -155,7 +156,7 @@ def describe(own: Import, problem: str, unknown: str) -> tuple[str, str, str]:
 
 
 def propose(own: Import, request: Request, secret: dict[str, str]) -> Proposal:
-    proposal: Proposal = {"format_version": "1.1", "summary": "", "continues": False, "obstacles": [], "notes": [], "statements": []}
+    proposal: Proposal = {"format_version": VERSION, "summary": "", "continues": False, "obstacles": [], "notes": [], "statements": []}
     try:
         {"start": propose_start, "cutover": propose_cutover, "abort": propose_abort}[request["action"]](own, request, secret, proposal)
     except WrongPhaseError as refusal:
@@ -177,7 +178,7 @@ def propose_start(own: Import, request: Request, secret: dict[str, str], proposa
     refuse_unless(own, not own.is_restored and not own.is_decided and not own.record.get("is_fenced") and
                   wanted in (None, own.record.get("source_database", wanted)))
     if own.record and request.get("options", own.record.get("options", {})) != own.record.get("options", {}):
-        proposal["obstacles"].append(obstacle("state", "the import has started with other exclusions or renamed roles",
+        proposal["obstacles"].append(obstacle("state", "the import has started with other flags",
                                               f"omit those flags to keep its own, or run `quorate import abort {own.database}` first"))
         return
     source = source_of(own, secret, wanted or "", request.get("options"))

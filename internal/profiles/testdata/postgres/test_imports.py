@@ -9,6 +9,7 @@ import clients
 import fitness
 import import_deferred
 import import_schema
+import import_settings
 import import_source
 import import_state
 import imports
@@ -78,6 +79,10 @@ class Imports(pod.TestCase):
             with self.subTest(rows), self.assert_failure():
                 own.update(phase="decided")
             self.assertFalse(own.is_decided)
+
+    def test_the_time_zone_of_the_sources_host_is_rejected(self):
+        self.assertEqual([import_settings.is_rejected(import_state.connect(), "TimeZone", zone) for zone in ("localtime", "Europe/Berlin")],
+                         [True, False])
 
     def test_a_restored_copy_gets_no_source(self):
         with self.assert_failure():

@@ -3,6 +3,7 @@ import hashlib
 import itertools
 import json
 import pathlib
+import re
 import shlex
 import subprocess
 
@@ -72,6 +73,25 @@ class TestCase(patroni_cluster.TestCase):
 
     def in_target(self, statement):
         return self.expect_success(self.leader().run(f"psql -XAtq -U postgres -d shop -c {shlex.quote(statement)}")).strip()
+
+    def in_source(self, statements, **options):
+        return self.expect_success(self.source.sql(statements, **options)).strip()
+
+    def as_role(self, role, side, statement, database="shop"):
+        result = self.source.run(f"psql -XAtq 'host={side.address} user={role} password=secret dbname={database}' "
+                                 f"-c {shlex.quote(statement)}")
+        return result.stdout.strip() if result.returncode == 0 else "failed"
+
+    def configure_source(self, *lines):
+        before = self.in_source("select pg_conf_load_time()")
+        self.expect_success(self.source.run(f"printf '%s\\n' {shlex.join(lines)} >> /data/pgdata/postgresql.conf"))
+        self.in_source("select pg_reload_conf()")
+        wait_for("the reload", lambda: self.in_source("select pg_conf_load_time()") != before)
+
+    def remedies(self, action="start", **fields):
+        """Returns the statements that the obstacles print."""
+        return [statement for found in self.request("check", action=action, **fields)["obstacles"]
+                for statement in re.findall("`([^`]*;)`", found["remedy"])]
 
     def kill_cutover_after(self, step):
         """Lets the job end itself after a function of import_cutover.py, or after it has recorded a phase."""

@@ -64,9 +64,8 @@ create function tools.inner_fold(text) returns text immutable language sql as 's
 set search_path = public, tools;
 create function fold(text) returns text immutable language sql as 'select inner_fold($1)';
 create table names (name text primary key, folded text generated always as (fold(name)) stored, at timestamptz default '2026-05-01 20:00Z');
-create index on names (fold(name));
 insert into names values ('A');
-create function count_names() returns bigint language plpgsql as 'begin return (select count(*) from names); end';
+create function count_names() returns bigint language plpgsql as 'begin return (select count(*) from public.names); end';
 alter table names enable row level security, force row level security;
 create policy all_but_b on names using (name <> 'B');
 set timezone = 'Pacific/Auckland';

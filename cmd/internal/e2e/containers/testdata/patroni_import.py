@@ -1,15 +1,29 @@
 """An import under writes, failovers and interruptions."""
+import os
 import pathlib
 import re
 import threading
 import time
 import unittest
+from unittest import mock
 
 import import_case
 from import_case import SECRET, TRACES
 from patroni_cluster import sh, wait_for
 
 LARGE = "n, '-'::char(1000) from generate_series(1, 20000) n"  # too large to be copied at the cutover
+
+# Each type, and two equal values of it.
+EQUAL = [
+    ("numeric", "1.0", "1.00"), ("float8", "0", "-0"), ("float4", "0", "-0"), ("interval", "1 mon", "30 days"),
+    ("citext", "a", "A"), ("bpchar", "a", "a "), ("text collate caseless", "a", "A"), ("numeric[]", "{1.0}", "{1.00}"),
+    ("amount", "1.0", "1.00"), ("numrange", "[1.0,2)", "[1.00,2)"), ("nummultirange", "{[1.0,2)}", "{[1.00,2)}"),
+    ("jsonb", "[1.0]", "[1.00]"), ("pair", "(a,1)", "(A,1)"),
+]
+RESULTS = """select now()::date = (now() at time zone 'Europe/Berlin')::date, '2026-05-01 22:30Z'::timestamptz::timestamp,
+  '01/02/2026'::date, interval '1 day',
+  to_tsvector('Kinder'), 1 = null, current_setting('search_path'), current_setting('transaction_isolation'),
+  current_setting('client_encoding'), current_setting('pg_trgm.similarity_threshold'), tenant()"""
 
 
 class ImportTests(import_case.TestCase):
@@ -153,6 +167,36 @@ class ImportTests(import_case.TestCase):
         self.assertEqual((self.source.sql(TRACES).stdout, self.request("status")), (self.untouched, {"imports": []}))
         self.assertEqual(self.primary.query("select count(*), to_regrole('app') from pg_roles"), f"{roles}|")
 
+    def test_results_stay_the_same(self):
+        self.in_source("""create function public.tenant() returns text return current_setting('app.tenant');
+            create text search configuration public.words (copy = german); alter database shop reset search_path; set role owner;
+            create table sales.lists (n int primary key, list text[] default array[null]); insert into sales.lists values (1)""")
+        self.configure_source("timezone = 'US/Eastern'")
+        with self.subTest("a name that the target's image lacks"):
+            self.assertEqual(self.obstacles(), {"settings"})
+        self.configure_source("timezone = 'Europe/Berlin'", "DateStyle = 'SQL, DMY'", "IntervalStyle = iso_8601", "array_nulls = off",
+                              "default_text_search_config = 'public.words'", "transform_null_equals = on", "search_path = 'sales, public'",
+                              "default_transaction_isolation = 'repeatable read'", "client_encoding = LATIN9", "app.tenant = 'first'",
+                              "pg_trgm.similarity_threshold = 0.5", "bytea_output = escape")
+        self.configure(**{**self.settings, "parameters": {**self.settings["parameters"], "bytea_output": "hex"}})
+        self.in_source("alter role importer set DateStyle = 'German'")
+        with self.subTest("a hidden value"):
+            self.assertEqual(self.obstacles(), {"session-defaults"})
+        self.in_source("alter role importer reset DateStyle")
+        expected = self.as_role("app", self.source, RESULTS)
+        self.assertIn("02/05/2026 00:30:00", expected)
+        self.follow()
+        self.in_source("insert into sales.lists values (2)")
+        self.configure_source("extra_float_digits = 0")
+        with self.subTest("a change since the start"):
+            self.assertEqual((self.obstacles("cutover"), self.obstacles("abort")), ({"session-defaults"}, set()))
+            self.in_target(*self.remedies("cutover"))
+        self.kill_cutover_after("decided")
+        self.configure_source("extra_float_digits = -1", "max_slot_wal_keep_size = -1")
+        self.perform("cutover")
+        self.assertEqual(self.as_role("app", self.leader(), RESULTS), expected)
+        self.assertEqual(self.in_target("select count(list[1]), current_setting('bytea_output') from sales.lists"), "0|hex")
+
     def test_a_cutover_refuses_a_copy_that_differs(self):
         self.follow()
         self.in_target("delete from sales.people where id = 7")
@@ -230,6 +274,50 @@ class ImportTests(import_case.TestCase):
         self.fail_over()
         self.perform("cutover", full_comparison=True)
         self.expect_moved()
+
+
+class RowTests(import_case.TestCase):
+    schema = ImportTests.schema
+
+    def setUp(self):
+        with mock.patch.dict(os.environ, OUTSIDE_ROOTFS=os.environ["ROOTFS"]):  # the older server lacks ICU
+            super().setUp()
+
+    def test_rows_arrive_as_they_are_unless_their_table_is_named(self):
+        self.in_source("""create collation caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+            create domain amount as numeric; create type pair as (a text collate caseless, n int); set role owner;""" + "".join(
+            f"create table t{i} (v {kind}, n int default 0); insert into t{i} values ('{a}'), ('{b}');"
+            for i, (kind, a, b) in enumerate(EQUAL)))
+        self.in_source(f"""set role owner; create unlogged table big as select {LARGE}; alter table big add primary key (n);
+            create unlogged table child (n int references big); insert into cache values (1);
+            create table exact (a numeric(5, 2)[], b char(2), c text, d int4range, e uuid)""")
+        self.configure_source("max_slot_wal_keep_size = -1")
+        options = {"exclude_table_data": ["sales.big", "sales.child"]}
+        for fields, codes in (({}, {"unlogged-tables", "wal-retention"}), ({**options, "allow_unlimited_wal": True}, set()),
+                              *(({"exclude_table_data": names}, {"exclusions", "wal-retention"})
+                                for names in (["sales.big"], ["sales.big", "sales.child", "sales.people"]))):
+            with self.subTest(fields):
+                self.assertEqual(self.obstacles(options=fields), codes)
+        for statement in self.remedies(options=options):
+            self.in_source(statement)
+        with self.subTest("the tables that lengthen the pause"):
+            notes = " ".join(self.request("check", action="start", options=options)["notes"])
+            self.assertEqual(set(re.findall(r'"(\w+)" \(0 MiB\)', notes)), {f"t{i}" for i in range(len(EQUAL))})
+        self.follow(options=options)
+        self.in_source("".join(f"update t{i} set n = 1 where ctid = '(0,2)';" for i in range(len(EQUAL))))
+        for attribute in "nobypassrls", "bypassrls":
+            self.primary.psql(f"drop role if exists writer; create role writer login {attribute} password 'secret' "
+                              "in role pg_write_all_data, pg_read_all_data")
+            with self.subTest(attribute):
+                self.assertEqual({self.as_role("writer", self.leader(), f"begin; {statement}; rollback", "postgres") for statement in (
+                    "insert into quorate.imports values ('other', 1, '{}')", "update quorate.imports set version = 0",
+                    "delete from quorate.imports")}, {"failed"})
+        self.primary.psql("alter role writer nobypassrls")
+        self.assertEqual(self.as_role("writer", self.leader(), "select count(*) from quorate.imports", "postgres"), "0")
+        self.perform("cutover")
+        rows = " union all ".join(f"select {i}, t::text collate \"C\" from t{i} t" for i in range(len(EQUAL))) + " order by 1, 2"
+        self.assertEqual(self.in_target(rows), self.in_source(rows))
+        self.assertEqual(self.in_target("select count(*), (table cache) from big"), "0|1")
 
 
 if __name__ == "__main__":

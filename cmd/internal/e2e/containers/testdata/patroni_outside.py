@@ -26,7 +26,8 @@ class Outside(Member):
               initdb -D /data/pgdata -U postgres --no-sync
               echo 'host all all all scram-sha-256' >> /data/pgdata/pg_hba.conf
               printf '%s\\n' wal_level=logical "listen_addresses='*'" "unix_socket_directories='/tmp'" max_prepared_transactions=2 \\
-                shared_buffers=16MB max_wal_size=64MB wal_retrieve_retry_interval=500 >> /data/pgdata/postgresql.conf
+                shared_buffers=16MB max_wal_size=64MB max_slot_wal_keep_size=512MB wal_retrieve_retry_interval=500 \\
+                >> /data/pgdata/postgresql.conf
             fi
             pg_ctl start -D /data/pgdata -l /data/log > /dev/null""")
         assert result.returncode == 0, result

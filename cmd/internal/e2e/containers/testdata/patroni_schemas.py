@@ -35,13 +35,6 @@ create function whoami() returns name security definer language sql as 'select c
 class SchemaTests(import_case.TestCase):
     schema = pathlib.Path(__file__).with_name("import_schemas.sql").read_text()
 
-    def in_source(self, statements, **options):
-        return self.expect_success(self.source.sql(statements, **options)).strip()
-
-    def as_role(self, role, side, statement):
-        result = self.source.run(f"psql -XAtq 'host={side.address} user={role} password=secret dbname=shop' -c {shlex.quote(statement)}")
-        return result.stdout.strip() if result.returncode == 0 else "failed"
-
     def notes(self, action="start", **fields):
         return "\n".join(self.request("check", action=action, **fields)["notes"]).replace('"', "")
 
@@ -64,7 +57,8 @@ class SchemaTests(import_case.TestCase):
         identities, statements = self.in_source(IDENTITIES), self.request("check", action="start")["statements"]
         self.assertEqual({found[1]: found[2] for text in reversed(statements)
                           if (found := re.search(r'"(\w+)" REPLICA IDENTITY (.*)', text))},
-                         {"no_key": "FULL", "by_index": 'USING INDEX "by index"', "nothing": "DEFAULT", "deferred_key": "FULL"})
+                         {"no_key": "FULL", "by_index": 'USING INDEX "by index"', "nothing": "DEFAULT", "deferred_key": "FULL",
+                          "words": "FULL"})
         self.keep_writing()
         blocker = self.source.run_in_background("psql -U app -d shop -c 'begin; select from no_key; select pg_sleep(8)'")
         wait_for("the lock", lambda: self.in_source("select 1 from pg_stat_activity where wait_event = 'PgSleep'"))
@@ -134,11 +128,12 @@ class SchemaTests(import_case.TestCase):
             insert into queues values ('mine', false); insert into counters (n) values (5);
             create table logs (id serial primary key); create table log_tags (id int primary key references logs);
             create view recent as select * from logs; grant select on recent to app; create table paths (path ltree)""")
-        self.assertEqual(self.obstacles(), {"extension-data"})
+        self.assertEqual(self.obstacles(), {"extension-data", "broken-objects"})
         self.in_source("alter extension queue drop table jobs; create index by_n on counters (n); revoke pg_read_all_data from importer; "
                        "grant select on of_superuser to importer")
-        self.assertEqual(self.obstacles(), {"privileges"})
-        options = {"exclude_schemas": ["vendor"], "exclude_tables": ["public.logs"], "exclude_extensions": ["ltree"]}
+        options = {"exclude_functions": ["pg_catalog.stray"]}
+        self.assertEqual(self.obstacles(options=options), {"privileges"})
+        options |= {"exclude_schemas": ["vendor"], "exclude_tables": ["public.logs"], "exclude_extensions": ["ltree"]}
         self.assertEqual(self.obstacles(options=options), {"exclusions"})
         options["exclude_tables"].append("public.paths")
         self.assertEqual(self.obstacles(options={**options, "exclude_extensions": ["absent"]}), {"exclusions"})
@@ -151,11 +146,13 @@ class SchemaTests(import_case.TestCase):
                          ({"state"}, ""))
         self.in_source("alter database shop set lock_timeout = '1h'; alter table logs add later int; insert into counters (n) values (6)")
         self.assertEqual({line.partition(": ")[2] for line in self.notes("cutover").splitlines() if re.search("not copied: |since", line)},
-                         {"function pg_catalog.stray(), index public.broken, index public.by_n",
+                         {"index public.broken, index public.by_n",
                           "the setting lock_timeout of the database"})
         self.in_source("alter table queues enable row level security")
         self.assertEqual(self.obstacles("cutover"), {"extension-data"})
-        self.in_target("alter table queues enable row level security")
+        self.in_target("alter table queues enable row level security; alter function whoami security invoker")
+        self.assertEqual(self.obstacles("cutover"), {"broken-objects"})
+        self.in_target("alter function whoami security definer")
         self.assertRegex(self.perform("cutover"), "Excluded: .*logs")
         for statement in ("select current_user, current_setting('work_mem'), whoami()", "table queues", "table counters",
                           "select nextval('counters_id_seq')", "select add_queue('more')", "select count(*) from pg_publication_tables",
@@ -185,7 +182,7 @@ class SchemaTests(import_case.TestCase):
         for renames in {}, {"postgres": "quorate"}, {"postgres": "app"}, {"postgres": "boss", "app": "postgres"}, {"postgres": "boss"}:
             self.assertEqual(self.obstacles(options={"rename_roles": renames}), {"roles"}, renames)
         self.expect_success(self.primary.psql("alter role reader nobypassrls"))
-        self.assertRegex(self.notes(options={"rename_roles": {"postgres": "boss"}}), "(?s)postgres loses CREATEROLE.*of_admin")
+        self.assertIn("postgres loses CREATEROLE", self.notes(options={"rename_roles": {"postgres": "boss"}}))
         self.follow(options={"rename_roles": {"postgres": "boss", "admin": "postgres", "provider": "postgres"}})
 
         session = self.source.run_in_background("psql -U postgres -d shop -c 'select pg_sleep(600)'")
@@ -210,6 +207,45 @@ class SchemaTests(import_case.TestCase):
         self.in_source("alter role postgres rename to boss; alter role provider rename to postgres; reassign owned by admin to postgres",
                        user="admin")
         self.expect_same_dump()
+
+    def test_views_and_functions_keep_working(self):
+        self.in_source("""create role admin superuser; create role reports login password 'secret' in role owner;
+            create role boss createrole; create extension postgres_fdw; create server far foreign data wrapper postgres_fdw;
+            create user mapping for app server far options (user 'remote');
+            create function hire() returns void security definer language plpgsql as 'begin create role hired; end';
+            create view report as select count(*) from nothing; alter function hire owner to boss; alter view report owner to reports;
+            set role admin; create table own (n int); create view harmless as table own; grant select on harmless, report to app""")
+        self.expect_success(self.primary.psql("create role reports login"))
+        for create, undo in (
+            ("set role admin; create view v as table nothing", "drop view v"),
+            ("set role admin; create view v as select rolname from pg_authid", "drop view v"),
+            ("alter table own enable row level security, force row level security", "alter table own no force row level security"),
+            ("create rule r as on insert to own do delete from nothing", "drop rule r on own"),
+            ("create table tools.t (n int primary key references tools.t); alter table tools.t owner to admin", "drop table tools.t"),
+            ("set role admin; create function f() returns int security definer return 1", "drop function f"),
+            ("grant postgres to reports", "revoke postgres from reports"),
+            ("create index i on names (fold(name))", "drop index i"),
+        ):
+            with self.subTest(create):
+                self.in_source(f"set search_path = public, tools; {create}")
+                found = self.obstacles()
+                self.in_source(undo)
+                self.assertEqual(found, {"broken-objects"})
+        for change, codes in ("create schema authorization boss", {"session-defaults"}), ("alter role boss set search_path = boss", set()):
+            self.in_source(change)
+            self.assertEqual(self.obstacles(options={"rename_roles": {"boss": "chief"}}), codes)
+        self.in_source("""alter role boss reset all; drop schema boss;
+            set role admin; create view total as select count(*) from nothing; grant select on total to app;
+            create function total() returns bigint security definer language sql as 'select count(*) from nothing';
+            create materialized view later as select total(); alter function total set search_path = public""")
+        self.follow(options={"rename_roles": {"admin": "postgres"}})
+        self.assertEqual(len(statements := self.remedies("cutover")), 2)
+        self.in_target(" ".join(statements))
+        self.assertEqual(self.obstacles("cutover"), {"broken-objects"})
+        self.in_target("alter user mapping for app server far options (add user 'remote')")
+        self.perform("cutover")
+        self.assertEqual(self.as_role("app", self.leader(), "select total(), *, hire() from total, report"), "20|20|20|")
+        self.assertEqual(self.in_target("refresh materialized view later; table later"), "20")
 
     def test_a_copy_that_fails_slowly_is_reported(self):
         self.in_source("""set role owner; create table slow (n int primary key); insert into slow values (1), (2);
@@ -254,10 +290,9 @@ class SchemaTests(import_case.TestCase):
         self.assertTrue(0 < counts[0] == counts[1], counts)
         self.assertLess(self.source.log().count("SELECT pg_terminate_backend(pid) FROM"), 30)
 
-    def use_scripts(self, commit):
+    def use_scripts(self, commit, names):
         """Replaces the import's scripts in the primary by those of a commit, and returns a function that undoes that."""
         directory, base = pathlib.Path(f"{self.leader().root}/scripts"), "internal/profiles/postgres/base"
-        names = ["imports.py", *(f"import_{name}.py" for name in ("check", "copy", "cutover", "source", "state"))]
         current = {name: (directory / name).read_bytes() for name in names}
         for name in names:
             (directory / name).write_bytes(subprocess.check_output(["git", "show", f"{commit}:{base}/{name}"]))
@@ -267,8 +302,9 @@ class SchemaTests(import_case.TestCase):
         self.in_source("drop schema public, tools cascade; create schema authorization owner; set role owner; "
                        "create table a (id serial primary key); create table b (id int primary key references a); "
                        "create unlogged table c as select 1; create publication feed for table a")
+        names = ["imports.py", *(f"import_{name}.py" for name in ("check", "copy", "cutover", "source", "state"))]
         for action in "abort", "cutover":
-            upgrade = self.use_scripts("1fcec4ee")
+            upgrade = self.use_scripts("1fcec4ee", names)
             self.follow()
             upgrade()
             self.assertEqual(self.primary.query("select record ->> 'format_version' from quorate.imports"), "1.0")
@@ -278,6 +314,27 @@ class SchemaTests(import_case.TestCase):
             self.perform(action)
             self.assertEqual(self.in_source("select count(*) from pg_replication_slots"), "0")
         self.expect_same_dump("--no-publications", "--schema=owner", "--exclude-table-data=owner.c")
+
+    def test_later_obstacles_do_not_stop_an_import_of_version_1_1(self):
+        self.configure_source("max_slot_wal_keep_size = -1", "DateStyle = 'German'")
+        self.in_source("""create role admin superuser; set role admin; create view total as select count(*) from nothing; set role owner;
+            create unlogged table big as select '-'::char(1000) from generate_series(1, 20000); create table amounts (n numeric);
+            insert into amounts values (1.0), (1.00); set search_path = public, tools; create index on names (fold(name))""")
+        self.expect_success(self.primary.psql("create role writer login password 'secret' in role pg_write_all_data, pg_read_all_data"))
+        self.assertEqual(self.obstacles(), {"broken-objects", "unlogged-tables", "wal-retention"})
+        names = ["accounts.py", *(path.name for path in pathlib.Path(f"{self.leader().root}/scripts").glob("import*.py"))]
+        for action in "abort", "cutover":
+            upgrade = self.use_scripts("ae066ec9", names)
+            self.follow()
+            upgrade()
+            self.in_source("delete from amounts where n::text = '1.00'; insert into amounts values (1.00); "
+                           "set search_path = public, tools; insert into names values (random())")
+            self.assertEqual(self.obstacles(), set())
+            self.assertEqual(self.as_role("writer", self.leader(), "delete from quorate.imports", "postgres"), "failed")
+            self.assertEqual(self.primary.query("select record ->> 'format_version' from quorate.imports"), "1.1")
+            self.perform(action)
+            self.assertEqual(self.in_source("select count(*) from pg_replication_slots"), "0")
+        self.assertEqual(self.in_target("select n::text from amounts order by 1").split(), ["1.0", "1.00"])
 
 
 if __name__ == "__main__":
