@@ -135,8 +135,7 @@ func refuseRestoreOverData(ps *planState, b *planBuilder) {
 		}
 		b.addRefusal(Refusal{
 			Code: codeHasData, Message: message,
-			Hint: archive.Hint(codeHasData) + ". To finish an interrupted restore, pass the same --generation, --time and " +
-				"--allow-damaged-backup",
+			Hint: archive.Hint(codeHasData) + ". To finish an interrupted restore, re-run it with exactly the same flags",
 		})
 	}
 }

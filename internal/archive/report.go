@@ -149,7 +149,7 @@ func (s SkippedBackup) String() string {
 type GapError struct{ Point Point }
 
 func (e GapError) Error() string {
-	return "the database serves, but is incomplete: restored " + e.Point.String() + ", and " + e.Point.DescribeGap() + " [" +
+	return "the database is running, but is incomplete: restored " + e.Point.String() + ", and " + e.Point.DescribeGap() + " [" +
 		CodeWALMissing + "]"
 }
 
@@ -231,8 +231,8 @@ func Hint(code string) string {
 		"wal-missing":           "take a new backup with `quorate backup create`, and find out what has deleted files from the repository",
 		"damaged-pages":         "run `quorate status` to check the primary for corrupt pages. After its repair, take another backup",
 		"query-failed":          "check --query and --query-database against the live database",
-		"damaged-backup": "restore a --time that a sound backup reaches, or recover with --prefer survivor. To accept corrupt " +
-			"pages, pass --allow-damaged-backup to `quorate backup restore`, `backup verify` or `recover`",
+		"damaged-backup": "choose a time that an undamaged backup covers (--time; in a drill, --restore-time), or recover with " +
+			"--prefer survivor. To accept corrupt pages, pass --allow-damaged-backup to `quorate backup restore` or `quorate recover`",
 	}[code]
 }
 

@@ -195,5 +195,5 @@ func (c podExecutor) streamTranslated(ctx context.Context, request ExecRequest, 
 	return errNoStatus
 }
 
-var errUnprovable = fmt.Errorf("the container has no shell and a proxy before the API server rejects SPDY, so the end of the command "+
-	"cannot be confirmed: %w. Allow SPDY, or redirect standard input from /dev/null", ErrUnknownOutcome)
+var errUnprovable = fmt.Errorf("a proxy in front of the API server rejects SPDY and the image has no shell, so the end of the command "+
+	"cannot be confirmed: %w. Allow SPDY or, if the command needs no input, add </dev/null", ErrUnknownOutcome)

@@ -36,7 +36,7 @@ func (f *sourceFlags) addFlags(cmd *cobra.Command) {
 		"database's ID")
 	cmd.Flags().StringVar(&f.time, "time", "", "with spec.archive, restore the commits up to this `time`, such as "+
 		"'2026-03-02 04:00:00 UTC' (default: all)")
-	cmd.Flags().BoolVar(&f.allowDamaged, allowDamagedFlag, false, "with spec.archive, use a backup with corrupt pages if no sound one "+
+	cmd.Flags().BoolVar(&f.allowDamaged, allowDamagedFlag, false, "with spec.archive, use a backup with corrupt pages if no undamaged one "+
 		"reaches the time")
 }
 

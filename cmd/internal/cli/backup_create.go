@@ -28,8 +28,8 @@ func backupCreateCommand(a *app) *cobra.Command {
 			"choose the member with --from.\n\n" +
 			"A temporary pod next to the member takes the snapshot, using spec.helperImage or the in-cluster DNS server's " +
 			"image. FILE has mode 0600, and " +
-			"is only replaced once the snapshot is complete and its checksum is verified. A snapshot without a quorum, or of another " +
-			"database, needs a new FILE. With -, check the exit code, because a failed command may " +
+			"is only replaced once the snapshot is complete and its checksum is verified. If the member has no quorum, is in a split " +
+			"brain or belongs to another database, FILE must be new or empty. With -, check the exit code, because a failed command may " +
 			"already have written part of the snapshot.\n\n" +
 			"`quorate status` shows the age of the last backup. A backup to a file, from a member with a quorum, satisfies " +
 			"rollout.requireBackup. The command needs the permissions printed by `quorate rbac --mode backup`.",

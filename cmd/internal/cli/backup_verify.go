@@ -29,8 +29,8 @@ func backupVerifyCommand(a *app) *cobra.Command {
 			"Afterwards the command deletes the namespace and its PV, also after a failure or Ctrl-C. It uses spec.helperImage or the " +
 			"in-cluster DNS server's image, and needs the permissions printed by `quorate rbac --mode backup-verify`.\n\n" +
 			"With spec.archive, pass no FILE: the scratch replica restores from the repository, checks every page, and reports the point " +
-			"that it reached. By default, that is the latest state of the deployment's own generation. The command fails if a gap " +
-			"follows, or if it had to skip a damaged backup.",
+			"that it reached. By default, that is the latest state of the deployment's own generation. The command then also fails " +
+			"if a gap follows, or if it had to skip a damaged backup.",
 		Example: "  # From a repository\n  quorate backup verify --time 2026-03-02T04:00:00Z\n\n" +
 			"  # From a snapshot\n  quorate backup verify ledger.db\n  quorate backup verify ledger.db --cluster use1 --output json",
 		Args: func(cmd *cobra.Command, args []string) error {

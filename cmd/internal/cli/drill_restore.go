@@ -45,8 +45,8 @@ func (f *restoreDrillFlags) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Cluster, "restore-in", "", "for restore, the `cluster` to restore in (default: the first reachable one)")
 	flags.StringVar(&f.time, "restore-time", "", "for restore, the `time` to restore, or \"random\" for any time in the recoverable "+
 		"range (default: the latest state)")
-	flags.StringVar(&f.Query, "query", "", "for restore, the `statements` to run on the copy; the drill fails if any returns an "+
-		"error, no row, false, or NULL as a first value or a boolean")
+	flags.StringVar(&f.Query, "query", "", "for restore, the `statements` to run on the copy; the drill fails on an error, an "+
+		"empty result, or false or NULL in the first column or any boolean column")
 	flags.StringVar(&f.Database, "query-database", "", "for restore, the `database` of --query (default: the profile's default database)")
 	flags.BoolVar(&f.InNamespace, "in-deployment-namespace", false, "for restore, run the pod in the deployment's namespace and under "+
 		"its ServiceAccount, for workload identity")

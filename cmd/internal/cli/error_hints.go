@@ -50,8 +50,8 @@ func hintForErrorKind(err error) string {
 	case errors.Is(err, errNotApproved):
 		return "to proceed, re-run the command and confirm at the prompt, or pass --auto-approve"
 	case hasErrorType[archive.GapError](err):
-		return "use the database if you can accept the loss of those commits. If you can put the missing WAL back into the repository, " +
-			"delete this deployment with its data (docs/guides/uninstalling.md), and restore again"
+		return "if the loss of the later commits is acceptable, use the restored database. Otherwise, return the missing WAL to the " +
+			"repository, uninstall the restored deployment with its data (docs/guides/uninstalling.md), and restore again"
 	case hasErrorType[*kube.LeaseHeldError](err):
 		return "wait for the other run to finish, then re-run the command. `quorate status` shows who holds the lock. If the other run " +
 			"is paused, or is waiting for a maintenance window or an approval, you can safely interrupt it"

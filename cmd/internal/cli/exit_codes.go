@@ -26,7 +26,7 @@ const (
 	ExitStalePlan      = 16 // the inputs of a saved plan have changed
 	ExitUnreachable    = 17 // a cluster is unreachable, or steps were deferred
 	ExitClientFailed   = 18 // the database client failed, or its result is unknown
-	ExitGoalNotMet     = 19 // the survival goal is not met or cannot be determined, only with status --check
+	ExitGoalNotMet     = 19 // status found an outage or, with --check, that the survival goal is not met or unknown
 	ExitSyncTimeout    = 20 // Argo CD or Flux did not sync in time
 )
 

@@ -28,7 +28,7 @@ func renderCommand(a *app) *cobra.Command {
 		Long: "Generate the Kubernetes manifests as DIR/base and DIR/overlays/CLUSTER.\n\n" +
 			"The output is plain kustomize, which also works with `kubectl apply -k`, Argo CD and Flux. render deletes only files that " +
 			"it generated. It refuses to write to a directory that contains other files, or generated files that were edited manually. " +
-			"If other users cannot read one of your input files, they cannot read the output either.",
+			"The files are readable by the group or by others only if every input file is.",
 		Example: "  quorate render -o rendered\n  kubectl kustomize rendered/overlays/use1",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.renderManifests(cmd.Context(), dir, force) },

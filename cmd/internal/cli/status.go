@@ -29,8 +29,9 @@ func statusCommand(a *app) *cobra.Command {
 			"the corresponding code. The details show each cluster's replicas and why any are not ready, their DNS records, the lock " +
 			"holder, the current fault tolerance, the highest disk usage, and PVCs that differ from the topology. For a database " +
 			"with a single leader, they also show each replica's role and replication lag.\n\n" +
-			"The command is read-only and takes no lock. It exits with code 19 if the database is unavailable, corrupt or " +
-			"split, and otherwise with 17 if a cluster is unreachable.\n\n" +
+			"The command is read-only and takes no lock. It exits with code 19 if the database is unavailable, read-only, " +
+			"corrupt or in a split brain. Otherwise, it exits with 17 if a cluster is unreachable, and with 19 if the quorum " +
+			"is unknown.\n\n" +
 			"With --check, it also exits with code 19 if the survival goal is not met or cannot be determined. An evacuated region and " +
 			"a drill count as outages.\n\n" +
 			"With --watch, the output updates in place in a terminal. Otherwise, each change prints a new block or a line of JSON. " +

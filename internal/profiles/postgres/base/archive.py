@@ -80,7 +80,7 @@ FULL_BACKUP_INTERVAL = 7 * 86400
 # For how long the creation of a stanza waits for the archiver's lock.
 LOCK_SECONDS = 120
 
-REPAIR_BACKUP = "run `quorate switchover` to leave the replica that it was taken from, take another backup, and replace that replica"
+REPAIR_BACKUP = "run `quorate switchover` and `quorate backup create`, then replace the previous primary"
 
 
 def stored_settings() -> StoredSettings:

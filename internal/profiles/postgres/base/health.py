@@ -64,7 +64,7 @@ def weakened_setting(store: Store, live: dict[str, str], is_primary: bool, allow
     allowed = {"synchronous_commit": ("on", "remote_apply"), "fsync": ("on",), "full_page_writes": ("on",)}
     for name, values in allowed.items():
         if live[name] not in values:
-            return f"{name} is {live[name]}; run `quorate apply`, and remove it from postgresql.auto.conf"
+            return f"{name} is {live[name]}; run `quorate apply`, and remove {name} from postgresql.auto.conf"
     names = live["synchronous_standby_names"]
     count = names.count('"') // 2  # a quorum is safe only if it needs every standby in it
     is_safe = re.fullmatch(rf'"[^"]+"|(ANY {count}|\d+) \(("[^"]+",?)+\)', names) or names == "*" and allows_wildcard

@@ -99,7 +99,8 @@ def check_search_paths(connection: Connection, found: Findings) -> None:
     cause = "PostgreSQL 17 and newer run REFRESH, REINDEX and ANALYZE without your search_path"
     found.add("broken-objects", [functions[oid] for oid in failing], f"{cause}, and these functions have unqualified names",
               "in the source, run ALTER FUNCTION ... SET search_path = SCHEMA, ... for each")
-    found.note([functions[oid] for oid in functions.keys() - failing], f"{cause}. Check that these functions need none for an operator")
+    found.note([functions[oid] for oid in functions.keys() - failing], f"{cause}. If one of these functions uses an operator from "
+               "outside pg_catalog, run ALTER FUNCTION ... SET search_path for it")
 
 
 def pin(function: str, path: str) -> str:

@@ -195,7 +195,7 @@ class Roles:
                 if self.source.renamed(group) not in kept and (group.startswith("pg_") or self.theirs[group]["is_referenced"])}
 
     def check_definers(self, found: Findings, how: str) -> None:
-        """Finds the losses that no statement in the target should make up for."""
+        """Reports the objects whose owner loses SUPERUSER, or membership in a superuser role."""
         for owner, items in self.definers().items():
             names, cause = [name for name, _ in items], f"these run with the privileges of their owner {owner}, which loses"
             if self.is_superuser(owner):
@@ -218,7 +218,7 @@ class Roles:
                       for group in sorted(self.inherited_losses(owner)) if not self.is_superuser_here(group)]
             changes = [f"ALTER ROLE {identifier(name)} {text.upper()};" for text in sorted(lost)]
             found.add("broken-objects", [item for item, needs in items if grants or lost & set(needs)],
-                      f"these run with the privileges of their owner {name}, which has fewer in the target",
+                      f"these run with the privileges of their owner {name}, which has fewer privileges in the target",
                       f"run `{' '.join(changes + grants)}` in `quorate sql`")
 
     def gains(self, name: str) -> list[str]:

@@ -120,7 +120,7 @@ def digest(script: str) -> str:
     return hashlib.sha256("\n".join(kept).encode(errors="surrogateescape")).hexdigest()
 
 
-# The user sets those in the target that the import cannot read.
+# The digest ignores a user mapping's options, because the user sets unreadable ones in the target.
 MAPPING_OPTIONS = re.compile(r"(?ms)^(CREATE USER MAPPING [^\n]*) OPTIONS \(\n.*?\n\);$")
 
 

@@ -69,7 +69,7 @@ def session_defaults(source: Source) -> tuple[dict[str, str], list[str]]:
 
 
 def all_defaults(roles: Roles) -> dict[str, str]:
-    """Adds those that the import's record must not have, or that a refresh must not use."""
+    """Returns session_defaults with the custom settings and client_encoding, which must not be recorded or used in a refresh."""
     source, found = roles.source, dict[str, str]()
     for name in set(column(roles.connection, CUSTOM_SETTINGS)) - set(column(roles.connection, OWN_SETTINGS)):
         with contextlib.suppress(Failure):  # only a superuser can read it
@@ -131,7 +131,7 @@ def plan_settings(roles: Roles) -> tuple[list[Setting], list[Setting]]:
 
 
 def is_rejected(target: Connection, name: str, text: str) -> bool:
-    """The time zone localtime is another one here. An application's text search configuration arrives with the schema."""
+    """The time zone localtime depends on the host. An application's text search configuration arrives with the schema."""
     if name not in (*RESULT_SETTINGS, "lc_messages") or name == "default_text_search_config" and not text.startswith("pg_catalog."):
         return False
     return (name, text) == ("TimeZone", "localtime") or fails(target, f"select set_config({literal(name)}, {literal(text)}, true)")
@@ -142,8 +142,8 @@ def check(roles: Roles, found: Findings) -> None:
     planned, omitted = plan_settings(roles)
     defaults, of_database = session_defaults(roles.source)[0], {name for role, _, name, _ in stored if not role}
     found.add("settings", [f"{name}={text}" for _, _, name, text in planned if is_rejected(target, name, text)],
-              "the target cannot use these settings of the source", "add the locale to the image, or choose another value, such as "
-              "America/New_York: in spec.parameters for a setting of the server, or else with ALTER DATABASE or ROLE in the source")
+              "the target cannot use these settings of the source", "add the locale to the image, or choose a value that the target "
+              "supports. Set a server parameter in spec.parameters; change any other with ALTER DATABASE or ALTER ROLE in the source")
     hidden = set(column(roles.connection, f"{OWN_SETTINGS} and setdatabase = 0")) & set(RESULT_SETTINGS) - of_database
     found.add("session-defaults", [name for name in hidden if name.lower() not in declared],
               "the import's role has its own values of these settings, which hide the server's",
@@ -165,10 +165,10 @@ def check_defaults(source: Source, found: Findings) -> None:
     """At the cutover. The user may have chosen a value that differed from the start."""
     theirs, recorded = session_defaults(source)[0], source.own.record.get("settings", {})
     with contextlib.closing(connect(database=source.own.database)) as target:
-        differing = {name: f"{name} ({theirs[name]}; here {text})" for name, text in query(target, DEFAULTS)
+        differing = {name: f"{name} (source: {theirs[name]}, target: {text})" for name, text in query(target, DEFAULTS)
                      if theirs.get(name, text).lower() != text.lower()}
     for name, text in differing.items():
-        found.add("session-defaults" * (recorded.get(name) != theirs[name]), [text], "the source's sessions start with another value",
+        found.add("session-defaults" * (recorded.get(name) != theirs[name]), [text], "the default differs between source and target",
                   f"run `ALTER DATABASE {identifier(source.own.database)} SET {name} = {literal(theirs[name])};` in `quorate sql`")
 
 

@@ -76,7 +76,7 @@ if TYPE_CHECKING:
 
     Result = TypeVar("Result")
 
-# Of the record, and the latest of a request.
+# The format version of the record, and the latest supported version of a request.
 VERSION = "1.2"
 
 TABLE = "create table if not exists quorate.imports (database text primary key, version bigint not null, record jsonb not null)"
