@@ -7,7 +7,7 @@ import re
 import sys
 
 from clients import Failure, query
-from import_state import Import, column, commit, connect_target, identifier, literal, value
+from import_state import PROTECT, Import, column, commit, connect_target, identifier, literal, value
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -36,10 +36,8 @@ if TYPE_CHECKING:
 # The databases that this script has created. An import may replace one while it is empty.
 CREATED = "create table if not exists quorate.databases (oid oid primary key, name text not null)"
 
-# Without a policy, this keeps the members of pg_write_all_data out of a table.
-PROTECT = "alter table {} enable row level security"
-UNPROTECTED = "select oid::regclass::text from pg_class where relnamespace = to_regnamespace('quorate') and relkind = 'r' " \
-              "and not relrowsecurity order by 1"
+UNPROTECTED = "select name from unnest(array['quorate.databases', 'quorate.imports']) name where to_regclass(name) is not null " \
+              "and not exists (select from pg_trigger where tgrelid = to_regclass(name))"
 
 # A role can have several grants of one group. A role with CREATEROLE gets one without these options for each role that it creates.
 MEMBERSHIPS = "select pg_get_userbyid(member), pg_get_userbyid(roleid), bool_or(inherit_option) and bool_or(set_option) " \
@@ -71,7 +69,7 @@ class Plan:
                                                                    "rolsuper or rolreplication, rolvaliduntil < now() from pg_authid")}
         self.memberships = {(member, group): is_complete for member, group, is_complete in query(connection, MEMBERSHIPS)}
         for table in column(connection, UNPROTECTED):
-            self.change(f"table {table}: row-level security", "", "enabled", PROTECT.format(table), database="postgres")
+            self.change(f"table {table}: access", "", "only superusers", PROTECT.format(table), database="postgres")
         for role in request["roles"]:
             self.plan_role(role)
         for role in request["roles"]:

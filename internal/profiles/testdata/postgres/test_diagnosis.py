@@ -10,7 +10,7 @@ import fitness
 
 SERVER = {"standby": False, "connections": 10, "connection_limit": 94, "id_age": 1000, "oldest_database": "shop",
           "has_synchronous_standby": True, "seconds_since_crash": None, "standbys": None, "archiver_failed": None,
-          "checksum_failures": 0, "has_module": True, "is_streaming": False}
+          "checksum_failures": 0, "has_module": True, "is_streaming": False, "asynchronous_settings": None}
 
 
 class Diagnosis(pod.TestCase):

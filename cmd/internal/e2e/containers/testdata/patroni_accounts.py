@@ -80,7 +80,7 @@ class AccountTests(import_case.TestCase):
         with self.subTest("the log"):
             self.assertIn("pg_logical_emit_message", primary.log())
             self.assertNotIn(verifier("logged")[-20:], primary.log())
-        primary.psql("drop table quorate.databases")
+        primary.psql("drop table quorate.databases; alter role w bypassrls")
         databases = [{"name": "new", "owner": "w"}]
         self.accounts(roles, databases, apply=True)
         self.assertEqual((primary.psql(forge).returncode, self.accounts(roles, databases)["changes"]), (1, []))
