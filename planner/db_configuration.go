@@ -110,12 +110,16 @@ func restartForConfiguration(ps *planState, b *planBuilder) {
 		})
 		return
 	}
+	why := "; the pod keeps running"
+	if mayMoveLeader(b.plan, restarts) {
+		restarts, why = restartsForAnyLeader(ps.Topology, restarts), "; skipped unless the replica's role by then puts it at this position"
+	}
 	for i, r := range restarts {
 		id := r.Replica
 		step := b.withFaultTolerance(Step{
 			ID: fmt.Sprintf("%s/restart-server/%s/%d", id.Cluster, id.Pod(), r.Order), Kind: KindRestartServer, Cluster: id.Cluster,
 			Region: ps.Topology.RegionOf(id.Cluster), Summary: "Restart the database server in " + id.String(),
-			Why:      "required by " + regions.SafeLine(strings.Join(r.Parameters, ", ")) + "; the pod keeps running",
+			Why:      "required by " + regions.SafeLine(strings.Join(r.Parameters, ", ")) + why,
 			Disrupts: []regions.ReplicaID{id},
 			Payload:  Payload{Targets: []regions.ReplicaID{id}, Order: r.Order, Condition: ConditionReady},
 		})
@@ -131,6 +135,28 @@ func restartForConfiguration(ps *planState, b *planBuilder) {
 	if (ps.changesConfiguration() || b.plan.findStep(configureStep().ID) != nil) && !deferred {
 		b.chainStep(configuredStep())
 	}
+}
+
+// mayMoveLeader reports whether the plan already disrupts one of these replicas, as a change of its load balancer does.
+func mayMoveLeader(plan *Plan, restarts []dbconfig.Restart) bool {
+	return slices.ContainsFunc(plan.Steps, func(s Step) bool {
+		return slices.ContainsFunc(restarts, func(r dbconfig.Restart) bool { return slices.Contains(s.Disrupts, r.Replica) })
+	})
+}
+
+// restartsForAnyLeader gives every member a restart at each order that a member reports, because the order depends on its role. A step
+// restarts a server only if the server then reports the step's order.
+func restartsForAnyLeader(t *regions.Topology, reported []dbconfig.Restart) (all []dbconfig.Restart) {
+	for _, position := range reported {
+		for _, r := range reported {
+			isSwap := !t.IsReadPool(r.Replica.Pool) && !t.IsReadPool(position.Replica.Pool)
+			isListed := slices.ContainsFunc(all, func(a dbconfig.Restart) bool { return a.Replica == r.Replica && a.Order == position.Order })
+			if (isSwap || r.Replica == position.Replica) && !isListed {
+				all = append(all, dbconfig.Restart{Replica: r.Replica, Order: position.Order, Parameters: position.Parameters})
+			}
+		}
+	}
+	return all
 }
 
 // DescribePendingPodRestarts returns "" unless a replica that the plan does not restart reports that its container must start again.

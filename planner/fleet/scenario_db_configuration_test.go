@@ -273,3 +273,17 @@ func TestSidecarPortsReachTheLoadBalancer(t *testing.T) {
 		assert.DeepEqual(t, slices.Sorted(slices.Values(settings.Ports)), []int{2380, 5432, 8008})
 	})
 }
+
+// Updating the load balancers moves the leader, so the servers need their restarts in another order than they reported for the plan.
+func TestConfigurationRestartsFollowAMovedLeader(t *testing.T) {
+	t.Parallel()
+	before := withLoadBalancers(postgresTopology())
+	after := before.withParameter("200").withNetwork(func(n *regions.Network) { n.LoadBalancer.SourceRanges = []string{"10.0.0.0/8"} })
+	f := New(before.buildTopology(t), testAssumptions)
+	applyAllAndCollectEvents(t, f, before)
+	leader := f.declaredDatabase().leader
+	applyAllAndCollectEvents(t, f, after)
+	assert.Assert(t, f.declaredDatabase().leader != leader)
+	_, remaining := observeAndPlan(t, f, after)
+	assert.Assert(t, remaining.Empty() && len(f.Violations()) == 0, "%+v %q", remaining.Steps, f.Violations())
+}
