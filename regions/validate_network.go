@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"quorate.dev/quorate/internal/profiles"
 )
 
 const maxPort = 65535
@@ -55,6 +57,12 @@ func (c networkValidator) validateMode() {
 		return
 	}
 	c.validateEnum(path, mode, networkModes())
+	// The planner checks a profile from a directory, whose hook may depend on the TLS mode.
+	if facts, isBuiltin := profiles.Of(c.t.Spec.Profile); c.t.UsesLoadBalancers() && isBuiltin && !facts.IdentifiesMembers {
+		c.errorf(path, codeNotForProfile, "use another network mode, or a profile directory with hooks.memberIdentity",
+			"profile %q has no hooks.memberIdentity, so quorate cannot verify that a replica is reachable through its load balancer",
+			facts.Name)
+	}
 }
 
 func (c networkValidator) validateAddressPolicy() {

@@ -65,6 +65,8 @@ type Facts struct {
 	ReadReplicas bool `yaml:"-" json:"-"`
 	// VerifiesMembership is true if a command of the profile shows that the replicas form one database.
 	VerifiesMembership bool `yaml:"-" json:"-"`
+	// IdentifiesMembers is true if the profile has hooks.memberIdentity.
+	IdentifiesMembers bool `yaml:"-" json:"-"`
 	// DataPaths lists, by container name, the paths that must be on a PVC.
 	DataPaths map[string][]string `yaml:"dataPaths" json:"-"`
 	// These are the keys of the same name in profile.yaml.
@@ -319,6 +321,7 @@ func factsOf(d hooks.Definition[Certificates, Topology, CommandLine], hasManifes
 	f.InitialStateVariable = d.Members.InitialStateVariable
 	f.Members.ListedIn, f.StartupState = d.Members.ListedIn, d.Members.StartupState
 	f.VerifiesMembership, f.SwitchoverLimit = d.VerifiesMembership(), d.Hooks.Handover.DescribeLimit()
+	f.IdentifiesMembers = d.Hooks.Who != nil
 	if d.Upgrade.Finalization != nil {
 		f.Upgrade.Finalization = &struct{}{}
 	}
