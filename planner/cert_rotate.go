@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -184,6 +185,27 @@ func SetTrustAnnotation(in Input) bool {
 		}
 	}
 	return changed
+}
+
+// CopyDesired returns a copy of Input.Desired that SetTrustAnnotation can edit.
+func CopyDesired(desired map[string][]map[string]any) map[string][]map[string]any {
+	out := map[string][]map[string]any{}
+	for cluster, objects := range desired {
+		out[cluster] = lists.Map(objects, func(o map[string]any) map[string]any { return copyJSON(o).(map[string]any) })
+	}
+	return out
+}
+
+func copyJSON(value any) any {
+	object, isObject := value.(map[string]any)
+	if !isObject {
+		return value // lists are never edited
+	}
+	out := make(map[string]any, len(object))
+	for key, inner := range object {
+		out[key] = copyJSON(inner)
+	}
+	return out
 }
 
 // countTrustChanges returns how often a cluster's trust bundle will have changed after the plan. No new CA is trusted while a cluster is

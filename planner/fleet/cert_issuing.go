@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -134,7 +135,11 @@ func (f *Simulator) checkCertificatesAccepted(by regions.ReplicaID, trusts, clus
 		certificates.HasExpiredCA(trusts, f.now()) && strings.Count(trusts, "BEGIN") == 1 {
 		return
 	}
-	for _, want := range certificates.RequiredForCluster(f.topology, c.clusterSpec(), f.profileCertificates()) {
+	wanted := c.certificatesForPeers()
+	if cluster == changed {
+		wanted = certificates.RequiredForCluster(f.topology, c.clusterSpec(), f.profileCertificates())
+	}
+	for _, want := range wanted {
 		if reason := (certificates.ClusterFiles{Trusted: trusts, Chains: presented.Chains}).DescribeProblem(want, nil,
 			f.now()); reason != "" {
 			f.reportViolation("after %s received new certificates, %s rejects the certificates of %s: %s %s", changed, by, cluster,
@@ -142,6 +147,19 @@ func (f *Simulator) checkCertificatesAccepted(by regions.ReplicaID, trusts, clus
 				reason)
 		}
 	}
+}
+
+// certificatesForPeers returns the cluster's certificates without the names that only clients use, such as tls.hostNames and those of
+// Services. A run adds these to one cluster at a time.
+func (c *fakeCluster) certificatesForPeers() []certificates.Requirement {
+	t := c.sim.topology
+	peerNames := []string{"localhost", "*." + t.Spec.DNS.Zone, "*." + c.name + "." + t.Spec.DNS.Zone}
+	clientNames := lists.Difference(certificates.ReplicaDNSNames(t, c.clusterSpec()), peerNames)
+	wanted := certificates.RequiredForCluster(t, c.clusterSpec(), c.sim.profileCertificates())
+	for i := range wanted {
+		wanted[i].Names = lists.Difference(wanted[i].Names, clientNames)
+	}
+	return wanted
 }
 
 // hasIssuedCertificates reports whether any cluster has certificates from quorate.

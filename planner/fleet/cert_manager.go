@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -42,16 +43,35 @@ func (f *Simulator) reissueCertificates(cluster string, newCA *certificates.CA) 
 	return nil
 }
 
+// reconcileCertificate is cert-manager's reaction to an object that is about to be applied. Every cluster's issuer has its own CA.
+func (c *fakeCluster) reconcileCertificate(ref regions.ObjectRef, object map[string]any) error {
+	live := c.objects[ref]
+	switch {
+	case ref.Kind != "Certificate" || !c.sim.topology.UsesCertManager():
+	case c.issuer == nil:
+		ca, err := certificates.NewCA(c.name, c.sim.now(), rand.Reader)
+		if err != nil {
+			return err
+		}
+		return c.sim.reissueCertificates(c.name, ca)
+	case live != nil && !reflect.DeepEqual(live["spec"], object["spec"]):
+		return c.sim.reissueCertificates(c.name, nil)
+	}
+	return nil
+}
+
 // withIssuedCertificates adds what cert-manager has issued to a cluster's certificate state.
 func (c *fakeCluster) withIssuedCertificates(state *regions.CertificatesState) *regions.CertificatesState {
-	if c.issuer == nil {
+	if c.issuer == nil && !c.sim.topology.UsesCertManager() {
 		return state
 	}
 	out := regions.CertificatesState{Chains: map[string]string{}}
 	if state != nil {
 		out = *state
 	}
-	out.Brought, out.HandedOn = c.issued, state != nil
+	if out.Brought, out.HandedOn = c.issued, state != nil; c.issuer == nil {
+		out.Brought = &regions.CertificatesState{} // nothing is issued yet
+	}
 	return &out
 }
 
@@ -134,7 +154,6 @@ func (p *fakePod) reloadCertificates(reason string) {
 
 // checkMutualTrust checks that every running replica accepts the certificate of every other, judging by the files that both have loaded.
 func (f *Simulator) checkMutualTrust(changed string) {
-	facts := f.profileCertificates()
 	trusting, presenting := map[string]*fakePod{}, map[string]*fakePod{}
 	for _, name := range f.clusterNames() {
 		for _, p := range f.clusters[name].sortedPods() {
@@ -145,7 +164,7 @@ func (f *Simulator) checkMutualTrust(changed string) {
 	}
 	for _, verifier := range trusting {
 		for _, peer := range presenting {
-			for _, want := range certificates.RequiredForCluster(f.topology, peer.clusterSpec(), facts) {
+			for _, want := range peer.certificatesForPeers() {
 				if reason := (certificates.ClusterFiles{
 					Trusted: verifier.loadedFiles.trusted,
 					Chains:  peer.loadedFiles.chains,

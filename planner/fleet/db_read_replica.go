@@ -41,7 +41,7 @@ func (d fakeReadReplica) finishStartup(p *fakePod) (ready bool) {
 
 func (d fakeReadReplica) execCommand(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	switch verb := simulatedVerb(argv); verb {
-	case "", verbSelfTest, verbChecksums, verbCompare, verbIdentity:
+	case "", verbSelfTest, verbChecksums, verbCompare, verbIdentity, verbDiagnose:
 		return d.fakeDeclared.execCommand(id, argv)
 	case verbRestart:
 		p := d.sim.clusters[id.Cluster].pods[id.Pod()]

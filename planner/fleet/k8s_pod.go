@@ -87,14 +87,14 @@ func (p *fakePod) observedState() regions.PodState {
 // originalNode returns the index of the node that the pod first ran on. Pods are spread round-robin over the zones, each on its own node.
 func (p *fakePod) originalNode() int {
 	declared := p.clusterSpec()
+	if p.isReadReplica() {
+		return declared.Replicas + p.id.Ordinal
+	}
 	declared.ReadReplicas = 0 // adding some moves no member
 	pools, zones := p.sim.topology.Pools(declared), max(1, len(declared.Zones))
 	at := max(0, slices.IndexFunc(pools, func(pool regions.PoolSize) bool { return pool.Name == p.id.Pool }))
 	if zone := pools[at].Zone; zone != "" {
 		return zones*p.id.Ordinal + slices.Index(declared.Zones, zone)
-	}
-	if p.isReadReplica() {
-		return declared.Replicas + p.id.Ordinal
 	}
 	round, zone := p.id.Ordinal/zones, p.id.Ordinal%zones
 	return zones*(len(pools)*round+at) + zone

@@ -47,6 +47,9 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 			s.object = object
 			s.updateSpec(func(n *statefulSetSpec) { n.template = regions.WithQuantitiesOf(podTemplateOf(object), n.template) })
 		}
+		if err := c.reconcileCertificate(ref, object); err != nil {
+			return err
+		}
 		c.objects[ref] = object
 		if endpoints.IsProxyObject(p.sim.topology, ref) {
 			c.reconcileProxies()

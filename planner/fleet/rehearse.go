@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -89,7 +90,7 @@ func (f *Simulator) RunWithFailure(ctx context.Context, in planner.Input, plan *
 		err = r.runEngine(ctx, in, plan)
 	}
 	if p.failedAt.IsZero() && ctx.Err() == nil {
-		return ScenarioOutcome{}, fmt.Errorf("the simulated run did not reach step %s: %w", t.Step, err)
+		return ScenarioOutcome{}, errors.Join(fmt.Errorf("the simulated run did not reach step %s", t.Step), err)
 	}
 	stuck := p.rerunUntilConverged(ctx, err)
 	return p.buildOutcome(stuck), ctx.Err()
@@ -146,11 +147,16 @@ func (p *rehearsal) emitNote(message string) {
 
 // rerunUntilConverged re-runs the command until the plan is empty. If that never happens, it returns the reason.
 func (p *rehearsal) rerunUntilConverged(ctx context.Context, failed error) (stuck string) {
-	for p.runs < maxReruns && ctx.Err() == nil {
+	for ctx.Err() == nil {
 		plan := p.rebuildPlan(failed)
 		idle := plan.Empty() || len(plan.Refusals) > 0
 		settled := !p.allUpSince.IsZero() || p.now().Sub(p.recoversAt) > p.topology.Spec.Rollout.TimeoutDuration()
 		switch {
+		case !idle && p.runs == maxReruns && failed != nil:
+			return fmt.Sprintf("the command was re-run %d times; the last error was: %v", p.runs, failed)
+		case !idle && p.runs == maxReruns:
+			return fmt.Sprintf("the command was re-run %d times, and succeeded, but still plans this step: %s", p.runs,
+				plan.Steps[0].Summary)
 		case !idle && (failed == nil || p.runs == 0 || !p.now().Before(p.recoversAt)):
 			p.runs++
 			failed = p.runPlan(ctx, plan)
@@ -166,7 +172,7 @@ func (p *rehearsal) rerunUntilConverged(ctx context.Context, failed error) (stuc
 			p.advanceClock(ctx, p.opts.startTime)
 		}
 	}
-	return fmt.Sprintf("the command was re-run %d times; the last error was: %v", p.runs, failed)
+	return ctx.Err().Error()
 }
 
 // rebuildPlan plans the same command again. After a successful replacement, it plans an apply to find any remaining work.

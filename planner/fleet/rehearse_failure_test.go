@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -334,4 +335,17 @@ func TestOutcomeWithoutQuorumModel(t *testing.T) {
 		o := steadyStateOutcome(t, w, func(_ *Simulator, in planner.Input) { in.Topology.Spec.Survive.Model = model })
 		assert.Equal(t, o.NoQuorumModel, unknown)
 	}
+}
+
+// If every run succeeds but leaves work, the outcome names the remaining step, because there is no error to report.
+func TestRehearsalThatNeverConvergesNamesTheStep(t *testing.T) {
+	t.Parallel()
+	w := etcdTopology(etcdImageV1)
+	f := New(w.buildTopology(t), testAssumptions)
+	applyAllAndCollectEvents(t, f, w)
+	f.queries.editState = func(s *regions.ClusterState) { s.Record.Inventory = nil }
+	in, plan := observeAndPlan(t, f, w)
+	o, err := f.RunWithFailure(t.Context(), in, plan, FailureScenario{Loss: Failure{Part: DomainRunner}}, func(rollout.Event) {})
+	assert.NilError(t, err)
+	assert.Assert(t, o.Runs == maxReruns && strings.Contains(o.Stuck, plan.Steps[0].Summary), "%+v", o)
 }

@@ -131,6 +131,11 @@ func (f *Simulator) setTopology(topology *regions.Topology) {
 		created.fakeProvisioner, created.admission, created.driver = fakeProvisioner{created}, resizeAdmission{fakeCluster: created},
 			&fakeCSIDriver{fakeCluster: created, expansion: f.opts.expansion}
 	}
+	for _, e := range f.database.members { // the nodes' zones follow the topology
+		if p := f.database.runningPodOf(e); p != nil {
+			e.zone = p.nodeZone(p.node)
+		}
+	}
 }
 
 // randomDelay returns a duration of at most limit.

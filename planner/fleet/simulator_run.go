@@ -60,6 +60,12 @@ func (f *Simulator) Observe(in planner.Input) planner.Input {
 			in = observeClustersToCleanUp(f, in)
 			return
 		}
+		if in.Topology.UsesCertManager() { // the pod templates may count the changes of the trust bundle
+			in.Desired = planner.CopyDesired(in.Desired) // simulators share it
+			if planner.SetTrustAnnotation(in) {
+				in = f.observeClusters(in)
+			}
+		}
 		in = observeRemovedClusters(f, in)
 		in = f.newCollector(in).ForApply(context.Background(), in)
 	})
@@ -71,6 +77,9 @@ func (f *Simulator) observeClusters(in planner.Input) planner.Input {
 	in.Topology = regions.WithoutRemovedClusters(cmp.Or(in.FileTopology, in.Topology))
 	in.Tombstoned, in.FileTopology = nil, nil
 	f.setTopology(in.Topology)
+	if in.TopologyID != "" { // it identifies the file's text, but a simulated run records the canonical form
+		in.TopologyID = regions.TopologyID(recordedTopologyText(in.Topology))
+	}
 	in.Profile = f.simulateProfile(in.Profile)
 	f.hasHealthCheck = in.Profile.Hooks.Gate != nil
 	f.containerName, f.noInitCommand = cmp.Or(in.Topology.Spec.Container, in.Profile.Container), in.Profile.Hooks.Init == nil

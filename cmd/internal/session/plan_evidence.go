@@ -130,22 +130,7 @@ func (w *Clusters) copyForReplanning() *Clusters {
 		return out.connectRemovedCluster(l.Cluster, w.tombstones.kubeconfig, w.tombstones.options)
 	}
 	if w.Topology.MountsCertificates() { // planner.SetTrustAnnotation edits the pod templates
-		out.Desired = map[string][]map[string]any{}
-		for cluster, objects := range w.Desired {
-			out.Desired[cluster] = lists.Map(objects, func(o map[string]any) map[string]any { return copyJSON(o).(map[string]any) })
-		}
-	}
-	return out
-}
-
-func copyJSON(value any) any {
-	object, isObject := value.(map[string]any)
-	if !isObject {
-		return value // lists are never edited
-	}
-	out := make(map[string]any, len(object))
-	for key, inner := range object {
-		out[key] = copyJSON(inner)
+		out.Desired = planner.CopyDesired(w.Desired)
 	}
 	return out
 }
