@@ -32,9 +32,9 @@ func LimitRapidChecks(quick int) {
 	}
 }
 
-func isWide() bool {
-	return os.Getenv("QUORATE_SAMPLE") == "wide" || os.Getenv("QUORATE_SEEDS") != ""
-}
+func isWide() bool { return os.Getenv("QUORATE_SAMPLE") == "wide" || isSoak() }
+
+func isSoak() bool { return os.Getenv("QUORATE_SEEDS") != "" }
 
 // Size returns the value for the current sample.
 func Size(t testing.TB, quick, wide int) int {
@@ -47,7 +47,22 @@ func Size(t testing.TB, quick, wide int) int {
 // Subset returns all cases in the wide sample, and otherwise n evenly spaced cases. The offset depends on the name of the test, so
 // that tests with the same cases cover different ones.
 func Subset[T any](t testing.TB, n int, cases []T) []T {
-	if Wide(t) || len(cases) <= n {
+	if Wide(t) {
+		return cases
+	}
+	return evenlySpaced(t, n, cases)
+}
+
+// SoakSubset is like [Subset] for cases that are too slow for `make test-wide`: only `make soak` runs all of them.
+func SoakSubset[T any](t testing.TB, n int, cases []T) []T {
+	if isSoak() {
+		return cases
+	}
+	return evenlySpaced(t, n, cases)
+}
+
+func evenlySpaced[T any](t testing.TB, n int, cases []T) []T {
+	if len(cases) <= n {
 		return cases
 	}
 	offset, subset := int(crc32.ChecksumIEEE([]byte(t.Name()))>>1)%len(cases), make([]T, n)

@@ -1,0 +1,1 @@
+resources: [../../cockroachdb, observer.yaml]

@@ -1,0 +1,17 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: observer}
+spec:
+  serviceName: db
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {app: db, pool: observer}}
+  volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}}]
+  template:
+    metadata: {labels: {app: db, pool: observer}}
+    spec:
+      containers:
+        - name: db
+          image: example.com/db:v1.0.0
+          command: [/cockroach/cockroach, start, --insecure, --store=/data, --advertise-addr=$(QUORATE_HOST), --join=$(QUORATE_JOIN),
+            --locality=$(QUORATE_LOCALITY)]
+          volumeMounts: [{name: data, mountPath: /data}]

@@ -1,0 +1,1 @@
+resources: [../../etcd, observer.yaml]

@@ -1,0 +1,1 @@
+resources: [../../generic, observer.yaml]
