@@ -56,6 +56,7 @@ func TestFactsMatchProfileYAML(t *testing.T) {
 		assert.Equal(t, got.SwitchoverLimit == "", got.Name == "etcd" || got.Name == "postgres")
 		want.SwitchoverLimit = got.SwitchoverLimit
 		want.DNSZoneOptional, want.VerifiesMembership = got.Name == Generic, got.Name != Generic
+		want.IdentifiesMembers = got.Name != Generic
 		want.SystemVoters = map[string]int{"cockroachdb": 5}[got.Name]
 		assert.Equal(t, len(got.Images) > 0, got.Name == "etcd" || got.Name == "postgres")
 		want.Images = got.Images
