@@ -153,7 +153,9 @@ features:
           AQH/MAoGCCqGSM49BAMCA0gAMEUCIQDGsfDOUcHWDXqDrMJBhMOSEwwwVh6gPeMb
           n66pwqKnnQIgFY4YwK5HHMtVXnazDyaL2nU1I88XJGo30DSSH8Mylbw=
           -----END CERTIFICATE-----
-  tlsSecret: {only: *databases, spec: {tls: {mode: secret}}}
+  tlsSecret: # the user's manifests of etcd must also listen with TLS
+    only: *databases
+    spec: {tls: {mode: secret}, components: [./component, ./tls-component]}
   tlsDirectory: {only: &own [own-etcd, own-cockroachdb], after: tlsSecret, spec: {tls: {directory: /certs, services: [db]}}}
   tlsFiles: {only: [own-etcd], after: tlsSecret, spec: {tls: {files: {ca: /certs/ca.crt, cert: /certs/tls.crt, key: /certs/tls.key}}}}
   tlsDisabled:

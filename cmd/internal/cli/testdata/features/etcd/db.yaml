@@ -5,7 +5,7 @@ spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {app: db}, por
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: db}
+metadata: {name: db, labels: {own: etcd}}
 spec:
   serviceName: db
   podManagementPolicy: Parallel

@@ -1,6 +1,6 @@
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: observer}
+metadata: {name: observer, labels: {own: etcd}}
 spec:
   serviceName: db
   podManagementPolicy: Parallel
