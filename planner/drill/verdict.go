@@ -2,6 +2,7 @@ package drill
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -143,13 +144,14 @@ func Evaluate(objectives Objectives, f Measurements) (Verdict, []string) {
 	if f.NotRecovered != "" {
 		e.addFailure("%s", f.NotRecovered)
 	}
-	e.checkRecoveryTime(MeasureRecovery(f.Accounts, f.Times))
+	recovery := MeasureRecovery(f.Accounts, f.Times)
+	e.checkRecoveryTime(recovery)
 	for _, a := range f.Accounts {
 		e.checkProbeReport(a, f.Times)
 	}
 	e.checkWriteLoss(f.Writes)
 	if f.Writes != nil {
-		e.checkWriteOutages(FindOutages(f.Writes.Attempts), f.Times)
+		e.checkWriteOutages(f.Writes.Attempts, f.Times, recovery)
 	}
 	switch {
 	case len(e.failed) > 0:
@@ -232,15 +234,29 @@ func (e *evaluator) checkWriteLoss(w *WriteAudit) {
 	}
 }
 
-// checkWriteOutages covers a database that serves the probes' reads, but rejects writes.
-func (e *evaluator) checkWriteOutages(outages []Outage, at Timeline) {
-	for _, o := range outages {
-		switch {
-		case !at.predatesFailure(o) && o.MinDuration() > e.objectives.Recover:
+// checkWriteOutages covers a database that serves the probes' reads, but accepts no writes.
+func (e *evaluator) checkWriteOutages(attempts []Sample, at Timeline, probes Recovery) {
+	for _, o := range FindOutages(attempts) {
+		if !at.predatesFailure(o) && o.MinDuration() > e.objectives.Recover {
 			e.addFailure("the test writes failed for at least %s, which exceeds the recovery time objective of %s: %s",
 				roundDuration(o.MinDuration()), e.objectives.Recover, o.Error)
-		case o.Before.IsZero() && !at.startsAfterRevert(o):
+		}
+	}
+	unacknowledged := slices.Clone(attempts) // writes are also skipped while earlier ones hang
+	for i := range unacknowledged {
+		unacknowledged[i].Blind = false
+	}
+	for _, o := range FindOutages(unacknowledged) {
+		outlastsProbes := o.Failing.After(at.Struck.Add(probes.Most))
+		switch {
+		case o.MinDuration() > e.objectives.Recover:
+			e.addInconclusive("no test write was acknowledged for at least %s: %s", roundDuration(o.MinDuration()), o.Error)
+		case at.startsAfterRevert(o):
+		case o.Before.IsZero():
 			e.addInconclusive("the test writes were still failing when the drill finished: %s", o.Error)
+		case e.objectives.Lasts > 0 && o.Before.After(at.Ended) && o.Failed.Before(at.Ended) && outlastsProbes:
+			e.addInconclusive("the test writes recovered only after the drill had reverted the failure: %s. Re-run the drill with a "+
+				"longer --duration", o.Error)
 		}
 	}
 }

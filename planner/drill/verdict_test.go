@@ -96,8 +96,8 @@ func TestEvaluateRejectedWrites(t *testing.T) {
 	t.Parallel()
 	timeline := Timeline{Begun: time.Unix(0, 0), Struck: time.Unix(2, 0), Ended: time.Unix(8, 0), Whole: time.Unix(9, 0)}
 	for attempts, want := range map[string]Verdict{ // one per second: + succeeds, - fails, and ? cannot be sent
-		"+++---++++": Passed, "+++??????+": Passed, "++++++++++-": Passed,
-		"+++------+": Failed, "+++-------": Failed, "++++++----": Inconclusive,
+		"+++---++++": Passed, "+++???++++": Passed, "++++++++++-": Passed,
+		"+++------+": Failed, "+++-------": Failed, "++++++----": Inconclusive, "+++--????+": Inconclusive, "+++++----+": Inconclusive,
 	} {
 		writes := &WriteAudit{Acknowledged: 3}
 		for i, result := range attempts {
@@ -107,7 +107,7 @@ func TestEvaluateRejectedWrites(t *testing.T) {
 			}
 			writes.Attempts = append(writes.Attempts, s)
 		}
-		verdict, reasons := Evaluate(Objectives{Recover: 4 * time.Second}, Measurements{Times: timeline, Writes: writes})
+		verdict, reasons := Evaluate(Objectives{Recover: 4 * time.Second, Lasts: 6 * time.Second}, Measurements{Times: timeline, Writes: writes})
 		assert.Check(t, verdict == want, "%s: %s %q", attempts, verdict, reasons)
 	}
 }

@@ -232,6 +232,10 @@ func TestRestoreThatEndsAtAGapFinishesAndFails(t *testing.T) {
 			assertGap(f, f.prepareArchiveRestore(w, archive.Source{}, "again"))
 			f.assertConverged(w)
 		},
+		"finished by apply": func(f *testSimulator) {
+			assertStopped(f, "fail")
+			assertGap(f, f.prepareApply(w, "apply"))
+		},
 		"a recovery": func(f *testSimulator) {
 			d, request := newPostgresDisaster(f), confirmUnfenced(recoverRequest(eastOnly...))
 			request.Archive.Prefer = archive.SideArchive

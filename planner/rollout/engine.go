@@ -204,7 +204,7 @@ func (x *planExecution) runPlan(parent context.Context) error {
 		err = x.verifyFinalQuorum(ctx)
 	}
 	var origin *archive.Point
-	if err == nil && x.plan.RestoresArchive() && x.Profile.Archive != nil { // a previous run may have restored the data
+	if err == nil && x.Profile.Archive != nil && (x.plan.RestoresArchive() || x.finishesFirstRun()) {
 		origin, err = stepBase{run: x}.databaseClient().client().Origin(ctx, x.Profile)
 	}
 	x.history.setOutcome(parent, err)

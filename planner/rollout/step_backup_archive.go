@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -139,4 +141,16 @@ func (s promoteStep) performStep(ctx context.Context) error {
 		return err
 	}
 	return s.initialiseFromJob(ctx, from)
+}
+
+// finishesFirstRun reports whether this run takes the first backup of a deployment whose earlier runs have all stopped. One of them may
+// have been a restore.
+func (x *planExecution) finishesFirstRun() bool {
+	seen, _ := x.watchCache.latestSnapshot()
+	earlier := lists.FlatMap(seen.sortedStates(), func(s regions.ClusterState) []regions.RunRecord {
+		runs, _ := s.Record.Runs.List() // an unreadable history has no runs
+		return lists.Filter(runs, func(r regions.RunRecord) bool { return r.ID != x.Run })
+	})
+	return len(earlier) > 0 && !slices.ContainsFunc(earlier, func(r regions.RunRecord) bool { return r.Outcome == regions.OutcomeDone }) &&
+		slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookBackup })
 }

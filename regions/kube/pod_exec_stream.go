@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	spdystream "k8s.io/apimachinery/pkg/util/httpstream"
@@ -44,23 +45,24 @@ func (c podExecutor) stream(ctx context.Context, request ExecRequest, s Streams)
 	request.Container, request.Argv = cmp.Or(command.Container, request.Container), command.Argv
 	ctx = c.contextWithLogger(ctx)
 	if s.In == nil { // version 4 needs the fewest round trips, but cannot end an input
-		if err := streamOutput(ctx, c.config, c.execURL(request, s), s); !isProtocolRejected(err) {
+		if err := streamOutput(ctx, c.config, c.execURL(request, s), s); !isWebSocketRejected(err) {
 			return err
 		}
 		return c.streamSPDY(ctx, request, s)
 	}
 	spdyErr := c.streamSPDY(ctx, request, s)
-	if isProtocolRejected(spdyErr) {
-		if err := c.streamTranslated(ctx, request, s); !isProtocolRejected(err) {
-			return err
-		}
+	if !errors.As(spdyErr, new(spdyHandshakeError)) {
+		return spdyErr
+	}
+	if err := c.streamTranslated(ctx, request, s); !isWebSocketRejected(err) {
+		return err
 	}
 	return spdyErr
 }
 
-// isProtocolRejected reports whether the handshake failed, so that the command has not started.
-func isProtocolRejected(err error) bool {
-	return errors.As(err, new(spdyRejection)) || httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
+// isWebSocketRejected reports whether the handshake failed, so that the command has not started.
+func isWebSocketRejected(err error) bool {
+	return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
 }
 
 func (c podExecutor) execURL(request ExecRequest, s Streams) *url.URL {
@@ -90,22 +92,51 @@ func (c podExecutor) streamSPDY(ctx context.Context, request ExecRequest, s Stre
 		defer trailed.endInput()
 		request.Argv, s = trailed.argv, trailed.streams
 	}
-	executor, err := remotecommand.NewSPDYExecutorForProtocols(transport, watcher, http.MethodPost, c.execURL(request, s),
-		protocols.StreamProtocolV4Name)
+	location := c.execURL(request, s)
+	executor, err := remotecommand.NewSPDYExecutorForProtocols(transport, watcher, http.MethodPost, location, protocols.StreamProtocolV4Name)
 	if err != nil {
 		return err
 	}
+	running, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go c.cancelIfUnreachable(running, cancel)
 	ended := make(chan error, 1)
-	go func() { ended <- executor.StreamWithContext(ctx, s.options()) }()
+	go func() { ended <- executor.StreamWithContext(running, s.options()) }()
 	select {
 	case err = <-ended:
-	case <-ctx.Done(): // the handshake ignores ctx
-		return ctx.Err()
+	case <-running.Done(): // the handshake ignores the context
 	}
-	if watcher.Connection == nil || watcher.hasStatus.Load() {
+	switch {
+	case running.Err() != nil:
+		return withoutStatus(ctx, context.Cause(running))
+	case watcher.Connection == nil: // the URL has the command line
+		return spdyHandshakeError{errors.New(strings.ReplaceAll(err.Error(), location.RawQuery, ""))}
+	case watcher.hasStatus.Load():
 		return err
 	}
 	return withoutStatus(ctx, err)
+}
+
+// cancelIfUnreachable cancels a stream after four failed requests in a row. The stream's own pings cannot tell, because they also go
+// unanswered while a busy command reads no input.
+func (c podExecutor) cancelIfUnreachable(ctx context.Context, cancel context.CancelCauseFunc) {
+	ticker := time.NewTicker(c.timeout)
+	defer ticker.Stop()
+	for failures := 0; failures < 4; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		bounded, release := context.WithTimeout(ctx, c.timeout)
+		err := c.clientset.CoreV1().RESTClient().Get().AbsPath("/version").Do(bounded).Error()
+		release()
+		failures++
+		if err == nil || !isServerUnavailable(err) || httpStatusCode(err) == http.StatusTooManyRequests {
+			failures = 0
+		}
+	}
+	cancel(errors.New("the API server has stopped responding"))
 }
 
 // withoutStatus returns the error of a stream that has ended without a status. err may be nil.
@@ -126,15 +157,13 @@ type statusWatcher struct {
 	hasStatus atomic.Bool
 }
 
-// spdyRejection is the response of a server or proxy that did not switch to SPDY.
-type spdyRejection struct{ error }
-
-func (e spdyRejection) Unwrap() error { return e.error }
+// spdyHandshakeError means that the command has not started.
+type spdyHandshakeError struct{ error }
 
 func (w *statusWatcher) NewConnection(response *http.Response) (spdystream.Connection, error) {
 	connection, err := w.Upgrader.NewConnection(response)
 	if err != nil {
-		return nil, spdyRejection{err}
+		return nil, err
 	}
 	w.Connection = connection
 	return w, nil
@@ -170,19 +199,21 @@ func (c podExecutor) streamTranslated(ctx context.Context, request ExecRequest, 
 			return err
 		}
 		err = executor.StreamWithContext(ctx, s.options())
-		if _, _, exited := parseExitStatus(err); exited || isProtocolRejected(err) {
+		if _, _, exited := parseExitStatus(err); exited || isWebSocketRejected(err) {
 			return err
 		}
 		return withoutStatus(ctx, err)
 	}
 	argv := request.Argv
+	var probe strings.Builder
+	request.Argv = []string{"sh", "-c", "echo shell"}
+	probeStreams := Streams{Out: &probe, Err: io.Discard}
+	err := streamOutput(ctx, c.config, c.execURL(request, probeStreams), probeStreams)
+	if err != nil && (isWebSocketRejected(err) || isServerUnavailable(err) || isAuthFailure(err) || ctx.Err() != nil) {
+		return err
+	}
 	if s.Sizes != nil { // a terminal's input has no end
 		return run(argv, s, protocols.StreamProtocolV4Name)
-	}
-	var probe strings.Builder
-	err := run([]string{"sh", "-c", "echo shell"}, Streams{Out: &probe, Err: io.Discard}, protocols.StreamProtocolV5Name)
-	if isProtocolRejected(err) || ctx.Err() != nil {
-		return err
 	}
 	if probe.String() != "shell\n" {
 		return cmp.Or(run(argv, s, protocols.StreamProtocolV5Name), errUnprovable)

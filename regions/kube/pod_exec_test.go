@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"gotest.tools/v3/assert"
 	corev1 "k8s.io/api/core/v1"
@@ -26,6 +27,7 @@ import (
 // fakeExecServer runs commands on this machine. Once a command has printed "restart", its stream ends as if the kubelet had restarted.
 type fakeExecServer struct {
 	spdy, webSocket, shell bool
+	hangsUp                bool         // instead of rejecting SPDY with a response
 	started                atomic.Int32 // how often the command under test was started
 }
 
@@ -50,6 +52,8 @@ func (f *fakeExecServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			status = successStatus
 		}
 		_, _ = io.WriteString(streams[3], status)
+	case r.Method == http.MethodPost && f.hangsUp:
+		panic(http.ErrAbortHandler)
 	default:
 		http.Error(w, "unsupported protocol", http.StatusBadRequest)
 	}
@@ -102,14 +106,16 @@ func newExecClient(t *testing.T, handler http.Handler) *Cluster {
 	t.Helper()
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	c := newClusterFromConnection(&connection{name: "use1", config: &rest.Config{Host: server.URL}, log: slog.New(slog.DiscardHandler)})
+	c := newClusterFromConnection(&connection{
+		name: "use1", config: &rest.Config{Host: server.URL}, log: slog.New(slog.DiscardHandler), timeout: time.Minute,
+	})
 	assert.NilError(t, c.initClients())
 	return c
 }
 
 func TestExecSucceedsOnlyWithProof(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ spdy, webSocket, shell, input, discards bool }{
+	for _, c := range []struct{ spdy, webSocket, shell, hangsUp, input, discards bool }{
 		{spdy: true, webSocket: true},
 		{spdy: true, webSocket: true, input: true},
 		{spdy: true, webSocket: true, shell: true, input: true, discards: true},
@@ -117,12 +123,13 @@ func TestExecSucceedsOnlyWithProof(t *testing.T) {
 		{webSocket: true},
 		{webSocket: true, shell: true, input: true},
 		{webSocket: true, shell: true, input: true, discards: true},
+		{webSocket: true, shell: true, hangsUp: true, input: true},
 		{webSocket: true, input: true},
 	} {
 		for _, script := range []string{"exit 0", "exit 3", "echo restart"} {
 			t.Run(fmt.Sprintf("%+v/%s", c, script), func(t *testing.T) {
 				t.Parallel()
-				server := &fakeExecServer{spdy: c.spdy, webSocket: c.webSocket, shell: c.shell}
+				server := &fakeExecServer{spdy: c.spdy, webSocket: c.webSocket, shell: c.shell, hangsUp: c.hangsUp}
 				request := ExecRequest{
 					Namespace: "db", Pod: "db-0", Argv: []string{"env", "sh", "-c", "printf 'a\\000'; cat; " + script + " # test"},
 					DiscardsUnreadInput: c.discards,
@@ -176,6 +183,15 @@ func TestExecEndsWithItsContextDuringTheHandshake(t *testing.T) {
 	_, err := client.Attach(ctx, ExecRequest{Namespace: "db", Pod: "db-0", Argv: []string{"cat"}},
 		Streams{In: strings.NewReader(""), Out: io.Discard, Err: io.Discard})
 	assert.Check(t, errors.Is(err, context.Canceled), err)
+}
+
+func TestCommandWithInputEndsIfTheAPIServerFreezes(t *testing.T) {
+	t.Parallel()
+	client := newExecClient(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }))
+	client.timeout = time.Millisecond
+	_, err := client.Attach(t.Context(), ExecRequest{Namespace: "db", Pod: "db-0", Argv: []string{"cat"}},
+		Streams{In: strings.NewReader(""), Out: io.Discard, Err: io.Discard})
+	assert.ErrorIs(t, err, ErrUnknownOutcome)
 }
 
 type endlessReader struct{}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/jobfiles"
 	"quorate.dev/quorate/cmd/internal/report"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/uploader"
@@ -134,7 +134,7 @@ func (a drillCmd) prepareScheduledDrill(run *scheduledCommand, declared session.
 		if err := requireRestoreDrillSupport(t, o.restore.Cluster); err != nil {
 			return "", err
 		}
-		if literalPasswordPattern.MatchString(o.restore.Query) {
+		if jobfiles.PasswordPattern.MatchString(o.restore.Query) {
 			return "", failure.InvalidInput(errors.New("cannot store the query in the Job's ConfigMap, because it contains a password"))
 		}
 		const header = "Apply these manifests in one cluster only, because a restore drill aborts any other."
@@ -151,13 +151,10 @@ func (a drillCmd) prepareScheduledDrill(run *scheduledCommand, declared session.
 	return header, a.checkScheduledDrill(declared, o, *s)
 }
 
-// literalPasswordPattern matches password=VALUE and a bearer token, unless the value is a variable.
-var literalPasswordPattern = regexp.MustCompile(`(?i)(password=|bearer )["']?[^$"'\s]`)
-
 // checkScheduledDrill refuses probes with passwords, and programs that exist only on this machine.
 func (a drillCmd) checkScheduledDrill(declared session.TopologyFile, o drillOptions, s cronJobOptions) error {
 	for _, probe := range o.probes {
-		if literalPasswordPattern.MatchString(probe) || redact.IsCredential(redact.TokenInURL(probe)) {
+		if jobfiles.PasswordPattern.MatchString(probe) || redact.IsCredential(redact.TokenInURL(probe)) {
 			return failure.WithHint(failure.InvalidInput(errors.New("cannot store a probe in the Job's ConfigMap, because it contains a "+
 				"password or token")), "read it from an environment variable or a file in the Job's image")
 		}

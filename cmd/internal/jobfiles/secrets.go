@@ -17,11 +17,15 @@ import (
 // privateKeyPattern matches a PEM private key, but not a script that merely mentions its header.
 var privateKeyPattern = regexp.MustCompile(`PRIVATE KEY-----(\s|\\[nr]|[\w-]+: \S+)+[A-Za-z0-9+/]{40}`)
 
-// secretVariablePattern matches the name of an environment variable that holds a secret, rather than its path or its Secret's name.
-var secretVariablePattern = regexp.MustCompile(`^\w*(PASSWORD|PASSWD|_PASS|_TOKEN|(SECRET|ACCESS|API|ACCOUNT)_KEY|(KEY|CLIENT)_SECRET)$`)
+// secretVariablePattern matches the name of an environment variable that holds a secret, rather than its path.
+var secretVariablePattern = regexp.MustCompile(
+	`^\w*(PASSWORD|PASSWD|PASSPHRASE|_PASS|_TOKEN|_SECRET|(SECRET|ACCESS|API|ACCOUNT|AZURE|STORAGE|S3|ENCRYPTION|SIGNING)_KEY)$`)
 
 // notSecretPattern matches a switch and a reference to another variable. A path could also be a key in base64.
 var notSecretPattern = regexp.MustCompile(`^(?i:|0|1|yes|no|true|false|on|off|\$\(\w+\))$`)
+
+// PasswordPattern matches password=VALUE, a bearer token and a URL's password, unless the value is a variable.
+var PasswordPattern = regexp.MustCompile(`(?i)(password=|bearer )["']?[^$"'\s]|://[^\s/:@]*:[^$\s/@][^\s@]*@`)
 
 // rejectSecrets checks the files, because a Secret can be deleted before it reaches an overlay, and the built objects, because a patch or
 // a replacement can fill one from any file.
@@ -55,8 +59,8 @@ func describeSecret(data []byte) (secret string) {
 	}
 	walkYAML(data, func(n *yaml.Node) {
 		has := func(key string) bool { return len(valueOf(n, key).Content) > 0 }
-		switch kind, name := valueOf(n, "kind").Value, valueOf(n, "name").Value; {
-		case secretVariablePattern.MatchString(name) && !notSecretPattern.MatchString(valueOf(n, "value").Value):
+		switch kind, name, value := valueOf(n, "kind").Value, valueOf(n, "name").Value, valueOf(n, "value").Value; {
+		case secretVariablePattern.MatchString(name) && !notSecretPattern.MatchString(value), name != "" && PasswordPattern.MatchString(value):
 			secret = "a literal value for the environment variable " + regions.SafeValue(name) + ", instead of a secretKeyRef"
 		case kind == "Secret" && (has("data") || has("stringData")):
 			secret = "the data of a Secret"

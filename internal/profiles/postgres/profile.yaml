@@ -519,7 +519,7 @@ hooks:
 
   writeAudit:
     prepare:
-      argv: [python3, /scripts/admin.py, commit, "create table if not exists quorate.drill (n bigint); alter table quorate.drill enable row level security"]
+      argv: [python3, /scripts/admin.py, commit, "create table if not exists quorate.drill (n bigint check (pg_has_role('quorate', 'usage')))"]
       timeout: 10s
     write:
       argv: [python3, /scripts/admin.py, commit, "insert into quorate.drill values ({target})"]

@@ -69,7 +69,7 @@ class Plan:
                                                                    "rolsuper or rolreplication, rolvaliduntil < now() from pg_authid")}
         self.memberships = {(member, group): is_complete for member, group, is_complete in query(connection, MEMBERSHIPS)}
         for table in column(connection, UNPROTECTED):
-            self.change(f"table {table}: access", "", "only superusers", PROTECT.format(table), database="postgres")
+            self.change(f"table {table}: writers", "", "only superusers", PROTECT.format(table), database="postgres")
         for role in request["roles"]:
             self.plan_role(role)
         for role in request["roles"]:

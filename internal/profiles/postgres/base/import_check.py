@@ -33,6 +33,8 @@ select distinct usename from pg_stat_activity a join pg_roles r on r.oid = a.use
 
 HIDDEN_MAPPINGS = """
 select usename, srvname from pg_user_mappings where umoptions is null and not current_setting('is_superuser')::bool
+  and srvid not in (select s.oid from pg_foreign_server s join pg_foreign_data_wrapper w on w.oid = srvfdw
+    where fdwvalidator::text ~ 'file_fdw_validator$')  -- its mappings have no options
   and not (umuser = 0 and pg_has_role((select srvowner from pg_foreign_server where oid = srvid), 'USAGE'))
 """
 

@@ -205,7 +205,9 @@ def copy_settings(roles: Roles) -> None:
     database = f"database {identifier(roles.source.own.database)}"
     with contextlib.closing(connect_target(roles.source.own.database)) as target:
         query(target, "".join(f"set {name} = {literal(text)};" for name, text in UNLOGGED.items()))  # a value can be a secret
-        for name, text in {**INPUT_SETTINGS, "default_transaction_isolation": "read committed"}.items():  # for the subscription
+        for_subscription = {**INPUT_SETTINGS, "default_transaction_isolation": "read committed",
+                            "client_encoding": value(target, "select getdatabaseencoding()")}  # its COPY would convert the text otherwise
+        for name, text in for_subscription.items():
             query(target, f"alter role postgres in {database} set {name} = {literal(text)}")
         for role, is_local, name, text in plan_settings(roles)[0]:
             alter = "alter " + (f"role {identifier(role)} {'in' * is_local} " if role else "") + database * is_local

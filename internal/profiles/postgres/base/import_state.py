@@ -81,12 +81,12 @@ VERSION = "1.2"
 
 TABLE = "create table if not exists quorate.imports (database text primary key, version bigint not null, record jsonb not null)"
 
-# Row security without a policy keeps out pg_read_all_data and pg_write_all_data. The trigger also stops a writer with BYPASSRLS.
+# This keeps out the members of pg_write_all_data. Row security would miss those with BYPASSRLS, and make pg_dump fail for readers.
 PROTECT = """do $$ begin if to_regclass('{0}') is not null and not exists (select from pg_trigger where tgrelid = to_regclass('{0}')) then
-  alter table {0} enable row level security;
   create or replace function quorate.refuse() returns trigger language plpgsql as 'begin raise insufficient_privilege; end';
   create or replace trigger superusers_only before insert or update or delete on {0}
     when (not current_setting('is_superuser')::bool) execute function quorate.refuse();
+  alter table {0} enable always trigger superusers_only;
 end if; end $$"""
 IS_SYNCHRONOUS = "select current_setting('synchronous_standby_names') not in ('', '*')"
 COMMIT_SECONDS, LOCK_SECONDS, INVALID = 20, 60, -2

@@ -11,6 +11,7 @@ import unittest
 import import_case
 from patroni_cluster import wait_for
 
+DRILL_TABLE = "create table if not exists quorate.drill (n bigint check (pg_has_role('quorate', 'usage')))"  # hooks.writeAudit.prepare
 ODD = 'o\'d"d; $$ é %s'
 
 
@@ -69,7 +70,8 @@ class AccountTests(import_case.TestCase):
         primary.psql("create role maker login createrole; create role adopted login noinherit; set role maker; create role readers")
         primary.psql("create table secrets as select 1 n; grant select on secrets to readers")
         primary.psql("create table quorate.databases (oid oid primary key, name text not null)")  # as ae066ec9 created it
-        roles = [{"name": name, "memberOf": ["readers"]} for name in ("maker", "adopted")] + [{"name": "w", "memberOf": ["pg_write_all_data"]}]
+        roles = [{"name": name, "memberOf": ["readers"]} for name in ("maker", "adopted")]
+        roles.append({"name": "w", "memberOf": ["pg_write_all_data"]})
         self.accounts(roles, apply=True, w=verifier("logged"))
         for name in "maker", "adopted":
             with self.subTest(name):
@@ -84,6 +86,9 @@ class AccountTests(import_case.TestCase):
         databases = [{"name": "new", "owner": "w"}]
         self.accounts(roles, databases, apply=True)
         self.assertEqual((primary.psql(forge).returncode, self.accounts(roles, databases)["changes"]), (1, []))
+        self.expect_success(primary.admin("commit", DRILL_TABLE))
+        self.expect_success(primary.admin("commit", "insert into quorate.drill values (1)"))
+        self.assertEqual(primary.psql("set session authorization w; insert into quorate.drill values (2)").returncode, 1)
 
     def test_asynchronous_commits_are_reported_but_are_no_health_problem(self):
         def reported():

@@ -170,7 +170,8 @@ class ImportTests(import_case.TestCase):
     def test_results_stay_the_same(self):
         self.in_source("""create function public.tenant() returns text return current_setting('app.tenant');
             create text search configuration public.words (copy = german); alter database shop reset search_path; set role owner;
-            create table sales.lists (n int primary key, list text[] default array[null]); insert into sales.lists values (1)""")
+            create table sales.lists (n int primary key, list text[] default array[null]); insert into sales.lists values (1);
+            create table sales.names (name text primary key); insert into sales.names values ('M' || chr(252) || 'ller')""")
         self.configure_source("timezone = 'US/Eastern'")
         with self.subTest("a name that the target's image lacks"):
             self.assertEqual(self.obstacles(), {"settings"})
@@ -196,6 +197,7 @@ class ImportTests(import_case.TestCase):
         self.perform("cutover")
         self.assertEqual(self.as_role("app", self.leader(), RESULTS), expected)
         self.assertEqual(self.in_target("select count(list[1]), current_setting('bytea_output') from sales.lists"), "0|hex")
+        self.assertEqual(self.in_target("select octet_length(name) from sales.names"), "7")
 
     def test_a_cutover_refuses_a_copy_that_differs(self):
         self.follow()
@@ -313,7 +315,8 @@ class RowTests(import_case.TestCase):
                     "insert into quorate.imports values ('other', 1, '{}')", "update quorate.imports set version = 0",
                     "delete from quorate.imports")}, {"failed"})
         self.primary.psql("alter role writer nobypassrls")
-        self.assertEqual(self.as_role("writer", self.leader(), "select count(*) from quorate.imports", "postgres"), "0")
+        like_pg_dump = "set row_security = off; select count(*) from quorate.imports"
+        self.assertEqual(self.as_role("writer", self.leader(), like_pg_dump, "postgres"), "1")
         self.perform("cutover")
         rows = " union all ".join(f"select {i}, t::text collate \"C\" from t{i} t" for i in range(len(EQUAL))) + " order by 1, 2"
         self.assertEqual(self.in_target(rows), self.in_source(rows))
