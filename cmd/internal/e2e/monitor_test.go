@@ -34,6 +34,7 @@ func TestMonitorFiresAlerts(t *testing.T) {
 	d := newTestDeployment(t, h, "bank")
 	d.writeTopology(func(s *topologySettings) { s.TLS = "" })
 	d.mustApply()
+	d.expectExit(0, "sql", "--execute", "BACKUP INTO 'nodelocal://1/daily'") // otherwise, QuorateBackupTooOld fires
 	root := t.TempDir()
 	d.checkMonitorRole(root)
 	projectFile(t, filepath.Join(root, "kubeconfig", "config"), d.deployMonitorExample())
