@@ -233,8 +233,15 @@ func TestRestoreThatEndsAtAGapFinishesAndFails(t *testing.T) {
 			f.assertConverged(w)
 		},
 		"finished by apply": func(f *testSimulator) {
-			assertStopped(f, "fail")
-			assertGap(f, f.prepareApply(w, "apply"))
+			prepare := func(id string, build func(planner.Input) *planner.Plan) *preparedRun {
+				in, plan := PlanWithEvidence(context.Background(), f.Simulator, f.observeInput(w, id), build)
+				return f.withHistory(in, plan, id)
+			}
+			restore := func(in planner.Input) *planner.Plan { return planner.BuildArchiveRestore(in, archive.Source{}) }
+			assert.Assert(f.t, run(f, prepare("restore", restore), "fail") != nil)
+			assertGap(f, prepare("apply", planner.Build))
+			f.mutateLocked(func() { f.declaredDatabase().archive.backedUp = false })
+			assert.NilError(f.t, run(f, prepare("later", planner.Build), ""))
 		},
 		"a recovery": func(f *testSimulator) {
 			d, request := newPostgresDisaster(f), confirmUnfenced(recoverRequest(eastOnly...))

@@ -204,7 +204,7 @@ func (x *planExecution) runPlan(parent context.Context) error {
 		err = x.verifyFinalQuorum(ctx)
 	}
 	var origin *archive.Point
-	if err == nil && x.Profile.Archive != nil && (x.plan.RestoresArchive() || x.finishesFirstRun()) {
+	if err == nil && x.Profile.Archive != nil && (x.plan.RestoresArchive() || x.finishesFirstRun(ctx)) {
 		origin, err = stepBase{run: x}.databaseClient().client().Origin(ctx, x.Profile)
 	}
 	x.history.setOutcome(parent, err)

@@ -145,12 +145,14 @@ func (s promoteStep) performStep(ctx context.Context) error {
 
 // finishesFirstRun reports whether this run takes the first backup of a deployment whose earlier runs have all stopped. One of them may
 // have been a restore.
-func (x *planExecution) finishesFirstRun() bool {
-	seen, _ := x.watchCache.latestSnapshot()
-	earlier := lists.FlatMap(seen.sortedStates(), func(s regions.ClusterState) []regions.RunRecord {
+func (x *planExecution) finishesFirstRun(ctx context.Context) bool {
+	takesBackup := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookBackup })
+	if !takesBackup || x.plan.Lifecycle().IsNew() {
+		return false
+	}
+	earlier := lists.FlatMap(x.observeReachable(ctx, x.activeClusters()).sortedStates(), func(s regions.ClusterState) []regions.RunRecord {
 		runs, _ := s.Record.Runs.List() // an unreadable history has no runs
 		return lists.Filter(runs, func(r regions.RunRecord) bool { return r.ID != x.Run })
 	})
-	return len(earlier) > 0 && !slices.ContainsFunc(earlier, func(r regions.RunRecord) bool { return r.Outcome == regions.OutcomeDone }) &&
-		slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookBackup })
+	return len(earlier) > 0 && !slices.ContainsFunc(earlier, func(r regions.RunRecord) bool { return r.Outcome == regions.OutcomeDone })
 }
