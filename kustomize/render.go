@@ -22,8 +22,8 @@ type Rendering struct {
 	Files map[string][]byte
 	// Overlays are in topology order.
 	Overlays []Overlay
-	// Umask has the permissions that one of the user's files lacks. kustomize can copy a value from any file to any object, so it applies to
-	// all files.
+	// Umask has the permissions that one of the user's files lacks. kustomize can copy a value from any file to any object, so it applies
+	// to all files.
 	Umask fs.FileMode
 }
 

@@ -48,7 +48,7 @@ func refuseArchiveGap(ps *planState, b *planBuilder, _ []Step) {
 	switch {
 	case len(ps.archiveEvidence()) == 0, status != evidence.Known && status != evidence.Failed, primary != nil && !primary.Failing:
 		return
-	case b.running == nil && b.plan.findStep(backupStepID) != nil: // it succeeds only if archiving works, and the engine checks again
+	case b.running == nil && b.plan.TakesFirstBackup(): // it succeeds only if archiving works, and the engine checks again
 		return
 	case primary != nil:
 		message = "archiving fails in " + primary.Replica.String()
@@ -88,6 +88,9 @@ func (ps *planState) mayMovePrimary(s Step, primary *archive.Report) bool {
 		return slices.Contains(s.Disrupts, primary.Replica)
 	}
 }
+
+// TakesFirstBackup reports whether the plan takes a backup because the repository may have no usable one.
+func (p *Plan) TakesFirstBackup() bool { return p.findStep(backupStepID) != nil }
 
 func addFirstBackupStep(b *planBuilder) {
 	b.chainStep(Step{

@@ -150,7 +150,9 @@ func restartsForAnyLeader(t *regions.Topology, reported []dbconfig.Restart) (all
 	for _, position := range reported {
 		for _, r := range reported {
 			isSwap := !t.IsReadPool(r.Replica.Pool) && !t.IsReadPool(position.Replica.Pool)
-			isListed := slices.ContainsFunc(all, func(a dbconfig.Restart) bool { return a.Replica == r.Replica && a.Order == position.Order })
+			isListed := slices.ContainsFunc(all, func(a dbconfig.Restart) bool {
+				return a.Replica == r.Replica && a.Order == position.Order
+			})
 			if (isSwap || r.Replica == position.Replica) && !isListed {
 				all = append(all, dbconfig.Restart{Replica: r.Replica, Order: position.Order, Parameters: position.Parameters})
 			}

@@ -45,25 +45,34 @@ func (r *recoveryPlanner) compareSurvivorWithArchive(op *restoreOperation, b *pl
 		})
 	case best.Archive == nil:
 		b.addNote(text + ". No archived log is replayed")
-	case best.Diverged && r.Archive.Prefer == "":
+	case best.Diverged:
+		r.chooseDivergedSide(best, text, b)
+	default:
+		b.addNote(fmt.Sprintf("%s, and the archive ends by %s. Any newer archived log is replayed", text, best.Archive))
+	}
+}
+
+// chooseDivergedSide refuses unless the user has chosen a side that can be restored. text describes the survivor.
+func (r *recoveryPlanner) chooseDivergedSide(best *archive.Report, text string, b *planBuilder) {
+	restoresArchive := r.Archive.Prefer == archive.SideArchive
+	switch {
+	case r.Archive.Prefer == "":
 		b.addRefusal(Refusal{
 			Code: "diverged", Hint: archive.Hint("diverged"),
 			Message: fmt.Sprintf("%s, but the archive has diverged from it, and ends by %s", text, best.Archive),
 		})
-	case best.Diverged && r.Archive.Prefer == archive.SideArchive && !best.Restorable:
+	case restoresArchive && !best.Restorable:
 		b.addRefusal(Refusal{
 			Code: "no-backup", Message: "the end of the archive cannot be restored, because it has no backup without a later gap",
 			Hint: "re-run the command with --prefer survivor",
 		})
-	case best.Diverged && r.Archive.Prefer == archive.SideArchive && best.OnlyDamaged && !r.Archive.AllowDamaged:
+	case restoresArchive && best.OnlyDamaged && !r.Archive.AllowDamaged:
 		b.addRefusal(Refusal{
 			Code: archive.CodeDamagedBackup, Message: "every backup that reaches the end of the archive has corrupt pages",
 			Hint: "re-run the command with --prefer survivor, or accept the corrupt pages with --allow-damaged-backup",
 		})
-	case best.Diverged:
-		b.addNote(fmt.Sprintf("%s, and the archive ends by %s. The %s is kept", text, best.Archive, r.Archive.Prefer))
 	default:
-		b.addNote(fmt.Sprintf("%s, and the archive ends by %s. Any newer archived log is replayed", text, best.Archive))
+		b.addNote(fmt.Sprintf("%s, and the archive ends by %s. The %s is kept", text, best.Archive, r.Archive.Prefer))
 	}
 }
 

@@ -23,7 +23,10 @@ import (
 const FormatVersion = "1.0"
 
 // OptionsVersion is the version of any other Request, unless it has an option that needs LatestVersion.
-const OptionsVersion, LatestVersion = "1.1", "1.2"
+const OptionsVersion = "1.1"
+
+// LatestVersion adds the exclusion of rows and functions, and unlimited WAL.
+const LatestVersion = "1.2"
 
 // SecretName returns the name of the Secret with the source's address and credentials.
 func SecretName(deployment string) string { return deployment + "-import" }

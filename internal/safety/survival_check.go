@@ -6,9 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -66,7 +64,7 @@ type SurvivalFacts struct {
 	// WritableUnknown is set if no replica reports whether a leader accepts writes, and one that may know has failed to report.
 	WritableUnknown bool
 	// LosesCommits are the reasons why a failover could lose acknowledged commits.
-	LosesCommits []diagnosis.Finding
+	LosesCommits []string
 
 	// Unreachable are the unreachable clusters. HasUnplannedOutage is set if one of them is not evacuated.
 	Unreachable        []string
@@ -155,7 +153,7 @@ func (f SurvivalFacts) toleranceRules() []checkRule {
 			GoalUnknown, "placement-unknown", placementUnknown,
 		},
 		{!f.meetsGoal(f.Optimistic), GoalNotMet, f.shortfallReason(), shortfall},
-		{len(f.LosesCommits) > 0, GoalNotMet, "asynchronous-commits", strings.Join(lists.Map(f.LosesCommits, diagnosis.Finding.Summary), "; ")},
+		{len(f.LosesCommits) > 0, GoalNotMet, "asynchronous-commits", strings.Join(f.LosesCommits, "; ")},
 		{!f.meetsGoal(f.Observed) && (f.Missing == "" || f.HasUnplannedOutage), GoalUnknown, "unreachable", f.describeUnreachable()},
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -60,7 +59,7 @@ func TestSurvivalCheck(t *testing.T) {
 			f.UnqueriedTombstones = []string{"old"}
 		}, GoalUnknown, "tombstone-not-queried"},
 		"a role commits asynchronously": {func(_ *ToleranceInput, f *SurvivalFacts) {
-			f.LosesCommits = []diagnosis.Finding{{Code: "asynchronous-commits"}}
+			f.LosesCommits = []string{"a role has lowered synchronous_commit"}
 		}, GoalNotMet, "asynchronous-commits"},
 	} {
 		in := healthyMembers(t)

@@ -107,7 +107,8 @@ func TestEvaluateRejectedWrites(t *testing.T) {
 			}
 			writes.Attempts = append(writes.Attempts, s)
 		}
-		verdict, reasons := Evaluate(Objectives{Recover: 4 * time.Second, Lasts: 6 * time.Second}, Measurements{Times: timeline, Writes: writes})
+		objectives := Objectives{Recover: 4 * time.Second, Lasts: 6 * time.Second}
+		verdict, reasons := Evaluate(objectives, Measurements{Times: timeline, Writes: writes})
 		assert.Check(t, verdict == want, "%s: %s %q", attempts, verdict, reasons)
 	}
 }

@@ -152,12 +152,9 @@ func (p *rehearsal) rerunUntilConverged(ctx context.Context, failed error) (stuc
 		idle := plan.Empty() || len(plan.Refusals) > 0
 		settled := !p.allUpSince.IsZero() || p.now().Sub(p.recoversAt) > p.topology.Spec.Rollout.TimeoutDuration()
 		switch {
-		case !idle && p.runs == maxReruns && failed != nil:
-			return fmt.Sprintf("the command was re-run %d times; the last error was: %v", p.runs, failed)
 		case !idle && p.runs == maxReruns:
-			return fmt.Sprintf("the command was re-run %d times, and succeeded, but still plans this step: %s", p.runs,
-				plan.Steps[0].Summary)
-		case !idle && (failed == nil || p.runs == 0 || !p.now().Before(p.recoversAt)):
+			return describeEndlessReruns(plan, failed)
+		case !idle && p.mayRerunNow(failed):
 			p.runs++
 			failed = p.runPlan(ctx, plan)
 		case p.now().Before(p.recoversAt):
@@ -173,6 +170,18 @@ func (p *rehearsal) rerunUntilConverged(ctx context.Context, failed error) (stuc
 		}
 	}
 	return ctx.Err().Error()
+}
+
+// mayRerunNow is false if a re-run has failed, and the lost replicas have not returned yet.
+func (p *rehearsal) mayRerunNow(failed error) bool {
+	return failed == nil || p.runs == 0 || !p.now().Before(p.recoversAt)
+}
+
+func describeEndlessReruns(plan *planner.Plan, failed error) string {
+	if failed != nil {
+		return fmt.Sprintf("the command was re-run %d times; the last error was: %v", maxReruns, failed)
+	}
+	return fmt.Sprintf("the command was re-run %d times, and succeeded, but still plans this step: %s", maxReruns, plan.Steps[0].Summary)
 }
 
 // rebuildPlan plans the same command again. After a successful replacement, it plans an apply to find any remaining work.

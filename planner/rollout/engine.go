@@ -203,9 +203,9 @@ func (x *planExecution) runPlan(parent context.Context) error {
 		x.awaitFinalReadiness(ctx)
 		err = x.verifyFinalQuorum(ctx)
 	}
-	var origin *archive.Point
-	if err == nil && x.Profile.Archive != nil && (x.plan.RestoresArchive() || x.finishesFirstRun(ctx)) {
-		origin, err = stepBase{run: x}.databaseClient().client().Origin(ctx, x.Profile)
+	var gap *archive.GapError
+	if err == nil {
+		gap, err = x.queryRestoreGap(ctx)
 	}
 	x.history.setOutcome(parent, err)
 	if err == nil {
@@ -218,8 +218,8 @@ func (x *planExecution) runPlan(parent context.Context) error {
 	if err != nil {
 		return x.newStoppedError(ctx, x.explainFullRestartError(err))
 	}
-	if origin != nil && origin.StoppedAtGap { // the installation is recorded as complete, because nothing is left to resume
-		return archive.GapError{Point: *origin}
+	if gap != nil { // the installation is recorded as complete, because nothing is left to resume
+		return *gap
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ func TestPartialReadsAreListed(t *testing.T) {
 		"observed_shared_reads.go": "implements the reads", "observed_watch_cache.go": "implements the reads",
 		"db_client.go":               "any cluster can show that a database exists, and the others are waited for",
 		"step_db_init.go":            "any cluster can show that a database exists, and the others are waited for",
+		"step_backup_archive.go":     "any cluster can show that a run has finished",
 		"db_health_check.go":         "an unreachable cluster fails the check",
 		"db_quorum_check.go":         "an unreachable cluster may have a quorum",
 		"engine_final_quorum.go":     "the replicas of an unreachable cluster count as down",

@@ -143,11 +143,22 @@ func (s promoteStep) performStep(ctx context.Context) error {
 	return s.initialiseFromJob(ctx, from)
 }
 
+// queryRestoreGap returns nil unless this run finishes a restore that has ended at a gap.
+func (x *planExecution) queryRestoreGap(ctx context.Context) (*archive.GapError, error) {
+	if x.Profile.Archive == nil || !x.plan.RestoresArchive() && !x.finishesFirstRun(ctx) {
+		return nil, nil
+	}
+	origin, err := stepBase{run: x}.databaseClient().client().Origin(ctx, x.Profile)
+	if origin == nil || !origin.StoppedAtGap {
+		return nil, err
+	}
+	return &archive.GapError{Point: *origin}, nil
+}
+
 // finishesFirstRun reports whether this run takes the first backup of a deployment whose earlier runs have all stopped. One of them may
 // have been a restore.
 func (x *planExecution) finishesFirstRun(ctx context.Context) bool {
-	takesBackup := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookBackup })
-	if !takesBackup || x.plan.Lifecycle().IsNew() {
+	if !x.plan.TakesFirstBackup() || x.plan.Lifecycle().IsNew() {
 		return false
 	}
 	earlier := lists.FlatMap(x.observeReachable(ctx, x.activeClusters()).sortedStates(), func(s regions.ClusterState) []regions.RunRecord {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	spdystream "k8s.io/apimachinery/pkg/util/httpstream"
+	spdystream "k8s.io/apimachinery/pkg/util/httpstream" //nolint:staticcheck // spdy.Upgrader still has its types
 	protocols "k8s.io/apimachinery/pkg/util/remotecommand"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/tools/remotecommand"
@@ -93,7 +93,8 @@ func (c podExecutor) streamSPDY(ctx context.Context, request ExecRequest, s Stre
 		request.Argv, s = trailed.argv, trailed.streams
 	}
 	location := c.execURL(request, s)
-	executor, err := remotecommand.NewSPDYExecutorForProtocols(transport, watcher, http.MethodPost, location, protocols.StreamProtocolV4Name)
+	executor, err := remotecommand.NewSPDYExecutorForProtocols(transport, watcher, http.MethodPost, location,
+		protocols.StreamProtocolV4Name)
 	if err != nil {
 		return err
 	}

@@ -34,8 +34,8 @@ func backupRestoreCommand(a *app) *cobra.Command {
 			"volumes, and start the replicas on the new ones. The restored database has a new ID and a higher revision. Data written " +
 			"after the snapshot is missing from it. No volume is deleted, and --undo returns to the previous volumes and database ID.\n\n" +
 			"With spec.archive, pass no FILE. The command then installs the deployment, which must have no data, from the repository: " +
-			"its latest state, or that at --time. It uses the latest undamaged backup that reaches that point. If it ends at a gap in the " +
-			"archive, the database is running, but the exit code is 1.\n\n" +
+			"its latest state, or that at --time. It uses the latest undamaged backup that reaches that point. If it ends at a gap " +
+			"in the archive, the database is running, but the exit code is 1.\n\n" +
 			"After an interruption or crash, re-run the command to resume. See docs/guides/disaster-recovery.md.",
 		Example: "  quorate backup restore ledger.db --dry-run\n  quorate backup restore ledger.db\n\n" +
 			"  # Without a prompt, over the existing deployment \"ledger\"\n" +

@@ -88,7 +88,8 @@ func TestScheduleRefusesWhatItsJobCannotHave(t *testing.T) {
 	}
 	withPatch := scheduledTopology + "  patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n"
 	addVariable := func(name, value string) []string {
-		return []string{"p.yaml", "- op: add\n  path: /spec/template/spec/containers/0/env/-\n  value: {name: " + name + ", value: " + value + "}"}
+		const add = "- op: add\n  path: /spec/template/spec/containers/0/env/-\n"
+		return []string{"p.yaml", add + "  value: {name: " + name + ", value: " + value + "}"}
 	}
 	for name, tt := range map[string]struct {
 		command, topology, cause string
@@ -117,15 +118,15 @@ func TestScheduleRefusesWhatItsJobCannotHave(t *testing.T) {
 		"too large for client-side apply": {scheduleCerts, withPart, "--topology-in-image", []string{
 			kustomization, generate("a"), "part/a", strings.Repeat("<", 50_000), // < takes six bytes in JSON
 		}},
-		"key that starts with a slash": {scheduleDrill, withPatch, "AWS_SECRET_ACCESS_KEY", addVariable("AWS_SECRET_ACCESS_KEY", "/"+secret)},
-		"literal password":             {scheduleCerts, withPatch, "PGPASSWORD", addVariable("PGPASSWORD", secret)},
-		"storage key":                  {scheduleCerts, withPatch, "AZURE_KEY", addVariable("PGBACKREST_REPO1_AZURE_KEY", secret)},
-		"password in a URL":            {scheduleCerts, withPatch, "DSN", addVariable("DSN", "'postgresql://app:"+secret+"@db/shop'")},
-		"URL in a command":             {scheduleDrill + " --probe pod:postgresql://app:" + secret + "@db/shop", scheduledTopology, "probe", nil},
+		"leading slash":     {scheduleDrill, withPatch, "ACCESS_KEY", addVariable("AWS_SECRET_ACCESS_KEY", "/"+secret)},
+		"literal password":  {scheduleCerts, withPatch, "PGPASSWORD", addVariable("PGPASSWORD", secret)},
+		"storage key":       {scheduleCerts, withPatch, "AZURE_KEY", addVariable("PGBACKREST_REPO1_AZURE_KEY", secret)},
+		"password in a URL": {scheduleCerts, withPatch, "DSN", addVariable("DSN", "'postgresql://app:"+secret+"@db/shop'")},
+		"URL in a command":  {scheduleDrill + " --probe pod:pg://app:" + secret + "@db/shop", scheduledTopology, "probe", nil},
 
 		"missing file":  {scheduleCerts, scheduledTopology + "  patches: [{path: gone.yaml}]\n", "gone.yaml", nil},
 		"TSIG key file": {scheduleDrill, withRFC2136("keyFile: tsig.key"), "keyEnv", []string{"tsig.key", secret}},
-		"probe":         {scheduleDrill + " --probe https://me:" + secret + "@127.0.0.1/", scheduledTopology, "127.0.0.1", nil},
+		"probe":         {scheduleDrill + " --probe https://me:" + secret + "@127.0.0.1/", scheduledTopology, "probe", nil},
 		"probe program": {scheduleDrill + " --probe exec:/bin/check?password=" + secret, scheduledTopology, "probe", nil},
 		"backup script": {
 			scheduleDrill, scheduledTopology + "  rollout: {requireBackup: 24h, backupCommand: [sh, last.sh]}\n", "last.sh",

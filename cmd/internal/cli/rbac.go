@@ -41,7 +41,7 @@ func rbacCommand(a *app) *cobra.Command {
 			"    dns-serve     dns serve outside the clusters; dns records, plan, apply\n    dns-sync      dns sync\n" +
 			"    dns-verify    dns verify\n    dns-stub      dns stub (writes the DNS configuration in kube-system)\n" +
 			"    sql           sql\n    init          init (needs no topology; the same for every cluster)\n" +
-			"    monitor       monitor, except its database queries (no Secrets, no pods/exec)\n" +
+			"    monitor       monitor, without its database queries (no Secrets or exec)\n" +
 			"    monitor-exec  the database queries of monitor, in addition to that mode\n" +
 			"    logs          logs, and the log lines of failed runs and bundles\n" +
 			"    backup        backup create\n    backup-verify backup verify (cluster-wide, because it creates a namespace)\n" +

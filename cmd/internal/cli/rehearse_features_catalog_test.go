@@ -182,7 +182,8 @@ func TestEveryTopologyFieldHasAFeatureExample(t *testing.T) {
 	}
 	missing := slices.DeleteFunc(options, func(option string) bool { return slices.ContainsFunc(settings, isWithin(option)) })
 	for path, reason := range c.Exempt {
-		assert.Check(t, reason != "" && slices.ContainsFunc(missing, isWithin(path)), "the exemption of %s is unused or has no reason", path)
+		assert.Check(t, reason != "" && slices.ContainsFunc(missing, isWithin(path)),
+			"the exemption of %s is unused or has no reason", path)
 		missing = slices.DeleteFunc(missing, isWithin(path))
 	}
 	assert.Check(t, len(missing) == 0, "add a feature or an exemption to %s/features.yaml for %q", featuresDir, missing)

@@ -90,6 +90,11 @@ func (a sqlCmd) runDatabaseClient(ctx context.Context, o sqlOptions, args []stri
 		}
 		return a.runWithInput(ctx, w, target, streams, args)
 	})
+	return explainClientResult(ctx, code, err)
+}
+
+// explainClientResult returns nil if the client has exited with code 0.
+func explainClientResult(ctx context.Context, code int, err error) error {
 	switch {
 	case errors.Is(err, kube.ErrUnknownOutcome):
 		return failure.WithHint(clientError{err}, checkEffectsHint)

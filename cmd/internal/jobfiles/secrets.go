@@ -60,7 +60,8 @@ func describeSecret(data []byte) (secret string) {
 	walkYAML(data, func(n *yaml.Node) {
 		has := func(key string) bool { return len(valueOf(n, key).Content) > 0 }
 		switch kind, name, value := valueOf(n, "kind").Value, valueOf(n, "name").Value, valueOf(n, "value").Value; {
-		case secretVariablePattern.MatchString(name) && !notSecretPattern.MatchString(value), name != "" && PasswordPattern.MatchString(value):
+		case secretVariablePattern.MatchString(name) && !notSecretPattern.MatchString(value),
+			name != "" && PasswordPattern.MatchString(value):
 			secret = "a literal value for the environment variable " + regions.SafeValue(name) + ", instead of a secretKeyRef"
 		case kind == "Secret" && (has("data") || has("stringData")):
 			secret = "the data of a Secret"

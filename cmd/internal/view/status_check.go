@@ -13,6 +13,7 @@ import (
 // CheckSurvival passes the status to [safety.CheckSurvival]. Call it after all other fields are set.
 func (s *Status) CheckSurvival() safety.SurvivalCheck {
 	f := s.collectFacts()
+	losesCommits := lists.Filter(s.Warnings, func(w diagnosis.Finding) bool { return w.LosesCommits })
 	return safety.CheckSurvival(safety.SurvivalFacts{
 		Topology: s.topology, Tolerance: s.tolerance, Replication: s.Replication,
 		Initialised: f.Initialised, WrongCluster: f.ClusterMismatch != "", DatabaseIDConflict: s.databaseIDConflict != nil,
@@ -21,7 +22,7 @@ func (s *Status) CheckSurvival() safety.SurvivalCheck {
 		HasDownReplicas: len(f.Down)+len(f.Missing) > 0, HasEvacuation: len(f.Evacuated) > 0,
 		Run: runKindOf(f.ActiveRun), WaitingFor: s.runActivity(f).WaitingFor,
 		HasHealthCheck: s.HasHealthCheck, HealthUnchecked: s.HealthUnchecked, HealthCheckFailed: len(s.HealthProblems) > 0,
-		LosesCommits:      lists.Filter(s.Warnings, func(f diagnosis.Finding) bool { return f.LosesCommits }),
+		LosesCommits:      lists.Map(losesCommits, diagnosis.Finding.Summary),
 		SeparateDatabases: f.Tombstones.WithQuorum, UnqueriedTombstones: f.Tombstones.UnqueriedClusters,
 		TombstoneConflict: f.Tombstones.Conflict,
 		WritableUnknown:   s.Writable == nil && slices.ContainsFunc(s.Warnings, diagnosis.Finding.IsFailure),

@@ -109,7 +109,10 @@ func TestPostgresKubeletRestarts(t *testing.T) {
 
 	d.rollOutWhileKubeletsAreKilled()
 	eventually(t, "both standbys stream", func() string {
-		return strings.TrimPrefix(d.query(d.primaryCluster(), "select 'streaming: ' || count(*) from pg_stat_replication")+".", "streaming: 2.")
+		if count := d.query(d.primaryCluster(), "select count(*) from pg_stat_replication"); count != "2" {
+			return "streaming: " + count
+		}
+		return ""
 	})
 	expectNoLostCommit(client)
 }
