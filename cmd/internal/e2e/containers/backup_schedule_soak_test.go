@@ -80,12 +80,6 @@ func (s objectStore) objects() []string {
 	return strings.Fields(r.Stdout)
 }
 
-func (d *workspace) writeScratchFile(content string) string {
-	file := filepath.Join(d.t.TempDir(), "file.yaml")
-	assert.NilError(d.t, os.WriteFile(file, []byte(content), 0o600))
-	return file
-}
-
 // kubeconfigWithRole returns a kubeconfig whose users have only the permissions of these RBAC modes.
 func (d *etcdDeployment) kubeconfigWithRole(modes ...string) string {
 	config, err := clientcmd.LoadFromFile(d.sandbox.kubeconfig)

@@ -16,6 +16,7 @@ import (
 	"text/template"
 	"time"
 
+	"gotest.tools/v3/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
@@ -224,6 +225,12 @@ func (d *etcdDeployment) writeTopology(change func(*topologySettings)) {
 	if err := os.WriteFile(d.topologyPath(), text.Bytes(), 0o600); err != nil {
 		d.t.Fatal(err)
 	}
+}
+
+func (d *workspace) writeScratchFile(content string) string {
+	file := filepath.Join(d.t.TempDir(), "file.yaml")
+	assert.NilError(d.t, os.WriteFile(file, []byte(content), 0o600))
+	return file
 }
 
 func (d *workspace) topologyPath() string {
