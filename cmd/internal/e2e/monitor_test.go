@@ -65,7 +65,7 @@ func TestMonitorFiresAlerts(t *testing.T) {
 	m.expectAfterOneRefresh(map[string]float64{
 		`quorate_survival_check{result="not-met"}`: 1, toleratesRegion: 0, "quorate_quorum_margin": 1, ready + use1: 1,
 	})
-	prometheus.waitForAlerts(neverDrilled, "SurvivalGoalNotMet", "ReplicasNotReady use1")
+	prometheus.waitForAlerts(neverDrilled, "SurvivalGoalNotMet", "ReplicasNotReady use1", "DataUnavailable use1") // its disk usage
 	d.expectSurvivalCheck(19, "not-met")
 	setImage(d.settings.Image)
 	d.waitForPodReadiness("use1", "bank-1", true)
