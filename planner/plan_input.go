@@ -134,6 +134,8 @@ type Input struct {
 	BrokenProxies []string
 	// Archive has the replicas' status of the archive, and Survivors the positions of the replicas that remain in a recovery.
 	Archive, Survivors archive.Reports
+	// UnfinishedImports are the databases whose import is not done, if they were queried.
+	UnfinishedImports []string
 	// SlotsAtRisk are the replicas' findings that block planned disruptions, if they were queried.
 	SlotsAtRisk []diagnosis.Finding
 	// Health names the ready replicas that fail the health check, and Participation has the replicas' reports of their votes and

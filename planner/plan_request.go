@@ -72,7 +72,9 @@ func (r replaceRequest) build(in Input) *Plan {
 	return BuildReplace(in, r.Replica)
 }
 
-func (applyRequest) evidence(*planState) []evidence.Kind           { return nil } // see EvidenceForApply
+// EvidenceForApply has the other queries of an apply.
+func (applyRequest) evidence(ps *planState) []evidence.Kind { return ps.upgradeRestartEvidence() }
+
 func (profileApprovalRequest) evidence(*planState) []evidence.Kind { return nil }
 func (releaseRequest) evidence(*planState) []evidence.Kind         { return nil }
 func (failbackRequest) evidence(*planState) []evidence.Kind        { return nil }
@@ -127,7 +129,7 @@ func onlyIf(needed bool, kinds ...evidence.Kind) []evidence.Kind {
 // list, if NeedsMemberList.
 func EvidenceForApply(in Input) []evidence.Kind {
 	ps := newPlanState(in)
-	return lists.Filter(slices.Concat(
+	kinds := slices.Concat(
 		[]evidence.Kind{evidence.RemovalDryRun, evidence.Quorum, evidence.UpgradeBlockers, evidence.ConfigMaps, evidence.ExpansionDryRuns},
 		ps.toleranceEvidence(), onlyIf(ps.stage.IsInstalled() && ps.identifiesDatabase(), evidence.Identities),
 		onlyIf(len(ReplicasToRemove(in)) > 0, evidence.DiskUsage, evidence.VolumePermissions),
@@ -135,7 +137,9 @@ func EvidenceForApply(in Input) []evidence.Kind {
 		onlyIf(NeedsBackup(in), evidence.Backup), onlyIf(ps.notesLeaderDeviation(), evidence.Leadership),
 		onlyIf(ps.comparesConfiguration(), evidence.Configuration), ps.generatedSecretEvidence(), ps.archiveEvidence(),
 		ps.sicknessEvidence(ps.outdatedReplicaIDs()), ps.scriptsEvidence(), ps.proxiesEvidence(), ps.accountsEvidence(),
-	), func(k evidence.Kind) bool { return in.Evidence[k].Status == evidence.NotQueried })
+	)
+	kinds = append(kinds, lists.Difference(ps.upgradeRestartEvidence(), kinds)...)
+	return lists.Filter(kinds, func(k evidence.Kind) bool { return in.Evidence[k].Status == evidence.NotQueried })
 }
 
 // ReplicasToDryRun returns the replaced replicas whose removal the database should dry-run. plan may be nil for an apply.

@@ -51,7 +51,7 @@ func Reset(in planner.Input) planner.Input {
 	in.Room, in.RemovalCheck, in.Leadership = planner.Headroom{}, planner.RemovalCheck{}, leadership.Selection{}
 	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied = nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
-	in.Health, in.Participation, in.OutdatedScripts = participation.Health{}, nil, nil
+	in.Health, in.Participation, in.OutdatedScripts, in.UnfinishedImports = participation.Health{}, nil, nil, nil
 	in.OutdatedProxies, in.BrokenProxies, in.SlotsAtRisk, in.Accounts = nil, nil, nil, accounts.Summary{}
 	return in
 }
@@ -84,9 +84,9 @@ func (c Collector) ForApply(ctx context.Context, in planner.Input) planner.Input
 	if planner.NeedsMemberList(in) {
 		in = c.Collect(ctx, in, nil, evidence.Members)
 	}
-	in = c.Collect(ctx, in, nil, planner.EvidenceForApply(in)...)
-	if len(in.Health.Unhealthy) > 0 || in.Health.FailsEverywhere { // the order of the repairs needs further evidence
-		in = c.Collect(ctx, in, nil, planner.EvidenceForApply(in)...)
+	// The results can call for further queries: the order of the repairs, or the obstacles to an upgrade restart.
+	for kinds := planner.EvidenceForApply(in); len(kinds) > 0; kinds = planner.EvidenceForApply(in) {
+		in = c.Collect(ctx, in, nil, kinds...)
 	}
 	if planner.NeedsPrecheck(in) {
 		in = c.Collect(ctx, in, planner.Build(in), evidence.WriteDryRuns)

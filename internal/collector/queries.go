@@ -67,7 +67,7 @@ func (c Collector) query(ctx context.Context, in planner.Input, plan *planner.Pl
 		evidence.SwitchoverTarget: c.leadership, evidence.Configuration: c.configuration, evidence.GeneratedSecret: c.generatedSecret,
 		evidence.Archive: c.archive, evidence.Survivors: c.survivors, evidence.Health: c.health,
 		evidence.Participation: c.participation, evidence.Scripts: c.scripts, evidence.Proxies: c.proxies, evidence.Slots: c.slots,
-		evidence.Accounts: c.accounts,
+		evidence.Accounts: c.accounts, evidence.Imports: c.imports,
 	}[kind]
 	if query == nil {
 		return outcome{err: fmt.Errorf("quorate has no query for %s. Report this bug", kind)}

@@ -31,6 +31,7 @@ const (
 	Participation    Kind = "participation"
 	Slots            Kind = "replication-slots"
 	Accounts         Kind = "accounts"
+	Imports          Kind = "imports"
 )
 
 // The kinds of evidence that Kubernetes or an external program supplies.
@@ -66,6 +67,7 @@ func (k Kind) Description() string {
 		ConfigMaps: "the ConfigMaps that the database's pods use", StateKeys: "the state ConfigMaps",
 		Health: "the database's health", Participation: "which replicas vote and acknowledge commits",
 		Slots: "the state of the replication slots", Accounts: "the databases, roles and connection Secrets",
+		Archive: "the state of archiving", Imports: "the state of imports",
 		Backup: "the time of the latest backup", Objects: "the clusters' objects, or compare them with the topology",
 	}[k]; text != "" {
 		return text

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/internal/judge"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
@@ -27,6 +28,7 @@ type fakeDeclared struct {
 	accounts      fakeAccounts
 	copyingUntil  time.Time // when the read replica that copies the data has finished
 	diagnosis     string    // the output of hooks.diagnosis in every replica
+	imports       []dbimport.Import
 	// haveAllCommits are the latest primary and its synchronous standby, if the profile has hooks.acknowledgements.
 	haveAllCommits databaseMembers
 	// stalled is a replica that stays ready and keeps its role, but cannot commit. Its stalledVerbs time out.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -115,6 +116,8 @@ func (d *fakeDeclared) execWithQuorum(id regions.ReplicaID, verb string, args []
 		if verb == verbTakeOver {
 			d.setLeader(id)
 		}
+	case verbImport:
+		return d.reportImports(id)
 	case verbRegister:
 		d.registerMember(parseMemberName(args[0]))
 	case verbPromote:
@@ -127,6 +130,13 @@ func (d *fakeDeclared) execWithQuorum(id regions.ReplicaID, verb string, args []
 		return d.drainMember(verb, d.memberByID(args[0]))
 	}
 	return rollout.ExecResult{}
+}
+
+func (d *fakeDeclared) reportImports(id regions.ReplicaID) rollout.ExecResult {
+	if id != d.leader {
+		return failedResult("not the leader")
+	}
+	return jsonResult(dbimport.Report{Imports: append([]dbimport.Import{}, d.imports...)})
 }
 
 // listMembers prints the columns of both the member list and the health table.

@@ -23,7 +23,7 @@ const (
 	verbCheckTakeOver, verbTakeOver       = "check-take-over", "take-over"
 	verbRead, verbNoQuorum                = "read", "no-quorum"
 	verbIdentity, verbVersion             = "identity", "version"
-	verbDiagnose                          = "diagnose"
+	verbDiagnose, verbImport              = "diagnose", "import"
 	verbList, verbCaughtUp                = "list", "caught-up"
 	verbRegister, verbPromote, verbRemove = "register", "promote", "remove"
 	verbDrain, verbRemaining, verbUndrain = "drain", "remaining", "undrain"
@@ -64,6 +64,9 @@ func withSimulatedCommands(p kustomize.Profile) kustomize.Profile {
 			p.Hooks.Init = simulatedHook(p.Hooks.Init, verbInit, hooks.PlaceholderConfiguration)
 		}
 		p.Archive, p.Scripts = simulatedArchive(p.Archive), simulatedScripts(p.Scripts)
+		if p.Import != nil {
+			p.Import = &hooks.Import{Run: *simulatedHook(&p.Import.Run, verbImport)}
+		}
 		if check := p.Upgrade.ImageCheck; check != nil {
 			p.Upgrade.ImageCheck = &hooks.ImageCheck{Run: check.Run}
 		}
