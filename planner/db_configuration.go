@@ -52,9 +52,6 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 		step := configureStep()
 		if step.Payload.Provisional = b.updatesScripts() && ps.comparedWithOldScripts(); step.Payload.Provisional {
 			step.Why += "; the new scripts may also change their own defaults"
-			if s := ps.Topology.Spec; s.FailoverTimeout != "" || s.SynchronousStandbys != 0 {
-				step.Why += ", and apply failoverTimeout and synchronousStandbys"
-			}
 		}
 		step.Payload.LowersRetention = slices.ContainsFunc(reports.Changes(), dbconfig.Change.LowersRetention)
 		b.chainStep(step)

@@ -53,8 +53,7 @@ type Spec struct {
 	Resources Resources `yaml:"resources,omitempty" json:"resources,omitzero"`
 	// ReadReplicaResources overrides individual quantities of a cluster's resources for its read replicas. Changing it restarts only them.
 	ReadReplicaResources Resources `yaml:"readReplicaResources,omitempty" json:"readReplicaResources,omitzero"`
-	// ProfileRevision selects a later set of the profile's defaults and manifests. Only for profiles that have revisions. Default: 1.
-	// Changing it triggers a rolling restart.
+	// ProfileRevision is passed to the commands of a profile that has revisions. The postgres profile accepts 1 and 2, and ignores it.
 	ProfileRevision int `yaml:"profileRevision,omitempty" json:"profileRevision,omitempty"`
 	// Sidecars configures the further containers of the profile's manifests, by name. Changing an image or resources triggers a rolling
 	// restart.
@@ -72,7 +71,7 @@ type Spec struct {
 	// Removing an entry drops nothing. Changing it restarts nothing.
 	Roles []DeclaredRole `yaml:"roles,omitempty" json:"roles,omitempty"`
 	// FailoverTimeout is how long the leader can be unreachable before it is replaced. A shorter one shortens an outage, but replaces the
-	// leader after shorter network faults. Only for profiles that can set it. Default: set by the profile. Changing it restarts nothing.
+	// leader after shorter network faults. Only for profiles that can set it. Default: 20s for postgres. Changing it restarts nothing.
 	FailoverTimeout string `yaml:"failoverTimeout,omitempty" json:"failoverTimeout,omitempty"`
 	// SynchronousStandbys is the number of standbys for which a commit waits, while so many are healthy. Only for profiles that can set
 	// it. Default: 1. Changing it restarts nothing.

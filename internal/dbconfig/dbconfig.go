@@ -33,10 +33,11 @@ type Desired struct {
 	// MemoryLimitBytes is the smallest memory limit in spec.resources and the clusters' overrides, or 0 if there is none.
 	MemoryLimitBytes int64            `json:"memoryLimitBytes"`
 	Archive          *regions.Archive `json:"archive,omitempty"`
-	// ProfileRevision is spec.profileRevision, if it is set.
+	// ProfileRevision is spec.profileRevision, if it is set. The built-in scripts ignore it.
 	ProfileRevision int `json:"profileRevision,omitempty"`
-	// FailoverTimeoutSeconds and SynchronousStandbys are the topology's fields, if they are set.
+	// FailoverTimeoutSeconds is spec.failoverTimeout or its default, if the profile supports it.
 	FailoverTimeoutSeconds int `json:"failoverTimeoutSeconds,omitempty"`
+	// SynchronousStandbys is spec.synchronousStandbys, if it is set.
 	SynchronousStandbys    int `json:"synchronousStandbys,omitempty"`
 	// ReadReplicas are the names of the read replicas, as POD.CLUSTER, sorted.
 	ReadReplicas []string `json:"readReplicas,omitempty"`
@@ -61,11 +62,10 @@ func WithJSON(hook hooks.Hook, placeholder string, value any) hooks.Hook {
 // DesiredOf returns a topology's configuration.
 func DesiredOf(t *regions.Topology) Desired {
 	t = regions.WithoutRemovedClusters(t)
-	timeout, _ := time.ParseDuration(t.Spec.FailoverTimeout) // it is valid or unset
 	d := Desired{
 		FormatVersion: FormatVersion, Parameters: t.Spec.Parameters, Replicas: len(t.MemberReplicas()), Archive: t.Spec.Archive,
 		ClientAuthentication: append([]string{}, t.Spec.ClientAuthentication...), ProfileRevision: t.Spec.ProfileRevision,
-		FailoverTimeoutSeconds: int(timeout / time.Second), SynchronousStandbys: t.Spec.SynchronousStandbys,
+		FailoverTimeoutSeconds: int(t.FailoverTimeout() / time.Second), SynchronousStandbys: t.Spec.SynchronousStandbys,
 	}
 	if d.ProfileRevision != 0 || d.Archive != nil && d.Archive.Processes != 0 {
 		d.FormatVersion = "1.1"

@@ -65,6 +65,15 @@ func TestDesiredWithReplicationSettings(t *testing.T) {
 	})
 }
 
+// Earlier scripts would refuse an unchanged shared_buffers if they were sent revision 2.
+func TestDesiredWithDefaults(t *testing.T) {
+	t.Parallel()
+	for written, seconds := range map[string]int{"": 20, "30s": 30} {
+		desired := DesiredOf(&regions.Topology{Spec: regions.Spec{Profile: "postgres", FailoverTimeout: written}})
+		assert.Check(t, desired.FailoverTimeoutSeconds == seconds && desired.ProfileRevision == 0, desired)
+	}
+}
+
 func TestDesiredWithReadReplicas(t *testing.T) {
 	t.Parallel()
 	clusters := []regions.Cluster{{Name: "usw1", Replicas: 1, ReadReplicas: 1}, {Name: "ase1", ReadReplicas: 1}}
@@ -73,7 +82,7 @@ func TestDesiredWithReadReplicas(t *testing.T) {
 	}
 	assert.DeepEqual(t, WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}}, topology).Argv, []string{
 		`{"format_version":"1.3","parameters":{},"clientAuthentication":[],"replicas":1,"storageBytes":0,"memoryLimitBytes":0,` +
-			`"readReplicas":["bank-read-0.ase1","bank-read-0.usw1"]}`,
+			`"failoverTimeoutSeconds":20,"readReplicas":["bank-read-0.ase1","bank-read-0.usw1"]}`,
 	})
 }
 

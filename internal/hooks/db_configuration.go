@@ -41,7 +41,7 @@ type Configuration struct {
 type FailoverSeconds struct {
 	Min int `yaml:"min"`
 	Max int `yaml:"max"`
-	// Recommended is what `quorate init` writes.
+	// Recommended is the default.
 	Recommended int `yaml:"recommended"`
 }
 

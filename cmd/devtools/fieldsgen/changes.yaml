@@ -26,7 +26,7 @@ spec.sidecars:
       - {name: us-east1, clusters: [{name: use1, replicas: 1, zones: [us-east1-b], dnsServers: [10.96.0.53], podCIDRs: [10.1.0.0/16]}]}
       - {name: us-west1, clusters: [{name: usw1, replicas: 1, zones: [us-west1-a], dnsServers: [10.96.0.53], podCIDRs: [10.2.0.0/16]}]}
       - {name: europe-west1, clusters: [{name: euw1, replicas: 1, zones: [europe-west1-b], dnsServers: [10.96.0.53], podCIDRs: [10.3.0.0/16]}]}
-spec.profileRevision: {to: 2, with: *postgres, later: restarts}
+spec.profileRevision: {to: 2, with: *postgres, later: free}
 spec.parameters: {to: {max_connections: "200"}, with: *postgres, later: restarts, but: if a parameter needs it}
 spec.clientAuthentication: {to: [hostssl all all all cert], with: *postgres, later: free}
 spec.roles: {to: &roles [{name: shop}], with: *postgres, later: free}

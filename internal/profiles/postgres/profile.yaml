@@ -19,9 +19,7 @@ topology:
   image: registry.example.com/postgres-patroni:17
   replicas: 3
   nonRoot: true
-  revision: 2
-  revisionSummary: >-
-    Standbys stay ready without a primary, the server drops dead clients, and archiving, backups and restores are parallel.
+  revision: 2 # a topology may name 1 or 2, which do not differ
 
 layout:
   regions: 3

@@ -104,9 +104,6 @@ func patroniEnvironment(t *testing.T, version string, variables ...string) []str
 	assert.NilError(t, err)
 	env := append(os.Environ(), "ROOTFS="+postgresRoot(t, version), "SCRIPTS="+scripts, "QUORATE="+binaryPaths.quorate,
 		"ETCD="+filepath.Join(os.Getenv("QUORATE_CONTAINER_TOOLS"), "etcd-v3.6.16", "etcd"))
-	if version == newestPostgres {
-		env = append(env, "FAST_FAILOVER=1") // the other version keeps the timing of 7c8976ed
-	}
 	return append(env, variables...)
 }
 

@@ -98,15 +98,12 @@ def own_repository() -> Repository:
     generation = read_identity().get("generation")
     if not generation:
         raise Failure("the database is not initialised")
-    settings = stored_settings()
-    return Repository(settings.get("archive"), generation, settings.get("revision", 1))
+    return Repository(stored_settings().get("archive"), generation)
 
 
 def push_environment() -> dict[str, str]:
-    """From revision 2, a background process pushes all waiting segments in parallel. It records them in a spool for this destination."""
+    """A background process pushes all waiting segments in parallel. It records them in a spool for this destination."""
     environment = own_repository().environment
-    if stored_settings().get("revision", 1) < 2:
-        return environment
     name = hashlib.sha256(json.dumps(destination(), sort_keys=True).encode()).hexdigest()[:16]
     return {**environment, "PGBACKREST_ARCHIVE_ASYNC": "y", "PGBACKREST_SPOOL_PATH": f"{environment['PGBACKREST_SPOOL_PATH']}/{name}"}
 

@@ -71,7 +71,6 @@ if TYPE_CHECKING:
         """The section of /config that Patroni ignores."""
         archive: ArchiveSettings
         single_copy: SingleCopy
-        revision: int
         synchronous_standbys: int
 
     class ServerSettings(TypedDict, total=False):

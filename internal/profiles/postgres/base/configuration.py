@@ -45,7 +45,6 @@ if TYPE_CHECKING:
         storageBytes: int
         memoryLimitBytes: int
         archive: NotRequired[ArchiveSettings]
-        profileRevision: NotRequired[int]
         failoverTimeoutSeconds: NotRequired[int]
         synchronousStandbys: NotRequired[int]
         readReplicas: NotRequired[list[str]]
@@ -77,14 +76,14 @@ DEFAULT_RULES = ["hostssl all +certificate_users all cert", "hostssl all all all
 # synchronous_mode quorum can lose acknowledged commits (docs/decisions/0041-postgresql-under-patroni.md).
 PATRONI: Document = {
     "synchronous_mode": True, "synchronous_mode_strict": True, "synchronous_node_count": 1, "failsafe_mode": True,
-    "ttl": 30, "loop_wait": 2, "retry_timeout": 12, "member_slots_ttl": "24h",
+    "loop_wait": 2, "member_slots_ttl": "24h",
     # A primary that does not come back from a crash within this time is replaced.
     "primary_start_timeout": 60,
     # The synchronous standby has every acknowledged commit. Patroni would also count uncommitted WAL, and never promote it after a burst.
     "maximum_lag_on_failover": 1 << 62,
 }
 
-# From revision 2, the server drops a client whose host has not responded for two minutes, and ends its transaction.
+# The server drops a client whose host has not responded for two minutes, and ends its transaction.
 DEAD_CLIENTS = {
     "tcp_keepalives_idle": "60", "tcp_keepalives_interval": "10", "tcp_keepalives_count": "6", "tcp_user_timeout": "120000",
     "client_connection_check_interval": "10000",
@@ -138,7 +137,6 @@ def own_parameters(desired: Desired, stored: Document) -> dict[str, str]:
 def desired_document(desired: Desired, stored: Document, generation: str | None = None) -> Document:
     """Returns the value of /config. Of the stored one, it keeps an operator's pause and the state after a recovery."""
     archive, single_copy = desired.get("archive"), stored.get("quorate", {}).get("single_copy")
-    revision = desired.get("profileRevision", 1)
     parameters = {
         **{name: str(limits[0]) for name, limits in STANDBY_LIMITS.items()},
         "reserved_connections": "3",  # for pg_rewind and probes
@@ -147,7 +145,7 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
         # archive_mode is always on, because changing it needs a restart.
         "archive_mode": "on", "archive_command": "python3 /scripts/admin.py pgbackrest archive-push %p" if archive else "true",
         **({"archive_timeout": "60s"} if archive else {}),
-        **(DEAD_CLIENTS if revision >= 2 else {}),
+        **DEAD_CLIENTS,
         **own_parameters(desired, stored),
         **(LOGICAL if desired.get("logicalReplication") else {}),
     }
@@ -158,13 +156,10 @@ def desired_document(desired: Desired, stored: Document, generation: str | None 
         own["archive"] = archive
     if single_copy:
         own["single_copy"] = single_copy
-    if revision > 1:
-        own["revision"] = revision
     if (count := desired.get("synchronousStandbys", 1)) > 1:
         own["synchronous_standbys"] = count
-    timing: Document = {}
-    if ttl := desired.get("failoverTimeoutSeconds"):
-        timing = {"ttl": ttl, "retry_timeout": (ttl - PATRONI["loop_wait"]) // 2}  # the longest that Patroni allows
+    ttl = desired.get("failoverTimeoutSeconds", 20)
+    timing: Document = {"ttl": ttl, "retry_timeout": (ttl - PATRONI["loop_wait"]) // 2}  # the longest that Patroni allows
     slots: Document = {}
     if readers := desired.get("readReplicas"):  # Patroni keeps these on every member, so that they survive a failover
         slots = {"slots": {slot_of(name): {"type": "physical"} for name in readers}}
@@ -191,7 +186,6 @@ def flatten(document: Document) -> dict[str, str]:
     archive: dict[str, Any] = dict(document.get("quorate", {}).get("archive", {}))
     others.update({f"archive.{name}": value for name, value in {**archive.pop("repository", {}), **archive}.items()})
     others.update({f"patroni.postgresql.{name}": value for name, value in server.items() if name not in ("parameters", "pg_hba")})
-    others["profileRevision"] = document.get("quorate", {}).get("revision", 1)
     rules, expected = server.get("pg_hba") or [], internal_rules()
     internal = len(expected) if rules[:len(expected)] == expected else 0
     settings = {**others, **(server.get("parameters") or {}), **{f"clientAuthentication[{i}]": r for i, r in enumerate(rules[internal:])}}
@@ -218,9 +212,9 @@ def judge(document: Document, desired: Desired, stored: Document) -> Verdict:
             too_low.append(f"{name} must be at least")
             problems.append(f"with these read replicas, {name} must be at least {max(needed, MINIMUMS[name])}, so that a member can still "
                             "be repaired")
-    # Revision 1 keeps accepting the shared_buffers that it has.
+    # A running database keeps the shared_buffers that it has.
     is_kept = parameters.get("shared_buffers") == parameters_of(stored).get("shared_buffers")
-    percent = 100 if is_kept and desired.get("profileRevision", 1) == 1 else MAX_SHARED_PERCENT
+    percent = 100 if is_kept else MAX_SHARED_PERCENT
     verdict = validation.judge(parameters, document["postgresql"]["pg_hba"], parameters_of(stored), memory_limit(desired) >> 20, percent,
                                desired["storageBytes"] >> 20)
     verdict.problems = problems + [other for other in verdict.problems if not other.startswith(tuple(too_low))]

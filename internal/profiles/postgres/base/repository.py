@@ -118,7 +118,7 @@ def encoding_advice() -> str:
 class Repository:
     """One generation, or the directory of all generations."""
 
-    def __init__(self, settings: ArchiveSettings | None, generation: str = "", revision: int = 1, *, stanza: str = STANZA,
+    def __init__(self, settings: ArchiveSettings | None, generation: str = "", *, stanza: str = STANZA,
                  secret: dict[str, str] | None = None) -> None:
         if not settings:
             raise Failure("no repository is configured; set spec.archive, and run `quorate apply`")
@@ -135,7 +135,7 @@ class Repository:
             "stanza": stanza, "pg1-path": DATA, "pg1-socket-path": "/tmp", "pg1-user": "postgres", "lock-path": "/tmp/pgbackrest",
             "log-level-file": "off", "log-timestamp": "n", "io-timeout": "20", "archive-timeout": "600", "start-fast": "y",
             "compress-type": "zst", "config": "/dev/null", "spool-path": "/tmp/pgbackrest/spool",
-            "process-max": str(settings.get("processes") or (DEFAULT_PROCESSES if revision >= 2 else 1)),
+            "process-max": str(settings.get("processes") or DEFAULT_PROCESSES),
         })
         # Variables keep the credentials out of the arguments.
         self.environment = {**os.environ, **{"PGBACKREST_" + name.upper().replace("-", "_"): value for name, value in options.items()}}

@@ -175,8 +175,7 @@ def restore_backup(request: Request, source: Source, progress: OnProgress) -> Po
     """Restores the latest sound backup that reaches the target into STAGED, and returns the point that it reached."""
     settings = request["configuration"]["archive"]
     progress("reading the repository")
-    repository = Repository(settings, source.get("generation") or choose_generation(settings),
-                            request["configuration"].get("profileRevision", 1))
+    repository = Repository(settings, source.get("generation") or choose_generation(settings))
     target = datetime.datetime.fromisoformat(source["time"]) if source.get("time") else None
     contents = read_contents(repository)
     if not (ranges := contents.ranges(with_damaged=True)) and contents.backups:

@@ -118,13 +118,13 @@ class Archive(pod.TestCase):
         with self.assert_failure():
             wal.pgbackrest("archive-push", "pg_wal/1")
 
-    def test_revision_2_pushes_asynchronously_with_a_spool_for_each_destination(self):
-        def settings(revision, **changes):
-            pod.write(f"{self.data}/patroni.dynamic.json", {"quorate": {"archive": {**pod.SETTINGS, **changes}, "revision": revision}})
+    def test_pushes_asynchronously_with_a_spool_for_each_destination(self):
+        def settings(**changes):
+            pod.write(f"{self.data}/patroni.dynamic.json", {"quorate": {"archive": {**pod.SETTINGS, **changes}}})
             return [archive.push_environment().get(f"PGBACKREST_{name}") for name in ("ARCHIVE_ASYNC", "PROCESS_MAX", "SPOOL_PATH")]
 
-        self.assertEqual([settings(1)[:2], settings(2)[:2], settings(1, processes=8)[:2]], [[None, "1"], ["y", "4"], [None, "8"]])
-        self.assertNotEqual(settings(2)[2], settings(2, repository={"type": "posix", "path": "/other"})[2])
+        self.assertEqual([settings()[:2], settings(processes=8)[:2]], [["y", "4"], ["y", "8"]])
+        self.assertNotEqual(settings()[2], settings(repository={"type": "posix", "path": "/other"})[2])
 
     def test_after_a_failure_only_a_running_server_pushes_again(self):
         def is_pushed(code=1):

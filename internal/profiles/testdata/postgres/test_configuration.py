@@ -1,6 +1,7 @@
 import json
 import pathlib
 import re
+from unittest import mock
 
 import pod
 from pod import GENERATION, SETTINGS, desired
@@ -35,9 +36,21 @@ class DesiredDocument(pod.TestCase):
         self.assertEqual((without["archive_mode"], without["archive_command"]), ("on", "true"))
         self.assertEqual(with_archive["archive_command"], "python3 /scripts/admin.py pgbackrest archive-push %p")
 
-    def test_tuning_needs_revision_2_and_the_failover_fix_does_not(self):
-        self.assertEqual(configuration.differences(parameters_of(), parameters_of(profileRevision=2)), set(configuration.DEAD_CLIENTS))
-        self.assertEqual(desired_document(desired(), {})["maximum_lag_on_failover"], 1 << 62)
+    def test_every_revision_has_the_same_configuration(self):
+        document = desired_document(desired(), {})
+        self.assertEqual((parameters_of()["tcp_user_timeout"], document["maximum_lag_on_failover"]), ("120000", 1 << 62))
+        for revision in 1, 2:
+            self.assertEqual(desired_document(desired(profileRevision=revision), {}), document)
+        earlier = {**document, "quorate": {**document["quorate"], "revision": 2}}
+        self.assertEqual(configuration.flatten(earlier), configuration.flatten(document))
+
+    def test_only_a_changed_shared_buffers_needs_headroom(self):
+        stored = desired_document(desired(parameters={"shared_buffers": "880MB"}), {})
+        for size, percent in ("880MB", 100), ("881MB", 75):
+            topology = desired(parameters={"shared_buffers": size}, archive=None, profileRevision=2)
+            with mock.patch("validation.judge") as judge:
+                configuration.judge(desired_document(topology, stored), topology, stored)
+            self.assertEqual(judge.call_args.args[4], percent)
 
     def test_temporary_servers_use_no_huge_pages_and_the_database_keeps_the_default(self):
         scratch.initdb(self.staged)
@@ -193,6 +206,6 @@ class Replication(pod.TestCase):
 
     def test_timing_changes_only_with_the_topology(self):
         keys = "ttl", "loop_wait", "retry_timeout", "synchronous_node_count"
-        for changes, expected in ({}, [30, 2, 12, 1]), ({"failoverTimeoutSeconds": 20, "synchronousStandbys": 2}, [20, 2, 9, 2]):
-            document = configuration.desired_document(pod.desired(profileRevision=2, **changes), {})
+        for changes, expected in ({}, [20, 2, 9, 1]), ({"failoverTimeoutSeconds": 30, "synchronousStandbys": 2}, [30, 2, 14, 2]):
+            document = configuration.desired_document(pod.desired(**changes), {})
             self.assertEqual([document[key] for key in keys], expected)

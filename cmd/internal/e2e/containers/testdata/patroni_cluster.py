@@ -1,8 +1,7 @@
 """Runs the postgres profile's scripts with real Patroni, etcd and PostgreSQL, but without Kubernetes. Each member has a network namespace,
 the image's root file system, and a tmpfs as its volume. The caller must be root, in new mount, network and PID namespaces.
 
-ROOTFS, ETCD and SCRIPTS name the image's directory, etcd, and the directory of the scripts. With FAST_FAILOVER, every test has the
-failover timeout that `quorate init` writes."""
+ROOTFS, ETCD and SCRIPTS name the image's directory, etcd, and the directory of the scripts."""
 import base64
 import itertools
 import json
@@ -20,7 +19,7 @@ import unittest
 
 ZONE, CLUSTERS = "db.test", ("eu1", "us1", "ap1")
 MIB = 1 << 20
-INIT_SETTINGS = {"profileRevision": 2, "failoverTimeoutSeconds": 20}  # what `quorate init` writes
+INIT_SETTINGS = {"failoverTimeoutSeconds": 20}  # what quorate sends by default
 
 
 def sh(command):
@@ -38,8 +37,7 @@ def wait_for(what, condition, seconds=120):
 
 def configuration(**changes):
     return json.dumps({"format_version": "1.1", "parameters": {"shared_buffers": "16MB"}, "clientAuthentication": [], "replicas": 3,
-                       "storageBytes": 4 << 30, "memoryLimitBytes": 0,
-                       **({"failoverTimeoutSeconds": 20} if os.environ.get("FAST_FAILOVER") else {}), **changes})
+                       "storageBytes": 4 << 30, "memoryLimitBytes": 0, **changes})
 
 
 class Member:

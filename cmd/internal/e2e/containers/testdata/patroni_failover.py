@@ -345,7 +345,6 @@ class Diagnosis(TestCase):
 
 class Defaults(TestCase):
     def test_dead_client_is_dropped(self):
-        self.configure(profileRevision=2)
         self.expect_success(self.primary.psql("create role app login password 'app' in role pg_write_all_data"))
         self.other.run_in_background(f"(echo 'begin; lock commits;'; sleep 300) | psql postgres://app:app@{self.primary.host}/postgres")
         wait_for("the lock", lambda: self.primary.query("select 1 from pg_locks where mode = 'AccessExclusiveLock' and granted"))
@@ -355,7 +354,7 @@ class Defaults(TestCase):
         sh(f"ip link set {self.other.cluster} up")
 
     def test_archiving_is_asynchronous_and_backups_are_parallel(self):
-        self.configure(profileRevision=2, archive=REPOSITORY)
+        self.configure(archive=REPOSITORY)
         request = json.dumps({"format_version": "1.0", "operation": "backup", "id": "1",
                               "configuration": json.loads(configuration(archive=REPOSITORY))})
         job = wait_for("the backup", lambda: (job := self.primary.report("archive", request))["state"] != "running" and job)
