@@ -127,6 +127,7 @@ func (w *fakeDeployment) clone() *fakeDeployment {
 
 func (w *fakeDeployment) buildInput() planner.Input {
 	in := planner.Input{Topology: w.topology, Profile: w.profile, Desired: w.desiredObjects()}
+	in.AllowRemoval = slices.Sorted(maps.Keys(w.clusters)) // scale-in protection is tested on the simulator
 	for _, c := range w.topology.OrderedClusters() {
 		in.Observed = append(in.Observed, w.observeCluster(c))
 	}

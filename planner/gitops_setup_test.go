@@ -150,7 +150,7 @@ func TestDestroyAndClusterRemovalUnderGitOps(t *testing.T) {
 		protection string
 		suspended  bool
 		want       string
-	}{{"enabled", false, "gitops-not-suspended"}, {"enabled", true, ""}, {"", false, ""}} {
+	}{{"enabled", false, "gitops-not-suspended"}, {"enabled", true, ""}, {"", false, "gitops-not-suspended"}, {"disabled", false, ""}} {
 		c := newMemberFixture(t, "cockroachdb", nineReplicaLayout+"; asia: as1*3")
 		input := func() planner.Input {
 			in := withFluxOwning(c.plannerInput(), ".spec.template")

@@ -119,7 +119,8 @@ func TestSyncRefusesVolumeChanges(t *testing.T) {
 	} {
 		s := newVolumeFixture(t, "cockroachdb")
 		change(s)
-		assert.Equal(t, distinctRefusalCodes(planner.Build(expectingSync(s.plannerInput()))), "sync-creates-statefulset", name)
+		assert.Equal(t, distinctRefusalCodes(planner.Build(expectingSync(s.plannerInput()))),
+			"gitops-not-suspended sync-creates-statefulset", name)
 	}
 }
 

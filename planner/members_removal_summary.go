@@ -121,12 +121,18 @@ func (ps *planState) withRecordedGoal(layout regions.Layout) regions.Layout {
 	if layout.Promise == regions.FailureRegion || len(ps.removedClusters)+len(ps.replicasToRemove()) == 0 {
 		return layout
 	}
-	latest, found := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters()).LatestTopology(ps.clusterStates, ps.Now)
-	if !found {
-		return layout
-	}
-	if recorded, _ := regions.Parse([]byte(latest.Text), ""); recorded != nil && recorded.Spec.Survive.Failure == regions.FailureRegion {
+	if recorded := ps.lastAppliedTopology(); recorded != nil && recorded.Spec.Survive.Failure == regions.FailureRegion {
 		layout.Promise, layout.Voters = regions.FailureRegion, recorded.Spec.Survive.Voters
 	}
 	return layout
+}
+
+// lastAppliedTopology returns the topology of the latest successful run, or else of the latest run. It is nil if none is recorded.
+func (ps *planState) lastAppliedTopology() *regions.Topology {
+	latest, found := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters()).LatestTopology(ps.clusterStates, ps.Now)
+	if !found {
+		return nil
+	}
+	recorded, _ := regions.Parse([]byte(latest.Text), "")
+	return recorded
 }

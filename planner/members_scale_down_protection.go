@@ -11,11 +11,25 @@ import (
 
 const codeRemovalNotAllowed = "removal-not-allowed"
 
-// isScaleInProtected reports whether scale-in protection applies to this run. A topology can turn it on at once, but turns it off only for
-// later runs. If the clusters are evenly split, it applies.
+// isScaleInProtected reports whether scale-in protection applies to this run. It is off only if the topology disables it and a majority
+// of the clusters have not stored it, so one edit cannot both disable it and remove replicas.
 func (ps *planState) isScaleInProtected() bool {
 	protected, total := ps.countScaleInRecords(isProtected)
-	return ps.declaredProtection() == regions.ScaleInProtectionEnabled || protected > 0 && 2*protected >= total
+	if protected > 0 && 2*protected >= total {
+		return true
+	}
+	t := ps.Topology
+	if ps.GoesBack {
+		t = ps.lastAppliedTopology()
+	}
+	return t == nil || t.Spec.ScaleInProtection != regions.ScaleInProtectionDisabled
+}
+
+// isScaleInProtectionNew reports whether the default protects a deployment that was last applied without protection: the topology omits
+// the field, and no cluster has stored it. No step is planned for this. The next run that applies an overlay stores it.
+func (ps *planState) isScaleInProtectionNew() bool {
+	protected, total := ps.countScaleInRecords(isProtected)
+	return ps.Topology.Spec.ScaleInProtection == "" && !ps.GoesBack && protected == 0 && total > 0
 }
 
 func isProtected(r regions.ScaleInRecord) bool { return r.Protected }
@@ -26,18 +40,6 @@ func (ps *planState) declaredProtection() string {
 		return ""
 	}
 	return ps.Topology.Spec.ScaleInProtection
-}
-
-// protectionToRecord returns the setting that every cluster should store after the run; empty: each keeps its own. Without the field,
-// the majority's setting is copied to new clusters.
-func (ps *planState) protectionToRecord() string {
-	if declared := ps.declaredProtection(); declared != "" {
-		return declared
-	}
-	if protected, total := ps.countScaleInRecords(isProtected); 2*protected > total {
-		return regions.ScaleInProtectionEnabled
-	}
-	return ""
 }
 
 // countScaleInRecords counts the reachable clusters whose record matches, and all to which a run has applied the deployment.
@@ -120,7 +122,7 @@ func recordScaleInState(ps *planState, b *planBuilder) {
 	if len(b.blocked) > 0 {
 		return // the plan stops early, and an approved removal is still to be resumed
 	}
-	final := regions.ScaleInUpdate{Protection: ps.protectionToRecord()}
+	final := regions.ScaleInUpdate{Protection: ps.declaredProtection()}
 	var first regions.ScaleInUpdate
 	summary := "Clear the approval of an earlier removal"
 	if removal := b.plan.Removal; removal != nil && ps.isScaleInProtected() {

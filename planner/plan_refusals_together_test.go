@@ -36,7 +36,7 @@ func TestIndependentRefusalsAreListedTogether(t *testing.T) {
 			s.setPoolState("use1/bank", "managers=kustomize-controller,quorate-rollout")
 			s.setLayout("us: use1*2; west: usw1*1; eu: euw1*1")
 			return planner.Build(expectingSync(s.plannerInput()))
-		}, []string{"sync-creates-statefulset", "sync-manages-replicas"}},
+		}, []string{"gitops-not-suspended", "sync-creates-statefulset", "sync-manages-replicas"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

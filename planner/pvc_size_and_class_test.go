@@ -377,6 +377,7 @@ func TestVolumeMismatchNotes(t *testing.T) {
 		"quorate replace --all":            func(s *volumeFixture) { s.pvcs["usw1"] = provisionedPVC("10Gi", "hdd") },
 		"Flux": func(s *volumeFixture) {
 			s.want.Size, s.editStatefulSet = "20Gi", func(sts *regions.StatefulSetState) { sts.AppliedBy = "Flux" }
+			s.topology.Spec.ScaleInProtection = regions.ScaleInProtectionDisabled // otherwise the plan is refused
 		},
 	} {
 		s := newVolumeFixture(t, "cockroachdb")

@@ -19,7 +19,6 @@ func newFluxManagedInput(t *testing.T) planner.Input {
 	s.want.Size, s.editStatefulSet = "20Gi", func(sts *regions.StatefulSetState) { sts.AppliedBy = "Flux" }
 	in := s.plannerInput()
 	topology := *in.Topology
-	topology.Spec.ScaleInProtection = "enabled"
 	in.Topology = &topology
 	return in
 }
@@ -58,7 +57,8 @@ func TestStatefulSetDeletionUnderGitOps(t *testing.T) {
 		"GitOps marks on the Service": {moveFluxLabelsToService, outcome{Refusals: 3, Deleting: 3}},
 		"suspended":                   {func(in *planner.Input) { in.GitOpsSuspended = true }, outcome{Deleting: 3, Notes: 3}},
 		"unprotected": {
-			func(in *planner.Input) { in.Topology.Spec.ScaleInProtection, in.RestartToGrow = "", true }, outcome{Deleting: 6, Notes: 3},
+			func(in *planner.Input) { in.Topology.Spec.ScaleInProtection, in.RestartToGrow = "disabled", true },
+			outcome{Deleting: 6, Notes: 3},
 		},
 		"a rollback deletes none":  {func(in *planner.Input) { in.GoesBack = true }, outcome{}},
 		"a StatefulSet is missing": {deleteFirstStatefulSet, outcome{Deferred: 2}},

@@ -2,7 +2,7 @@ package regions
 
 import "slices"
 
-// The values of spec.scaleInProtection. If it is empty, the setting recorded in the clusters applies.
+// The values of spec.scaleInProtection. An empty value means enabled.
 const (
 	ScaleInProtectionEnabled  = "enabled"
 	ScaleInProtectionDisabled = "disabled"
@@ -53,4 +53,10 @@ func (r ScaleInRecord) WithUpdate(u ScaleInUpdate) ScaleInRecord {
 		FormatVersion: scaleInFormatVersion, ApprovedReplicas: u.Replicas, ApprovedClusters: u.Clusters,
 		Protected: u.Protection == ScaleInProtectionEnabled || u.Protection == "" && r.Protected,
 	}
+}
+
+// WithProtection returns the record with protection enabled, and the same approvals.
+func (r ScaleInRecord) WithProtection() ScaleInRecord {
+	r.FormatVersion, r.Protected = scaleInFormatVersion, true
+	return r
 }

@@ -108,9 +108,9 @@ type Spec struct {
 	// Membership controls whether members can be added, removed and replaced (dynamic) or are fixed (static). Only for profiles whose
 	// replicas start with a member list. Default: static. Changing it triggers a rolling restart.
 	Membership string `yaml:"membership,omitempty" json:"membership,omitempty"`
-	// ScaleInProtection protects against accidental scale-down: when enabled, a plan that removes replicas or clusters only runs if you
-	// name the clusters with --allow-removal. The setting is stored in the clusters, so removing the field does not turn it off; setting
-	// it to disabled takes effect from the next run. Default: the stored setting, otherwise disabled.
+	// ScaleInProtection protects against accidental scale-down: a plan that removes replicas or clusters only runs if you name the
+	// clusters with --allow-removal. The setting is stored in the clusters, so a change to disabled takes effect from the next run.
+	// Default: enabled.
 	ScaleInProtection string `yaml:"scaleInProtection,omitempty" json:"scaleInProtection,omitempty"`
 	// Spread enables multi-region expansion for your own manifests: quorate configures the replicas with their names in the DNS zone,
 	// the seed DNS names and their locality, so that replicas in other regions can join. Default: disabled. Changing it triggers a

@@ -31,6 +31,7 @@ func TestRandomRemovalsUnderScaleInProtection(t *testing.T) {
 				sizes = []testTopology{fiveNodeCockroach(), sevenNodeCockroach(), fiveNodeCockroach().withReplicas(1, 2, 2)}
 			}
 			runSimulation(t, opts, func(f *testSimulator) {
+				f.omitsAllowRemoval = true
 				o := &simulatedUser{testSimulator: f, rng: rand.New(rand.NewPCG(seed, 17)), file: sizes[1].withScaleInProtection()}
 				f.mustApply(o.file, "install")
 				for range 4 {

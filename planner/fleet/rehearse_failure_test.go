@@ -81,7 +81,9 @@ func rehearseFailureWithEvents(
 func observeAndPlan(t *testing.T, f *Simulator, w testTopology) (planner.Input, *planner.Plan) {
 	t.Helper()
 	topology := w.buildTopology(t)
-	in := f.Observe(planner.Input{Topology: topology, Profile: w.loadProfile(t), Desired: desiredObjects(topology, f.opts)})
+	in := f.Observe(planner.Input{
+		Topology: topology, Profile: w.loadProfile(t), Desired: desiredObjects(topology, f.opts), AllowRemoval: rolloutOrder,
+	})
 	return in, planner.Build(in)
 }
 

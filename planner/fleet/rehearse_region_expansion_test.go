@@ -26,10 +26,7 @@ func TestRegionOutageDuringRegionExpansion(t *testing.T) {
 			t.Parallel()
 			w := regionExpansionsByName()[c.expansion]
 			f := New(w.to.buildTopology(t), testAssumptions)
-			input := func(w testTopology) planner.Input {
-				topology := w.buildTopology(t)
-				return f.Observe(planner.Input{Topology: topology, Profile: w.loadProfile(t), Desired: desiredObjects(topology, f.opts)})
-			}
+			input := func(w testTopology) planner.Input { in, _ := observeAndPlan(t, f, w); return in }
 			in := input(w.from)
 			if err := f.RunSetup(t.Context(), in, planner.Build(in)); err != nil {
 				t.Fatal(describeRunError(err))

@@ -32,9 +32,24 @@ func (f *testSimulator) editStateConfigMap(cluster string, edit func(*regions.St
 	f.mutateLocked(func() { edit(&f.clusters[cluster].stateConfigMap); f.clusters[cluster].recordChange() })
 }
 
+// deleteScaleInRecords leaves the state of a deployment that was applied while protection was off by default.
+func (f *testSimulator) deleteScaleInRecords() {
+	for _, cluster := range f.clusterNames() {
+		f.editStateConfigMap(cluster, func(r *regions.StateConfigMap) { r.ScaleIn = regions.ScaleInRecord{} })
+	}
+}
+
+func runScenariosWithoutAllowRemoval(t *testing.T, all map[string]func(*testSimulator)) {
+	t.Helper()
+	for name, scenario := range all {
+		all[name] = func(f *testSimulator) { f.omitsAllowRemoval = true; scenario(f) }
+	}
+	runScenarios(t, all)
+}
+
 func TestScaleInProtection(t *testing.T) {
 	seven, five := sevenNodeCockroach(), fiveNodeCockroach() // east and north lose one replica each
-	runScenarios(t, map[string]func(*testSimulator){
+	runScenariosWithoutAllowRemoval(t, map[string]func(*testSimulator){
 		"every cluster must be named": func(f *testSimulator) {
 			f.mustApply(seven.withScaleInProtection(), "install")
 			f.assertRefused(f.prepareApply(five.withScaleInProtection(), "unnamed"), codeRemovalNotAllowed)
@@ -46,9 +61,33 @@ func TestScaleInProtection(t *testing.T) {
 			f.mustRun(f.prepareApplyAllowingRemoval(five.withScaleInProtection(), "named", "east", "north"))
 			f.assertMembersConverged(five.withScaleInProtection(), 2)
 		},
-		"the first file with the field is protected": func(f *testSimulator) {
+		"a deployment that never stored the setting is protected, and has no pending step": func(f *testSimulator) {
+			f.mustApply(five, "install")
+			f.mustApply(seven, "scale-up")
+			f.deleteScaleInRecords()
+			assert.Check(f.t, len(f.prepareApply(seven, "unchanged").plan.Steps) == 0)
+			f.assertRefused(f.prepareApply(five, "unnamed"), codeRemovalNotAllowed)
+			f.assertRefused(f.prepareRollback(seven, "install", "rollback"), codeRemovalNotAllowed)
+			f.mustApply(seven.withImage(imageV2), "update")
+			f.assertRefused(f.prepareApply(five.withImage(imageV2).withScaleInProtectionSetTo(regions.ScaleInProtectionDisabled),
+				"same run"), codeRemovalNotAllowed)
+		},
+		"a removal that began without protection resumes once it is named": func(f *testSimulator) {
 			f.mustApply(seven, "install")
-			f.assertRefused(f.prepareApply(five.withScaleInProtection(), "unnamed"), codeRemovalNotAllowed)
+			f.runAndCrashWhen(f.prepareApplyAllowingRemoval(five, "killed", "east", "north"), f.anyMemberMatches(isBeingRemoved))
+			f.deleteScaleInRecords()
+			f.assertRefused(f.prepareApply(five, "unnamed"), codeRemovalNotAllowed)
+			f.mustRun(f.prepareApplyAllowingRemoval(five, "named", "east", "north"))
+			f.assertMembersConverged(five, 2)
+		},
+		"disabled applies at once if protection was never stored, and a rollback keeps it": func(f *testSimulator) {
+			disabled := regions.ScaleInProtectionDisabled
+			f.mustApply(five, "install")
+			f.deleteScaleInRecords()
+			f.mustApply(seven.withScaleInProtectionSetTo(disabled).withImage(imageV2), "scale-up")
+			f.mustRun(f.prepareRollback(seven.withScaleInProtectionSetTo(disabled).withImage(imageV2), "install", "rollback"))
+			f.mustRun(f.prepareApply(five.withScaleInProtectionSetTo(disabled).withReplicas(3, 2, 1), "another scale-up"))
+			f.mustRun(f.prepareApply(five.withScaleInProtectionSetTo(disabled), "scale-down"))
 		},
 		"only an explicit disabled turns it off, from the next run on": func(f *testSimulator) {
 			f.mustApply(seven, "install")
@@ -65,7 +104,8 @@ func TestScaleInProtection(t *testing.T) {
 				To:   "disabled",
 			}})
 			f.mustRun(disable)
-			f.mustRun(f.prepareApply(five, "unprotected"))
+			f.assertRefused(f.prepareApply(five, "the field is deleted"), codeRemovalNotAllowed)
+			f.mustRun(f.prepareApply(five.withScaleInProtectionSetTo(regions.ScaleInProtectionDisabled), "unprotected"))
 			f.assertMembersConverged(five, 2)
 		},
 		"a truncated file removes no cluster": func(f *testSimulator) {
@@ -104,7 +144,7 @@ func TestRemovalApprovalIsNotReused(t *testing.T) {
 	approved := func(f *testSimulator) *preparedRun {
 		return f.prepareApplyAllowingRemoval(five, "approved", "east", "north")
 	}
-	runScenarios(t, map[string]func(*testSimulator){
+	runScenariosWithoutAllowRemoval(t, map[string]func(*testSimulator){
 		"larger": func(f *testSimulator) {
 			f.mustApply(seven, "install")
 			f.runAndCrashWhen(f.prepareApplyAllowingRemoval(seven.withReplicas(2, 2, 2), "approved", "east"),
@@ -140,6 +180,7 @@ func TestCrashDuringProtectedRemoval(t *testing.T) {
 		return f.prepareApplyAllowingRemoval(k.target, "killed", "east", "west", "south")
 	}
 	runCrashTests(t, kinds, 61, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, begin, func(f *testSimulator, k commandCase) {
+		f.omitsAllowRemoval = true
 		c := f.prepareApply(k.target, "again")
 		if hasRefusal(c.plan, codeRemovalNotAllowed) {
 			f.readLocked(func() {

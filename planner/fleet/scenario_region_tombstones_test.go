@@ -196,6 +196,7 @@ func TestSavedPlanCleansUpCluster(t *testing.T) {
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		k := cleanUpCases()[0]
 		k.setup(f)
+		f.omitsAllowRemoval = true
 		observe := func() planner.Input {
 			in, _ := f.prepareApplyWithFlags(withFourthRegion(k.target, 2), "plan",
 				func(in *planner.Input) { in.CleanUp = []string{"south"} })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -72,6 +73,8 @@ type testSimulator struct {
 	takeOverLeases bool
 	// assumeSafe is the value of --assume-safe for every plan.
 	assumeSafe []string
+	// omitsAllowRemoval plans without --allow-removal. Otherwise every plan has it for every cluster.
+	omitsAllowRemoval bool
 	// acceptsRisks lets followAdvice pass the --assume-safe flags that the output names.
 	acceptsRisks bool
 	// endOutage, if set, brings back the regions that a scenario's setup has lost.
@@ -109,6 +112,9 @@ func (f *testSimulator) observeInput(w testTopology, id string) planner.Input {
 	topology := w.buildTopology(f.t)
 	in := planner.Input{Topology: topology, Profile: w.profileFor(topology), Desired: desiredObjects(topology, f.opts)}
 	in.AssumeSafe = f.assumeSafe
+	if !f.omitsAllowRemoval {
+		f.readLocked(func() { in.AllowRemoval = slices.Sorted(maps.Keys(f.clusters)) })
+	}
 	in = f.Observe(in)
 	for until := in.Now.Add(planner.DeletionTimeout); len(planner.PendingDeletions(in)) > 0 && in.Now.Before(until); in = f.Observe(in) {
 		time.Sleep(time.Second)

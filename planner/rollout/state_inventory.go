@@ -46,6 +46,9 @@ func (a applyStep) recordInventory(ctx context.Context) error {
 			r.ForgetCluster(name)
 		}
 		r.ReplicaIDs = regions.UpdatedReplicaIDs(a.run.Topology, r.ReplicaIDs, v.sortedStates())
+		if a.run.Topology.Spec.ScaleInProtection == "" && a.run.By.TakesBack == "" { // an explicit value has its own step
+			r.ScaleIn = r.ScaleIn.WithProtection()
+		}
 		a.run.syncOwner(r, v)
 		syncTombstones(r, a.run.Topology, v)
 		return recordClusterUIDs(r, v)

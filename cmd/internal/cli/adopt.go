@@ -121,14 +121,9 @@ func (a adoptCmd) acceptOlderVersionFiles(dir string, files map[string][]byte) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(dir, name)
 		existing, err := os.ReadFile(path)
-		switch earlier := adopt.StripJSONPatchTestOps(files[name]); {
-		case err != nil:
-		case adopt.EqualExceptCommentText(existing, earlier):
+		earlier := adopt.StripJSONPatchTestOps(files[name])
+		if err == nil && (adopt.EqualExceptCommentText(existing, earlier) || adopt.LacksOnlyScaleInProtection(existing, earlier)) {
 			files[name] = existing
-		case adopt.LacksOnlyScaleInProtection(existing, earlier):
-			files[name] = existing
-			fmt.Fprintf(a.err, "note: %s already exists and was not changed. To guard against accidental scale-downs, add "+
-				"`scaleInProtection: enabled` to its spec\n", path)
 		}
 	}
 }

@@ -46,6 +46,7 @@ func TestRehearseSavedClusterRemoval(t *testing.T) {
 				fleet.LoseClusters(t.Context(), sim, []string{"nic1"})
 				wanted.Without = []string{"nice"}
 			}
+			wanted.AllowRemoval = []string{"nic1"}
 			in := sim.Observe(wanted)
 			plan := planner.Build(in)
 			assert.Assert(t, len(plan.Leavers) == 1 && len(plan.Refusals) == 0, "%+v", plan.Refusals)

@@ -163,9 +163,9 @@ func (d *testDeployment) expectExit(code int, args ...string) commandResult {
 	return r
 }
 
-func (d *testDeployment) mustApply() commandResult {
+func (d *testDeployment) mustApply(flags ...string) commandResult {
 	d.t.Helper()
-	return d.expectExit(0, "apply", "--auto-approve")
+	return d.expectExit(0, append([]string{"apply", "--auto-approve"}, flags...)...)
 }
 
 func (d *testDeployment) expectEmptyPlan() {
@@ -175,9 +175,9 @@ func (d *testDeployment) expectEmptyPlan() {
 
 func (d *testDeployment) mustPlan() *planner.Plan { d.t.Helper(); return d.planWithExitCode(0) }
 
-func (d *testDeployment) planWithExitCode(code int) *planner.Plan {
+func (d *testDeployment) planWithExitCode(code int, flags ...string) *planner.Plan {
 	d.t.Helper()
-	p, err := planner.Decode([]byte(d.expectExit(code, "plan", "--output", "json").stdout))
+	p, err := planner.Decode([]byte(d.expectExit(code, append([]string{"plan", "--output", "json"}, flags...)...).stdout))
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -42,13 +42,13 @@ func TestDecommissionIsCheckedPausedAndCancelled(t *testing.T) {
 
 	cockroach("sql", "-e", `ALTER RANGE default CONFIGURE ZONE USING constraints = '{"+region=elsewhere": 1}'`)
 	d.writeTopologyWithClusterNameFlag(1)
-	refusals := d.planWithExitCode(12).Refusals
+	refusals := d.planWithExitCode(12, "--allow-removal=euw1").Refusals
 	assert.Assert(t, len(refusals) == 1 && refusals[0].Code == "removal-rejected", "%v", refusals)
 	cockroach("sql", "-e", "ALTER RANGE default CONFIGURE ZONE USING constraints = '[]'")
 
 	setTransferDuration("1h")
 	t.Cleanup(func() { setTransferDuration("1s") })
-	run := d.startQuorate("apply", "--auto-approve")
+	run := d.startQuorate("apply", "--auto-approve", "--allow-removal=euw1")
 	d.waitForPodReadiness("euw1", "paused-1", false)
 	other := *d
 	other.dir = t.TempDir()
@@ -64,7 +64,7 @@ func TestDecommissionIsCheckedPausedAndCancelled(t *testing.T) {
 	d.waitForPodReadiness("euw1", "paused-1", true)
 
 	other.expectExit(0, "resume")
-	d.mustApply()
+	d.mustApply("--allow-removal=euw1")
 	assert.DeepEqual(t, d.membershipStates("euw1", "paused-1"), []string{"decommissioned"})
 }
 

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -22,11 +21,10 @@ import (
 func TestRemovalSafeguards(t *testing.T) {
 	t.Parallel()
 	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "safeguards")
-	d.enableScaleInProtection()
 	d.mustApply()
 	d.expectEmptyPlan()
 
-	d.writeTopology(func(s *topologySettings) { s.Replicas["euw1"] = 1 }) // this file lacks the field
+	d.writeTopology(func(s *topologySettings) { s.Replicas["euw1"] = 1 })
 	d.expectCommandRefused("removal-not-allowed", "apply")
 	d.expectExit(12, "apply", "--auto-approve", "--allow-removal", "use1")
 	assert.DeepEqual(t, d.planWithExitCode(12).Removal.Replicas, []regions.ReplicaID{{Cluster: "euw1", Pool: "safeguards", Ordinal: 1}})
@@ -46,13 +44,6 @@ func TestRemovalSafeguards(t *testing.T) {
 	assert.Equal(t, run.Wait(), 0, run.Output())
 	assert.DeepEqual(t, d.membershipStates("euw1", "safeguards-1"), []string{"decommissioned"})
 	d.expectEmptyPlan()
-}
-
-func (d *testDeployment) enableScaleInProtection() {
-	d.t.Helper()
-	text, err := os.ReadFile(d.topologyPath())
-	assert.NilError(d.t, err)
-	assert.NilError(d.t, os.WriteFile(d.topologyPath(), append(text, "  scaleInProtection: enabled\n"...), 0o600))
 }
 
 // expectCommandRefused waits until a command's plan is refused with this code, since admission learns of policies and quotas by a watch.

@@ -120,7 +120,7 @@ func TestVolumesOfRemovedCluster(t *testing.T) {
 	d.mustApply()
 	d.addFinalizer("euw1", "statefulsets")
 	write(false, "45s")
-	assert.Check(t, strings.Contains(d.runQuorate("apply", "--auto-approve").stderr, "example.com/slow"))
+	assert.Check(t, strings.Contains(d.runQuorate("apply", "--auto-approve", "--allow-removal=euw1").stderr, "example.com/slow"))
 	d.removeFinalizer("euw1", "statefulsets")
 	write(false, longStepTimeout)
 	d.mustApply()

@@ -26,8 +26,8 @@ func TestRBACModeVolumes(t *testing.T) {
 	operator.mustApply()
 
 	operator.writeTopology(func(s *topologySettings) { s.Replicas["use1"] = 2 })
-	assert.Equal(t, operator.planWithExitCode(12).Refusals[0].Code, "volumes-denied")
-	operator.expectExit(0, "apply", "--auto-approve", "--keep-pvc-names")
+	assert.Equal(t, operator.planWithExitCode(12, "--allow-removal=use1").Refusals[0].Code, "volumes-denied")
+	operator.mustApply("--allow-removal=use1", "--keep-pvc-names")
 	leftInPlace := operator.listRetainedVolumes()
 	assert.Assert(t, len(leftInPlace) == 1 && leftInPlace[0].State == "left", "%+v", leftInPlace)
 	r := operator.expectExit(12, "volumes", "delete", "use1/"+leftInPlace[0].Claim, "--auto-approve")
@@ -35,7 +35,7 @@ func TestRBACModeVolumes(t *testing.T) {
 
 	printed := admin.grantRBACMode("volumes", user)
 	operator.writeTopology(func(s *topologySettings) { s.Replicas = replicasPerCluster(2) })
-	operator.mustApply()
+	operator.mustApply("--allow-removal=usw1", "--allow-removal=euw1")
 	retained := slices.DeleteFunc(operator.listRetainedVolumes(), func(volume retainedVolume) bool { return volume.State != "kept" })
 	assert.Equal(t, len(retained), 2)
 	operator.expectExit(0, "volumes", "delete", retained[0].Claim, "use1/"+leftInPlace[0].Claim, "--auto-approve")

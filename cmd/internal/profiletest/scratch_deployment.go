@@ -66,6 +66,7 @@ func (d *scratchDeployment) Apply(ctx context.Context, extra int) error {
 	if err != nil {
 		return err
 	}
+	w.PartialInput.AllowRemoval = []string{d.cluster}
 	return d.runPlan(ctx, w, observed, planner.Build)
 }
 

@@ -50,7 +50,12 @@ func (d *etcdDeployment) applyMembershipChange(c *workloadClient, phase string, 
 	before := d.containerIDsByReplica()
 	d.writeTopology(change)
 	c.beginPhase(phase)
-	d.mustRunAndLog("apply", "--auto-approve")
+	args := []string{"apply", "--auto-approve"}
+	for _, replica := range terminated {
+		cluster, _, _ := strings.Cut(replica, "/")
+		args = append(args, "--allow-removal", cluster)
+	}
+	d.mustRunAndLog(args...)
 	c.waitForWrites(20)
 	d.expectOnlyTheseTerminated(before, terminated...)
 	d.expectMembersMatchTopology()

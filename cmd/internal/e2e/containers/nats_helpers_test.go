@@ -115,7 +115,7 @@ func (d *natsDeployment) scale(from, to int, want ...string) {
 	for _, cluster := range []string{"eu1", "us1"} {
 		d.editFile("topology.yaml", fmt.Sprintf("%s, replicas: %d", cluster, from), fmt.Sprintf("%s, replicas: %d", cluster, to))
 	}
-	d.mustRunAndLog("apply", "--auto-approve")
+	d.mustRunAndLog("apply", "--auto-approve", "--allow-removal=eu1", "--allow-removal=us1")
 	assert.DeepEqual(d.t, d.metaGroup().replicas(), want)
 }
 

@@ -95,7 +95,7 @@ func TestPostgresReadReplicas(t *testing.T) {
 
 	c.beginPhase("scale in")
 	d.writeTopology(func(s *topologySettings) { s.Clusters, s.Clusters[1].ExtraFields = s.Clusters[:3], "" })
-	d.mustRunAndLog("apply", "--exclude-region", "us-west", "--allow-removal", "us2", "--auto-approve")
+	d.mustRunAndLog("apply", "--exclude-region", "us-west", "--allow-removal", "us2", "--allow-removal", "us1", "--auto-approve")
 	d.expectEmptyPlan()
 	for _, cluster := range d.clusters() {
 		assert.Equal(t, d.readerSlots(cluster), "0", cluster)
@@ -159,7 +159,7 @@ func TestPostgresReadReplicaOperations(t *testing.T) {
 	d.waitUntilHealthy()
 
 	d.writeTopology(func(s *topologySettings) { s.Clusters[0].ExtraFields = "" })
-	operator().mustRunAndLog("apply", "--auto-approve")
+	operator().mustRunAndLog("apply", "--auto-approve", "--allow-removal", "eu1")
 	d.expectEmptyPlan()
 	assert.Assert(t, !strings.Contains(d.mustKubectl("eu1", "-n", "tended", "get", "statefulsets,services,pdb"), "tended-read"))
 }

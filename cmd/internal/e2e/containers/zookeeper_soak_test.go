@@ -107,7 +107,7 @@ func (d *zooKeeperDeployment) checkScaleUpAndDown() {
 		for _, cluster := range []string{"eu1", "us1"} {
 			d.editFile("topology.yaml", fmt.Sprintf("%s, replicas: %d", cluster, from), fmt.Sprintf("%s, replicas: %d", cluster, to))
 		}
-		d.mustRunAndLog("apply", "--auto-approve")
+		d.mustRunAndLog("apply", "--auto-approve", "--allow-removal=eu1", "--allow-removal=us1")
 	}
 	scale(1, 2)
 	d.expectVoters("10", "11", "20", "21", "30")
