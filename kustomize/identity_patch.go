@@ -47,7 +47,6 @@ const identityPatchComment = `
 # first in env, so that the container's other variables can refer to them.
 `
 
-// appendIdentityPatch relies on patches being the last field of the overlay's kustomization.
 func (r Rendering) appendIdentityPatch(t *regions.Topology, o Overlay, pool string, operations []jsonPatchOperation) error {
 	file := "identity-" + pool + ".yaml"
 	text, err := marshalIndentedYAML(operations)
@@ -55,14 +54,8 @@ func (r Rendering) appendIdentityPatch(t *regions.Topology, o Overlay, pool stri
 		return fmt.Errorf("cannot write the identity patch of cluster %s: %w", o.Cluster, err)
 	}
 	target := &regions.PatchTarget{Group: "apps", Kind: "StatefulSet", Name: regexp.QuoteMeta(pool)}
-	entry, err := formatPatchList([]patchEntry{{Target: target, Path: file}})
-	if err != nil {
-		return err
-	}
 	r.Files[path.Join(o.Dir, file)] = []byte(generatedFileHeader(t) + identityPatchComment + text)
-	kustomization := path.Join(o.Dir, "kustomization.yaml")
-	r.Files[kustomization] = slices.Concat(r.Files[kustomization], []byte(entry+"\n"))
-	return nil
+	return r.appendPatches(o, patchEntry{Target: target, Path: file})
 }
 
 // identityPatch returns the operations for one StatefulSet, or the conflicts with its manifest.

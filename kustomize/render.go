@@ -34,7 +34,7 @@ type Overlay struct {
 }
 
 // Render returns the kustomize directories of a topology that regions.Parse accepted. base is the directory of spec.base, or nil if that
-// is unset. The output is deterministic. With spec.identity, complete it with [Rendering.AddIdentity].
+// is unset. The output is deterministic. Complete it with [Rendering.AddIdentity] and [Rendering.CompleteSyncOptions].
 //
 // The error lists every unsupported or ineffective setting, with its field path or its file and line.
 func Render(t *regions.Topology, p Profile, base fs.FS) (Rendering, error) {
@@ -70,7 +70,7 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 		return Rendering{}, fmt.Errorf("cannot render deployment %s: %w", t.Metadata.Name, err)
 	}
 	renderBootstrapFiles(r.Files, t, p)
-	return r, nil
+	return r, r.addDeletionProtection()
 }
 
 // renderBase writes the profile's shared base.

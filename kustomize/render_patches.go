@@ -1,9 +1,11 @@
 package kustomize
 
 import (
+	"bytes"
 	"embed"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -104,6 +106,17 @@ func formatPatchList(entries []patchEntry) (string, error) {
 		}
 	}
 	return strings.Join(lines, "\n"), nil
+}
+
+// appendPatches relies on patches being the last field of the overlay's kustomization.
+func (r Rendering) appendPatches(o Overlay, entries ...patchEntry) error {
+	text, err := formatPatchList(entries)
+	file := path.Join(o.Dir, "kustomization.yaml")
+	if !bytes.Contains(r.Files[file], []byte("\npatches:\n")) {
+		text = "patches:\n" + text
+	}
+	r.Files[file] = slices.Concat(r.Files[file], []byte(text+"\n"))
+	return err
 }
 
 func marshalIndentedYAML(value any) (string, error) {

@@ -15,7 +15,6 @@ import (
 
 const (
 	lastAppliedAnnotation = "kubectl.kubernetes.io/last-applied-configuration"
-	argoCDSyncOptions     = "argocd.argoproj.io/sync-options"
 	fluxKeyPrefix         = "kustomize.toolkit.fluxcd.io/"
 )
 
@@ -48,7 +47,7 @@ func gitOpsSetupWarnings(ps *planState, s *targetCluster, o regions.ObjectState)
 		return nil
 	}
 	if annotation := missingDeletionProtection(o); annotation != "" {
-		out = append(out, fmt.Sprintf("not protected from deletion by %s, which can cost the replicas and their PVCs. Add the annotation "+
+		out = append(out, fmt.Sprintf("not protected from deletion by %s, which can cost the replicas and their PVCs. Set the annotation "+
 			"`%s` (docs/guides/gitops.md, \"Configure the controller\")", o.AppliedBy, annotation))
 	}
 	sts := FindStatefulSet(s.state, o.Ref.Name)
@@ -74,16 +73,18 @@ func changesUnownedPodSpec(o regions.ObjectState) bool {
 	})
 }
 
-// missingDeletionProtection returns the annotation that would keep the object's controller from deleting it, or "".
+// missingDeletionProtection returns the annotation that would keep the object's controller from deleting it, or "". The overlays have
+// the first two, so only a value that overrides them is reported.
 func missingDeletionProtection(o regions.ObjectState) string {
+	isSet := func(key string) bool { return liveMetadata(o, "annotations", key) != "" }
 	isKept := func(action string) bool {
 		return hasSyncOption(o, action+"=false") || hasSyncOption(o, action+"=confirm")
 	}
 	switch {
-	case o.AppliedBy == "Argo CD" && !(isKept("Delete") && isKept("Prune")):
-		return argoCDSyncOptions + ": Delete=false,Prune=false"
-	case isAppliedByKustomization(o) && !hasFluxOption(o, "prune", "disabled"):
-		return fluxKeyPrefix + "prune: disabled"
+	case o.AppliedBy == "Argo CD" && isSet(regions.ArgoCDSyncOptions) && !(isKept("Delete") && isKept("Prune")):
+		return regions.ArgoCDSyncOptions + ": " + regions.DeletionProtection()[regions.ArgoCDSyncOptions]
+	case isAppliedByKustomization(o) && isSet(regions.FluxPrune) && !hasFluxOption(o, "prune", "disabled"):
+		return regions.FluxPrune + ": " + regions.DeletionProtection()[regions.FluxPrune]
 	case isAppliedByHelmRelease(o) && liveMetadata(o, "annotations", "helm.sh/resource-policy") != "keep":
 		return "helm.sh/resource-policy: keep"
 	}
@@ -131,7 +132,7 @@ func isAppliedByKustomization(o regions.ObjectState) bool {
 }
 
 func hasSyncOption(o regions.ObjectState, option string) bool {
-	return slices.Contains(lists.Map(strings.Split(liveMetadata(o, "annotations", argoCDSyncOptions), ","), strings.TrimSpace), option)
+	return slices.Contains(lists.Map(strings.Split(liveMetadata(o, "annotations", regions.ArgoCDSyncOptions), ","), strings.TrimSpace), option)
 }
 
 // hasFluxOption accepts a label too, and ignores case, as Flux does.

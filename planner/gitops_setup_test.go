@@ -44,7 +44,7 @@ func TestGitOpsSetupWarnings(t *testing.T) {
 	}{
 		"no controller":      {annotations: lastAppliedReplicas},
 		"Argo CD, protected": {controller: argo, annotations: argoCDProtection},
-		"Argo CD, Namespace": {controller: argo, kind: "Namespace", want: "Delete=false"},
+		"Argo CD, Namespace": {controller: argo, kind: "Namespace"}, // the apply adds the annotation
 		"Argo CD, Service":   {controller: argo, kind: "Service"},
 		"only Prune=false":   {controller: argo, annotations: "argocd.argoproj.io/sync-options: Prune=false", want: "Delete=false"},
 		"only Delete=false":  {controller: argo, annotations: "argocd.argoproj.io/sync-options: Delete=false", want: "Prune=false"},
@@ -56,7 +56,7 @@ func TestGitOpsSetupWarnings(t *testing.T) {
 		"sole owner":            {controller: argo, annotations: argoCDProtection, managers: "argocd-controller", want: "last-applied"},
 		"owned by kubectl":      {controller: argo, annotations: argoCDProtection, managers: "kubectl-patch", want: "quorate-rollout"},
 		"Flux, protected":       {controller: flux, labels: fluxProtection + fluxMerge, annotations: lastAppliedReplicas},
-		"Flux, Namespace":       {controller: flux, kind: "Namespace", annotations: argoCDProtection, want: "prune: disabled"},
+		"Flux, Namespace":       {controller: flux, kind: "Namespace", annotations: regions.FluxPrune + ": enabled", want: "prune: disabled"},
 		"Flux without Merge":    {controller: flux, annotations: fluxProtection, want: "ssa: Merge"},
 		"HelmRelease":           {controller: flux, labels: release, want: "resource-policy"},
 		"HelmRelease, kept":     {controller: flux, labels: release, annotations: "helm.sh/resource-policy: keep"},
@@ -179,4 +179,14 @@ func TestDirectChangeOfASyncedTemplateWarnsWithoutAConflict(t *testing.T) {
 		in.GitOpsSuspended = suspended
 		assert.Equal(t, len(lists.Difference(planner.Build(in).Notes, usual)), want)
 	}
+}
+
+// The run applies these annotations, also to a Namespace that the controller does not sync.
+func TestDeletionProtectionIsNotAwaitedFromTheController(t *testing.T) {
+	t.Parallel()
+	o := regions.ObjectState{
+		Live:  decodeYAMLObject(t, "metadata: {name: bank}"),
+		After: decodeYAMLObject(t, "metadata: {name: bank, labels: {team: a}, annotations: {"+argoCDProtection+", "+fluxProtection+"}}"),
+	}
+	assert.DeepEqual(t, planner.UnsyncedFields(o), []string{"metadata.labels"})
 }

@@ -196,16 +196,24 @@ func isSyncHook(object map[string]any) bool {
 }
 
 // UnsyncedFields returns the paths of the fields that a sync would change in an existing object, given the dry run of that sync. It
-// ignores labels and annotations that the overlay lacks, because controllers add their own.
+// ignores labels and annotations that the overlay lacks, because controllers add their own, and the deletion protection, which the
+// run applies unless the controller sets another value.
 func UnsyncedFields(o regions.ObjectState) []string {
 	var out []string
-	for _, f := range diffObjects(comparableLiveObject(o), o.After) {
+	for _, f := range diffObjects(withoutDeletionProtection(comparableLiveObject(o)), withoutDeletionProtection(o.After)) {
 		isMetadata := isPathPrefix("metadata.labels", f.Path) || isPathPrefix("metadata.annotations", f.Path)
 		if f.After != nil || !isMetadata && o.ClientSide == "" { // a client-side merge predicts the removals of quorate's apply
 			out = append(out, f.Path)
 		}
 	}
 	return out
+}
+
+func withoutDeletionProtection(object map[string]any) map[string]any {
+	for key := range regions.DeletionProtection() {
+		object = withoutField(object, "metadata", "annotations", key)
+	}
+	return object
 }
 
 // IsRefusedRegardlessOfSync reports whether the plan has a refusal that no sync of a GitOps controller resolves.

@@ -32,3 +32,14 @@ func GitOpsToolFromManager(manager string) string {
 	}
 	return ""
 }
+
+// The annotations with which Argo CD and Flux do not delete an object. quorate's own deletions ignore them.
+const (
+	ArgoCDSyncOptions = "argocd.argoproj.io/sync-options"
+	FluxPrune         = "kustomize.toolkit.fluxcd.io/prune"
+)
+
+// DeletionProtection returns the default annotations of every rendered Namespace and StatefulSet.
+func DeletionProtection() map[string]string {
+	return map[string]string{ArgoCDSyncOptions: "Delete=false,Prune=false", FluxPrune: "disabled"}
+}

@@ -42,7 +42,7 @@ type foreignMetadataKey struct {
 }
 
 // findForeignMetadata returns the labels and annotations that other managers own with a different value and that quorate does not
-// overwrite: all of those on a Namespace, which is shared, and the tracking labels on any object.
+// overwrite: all of those on a Namespace, which is shared, and on any object the tracking labels and the default deletion protection.
 func findForeignMetadata(object, live *unstructured.Unstructured) []foreignMetadataKey {
 	if live == nil {
 		return nil
@@ -52,7 +52,8 @@ func findForeignMetadata(object, live *unstructured.Unstructured) []foreignMetad
 		wanted, _, _ := unstructured.NestedMap(object.Object, "metadata", field)
 		current, _, _ := unstructured.NestedMap(live.Object, "metadata", field)
 		for key, value := range wanted {
-			if have, found := current[key]; !found || have == value || !isNamespace(object) && !slices.Contains(trackingLabels, key) {
+			yields := isNamespace(object) || slices.Contains(trackingLabels, key) || isDefaultProtection(key, value)
+			if have, found := current[key]; !found || have == value || !yields {
 				continue
 			}
 			managers := fieldOwners(live.GetManagedFields(), fieldpath.MakePathOrDie("metadata", field, key))
@@ -65,11 +66,11 @@ func findForeignMetadata(object, live *unstructured.Unstructured) []foreignMetad
 	return out
 }
 
-// foreignMetadataConflicts returns the foreign labels and annotations to report in a diff, which excludes the tracking labels.
+// foreignMetadataConflicts returns the foreign labels and annotations to report in a diff, unless quorate only has a default for them.
 func foreignMetadataConflicts(object, live *unstructured.Unstructured) []regions.FieldConflict {
 	var out []regions.FieldConflict
 	for _, l := range findForeignMetadata(object, live) {
-		if slices.Contains(trackingLabels, l.key) {
+		if slices.Contains(trackingLabels, l.key) || isDefaultProtection(l.key, object.GetAnnotations()[l.key]) {
 			continue
 		}
 		path := fieldpath.MakePathOrDie("metadata", l.field, l.key)
@@ -79,6 +80,11 @@ func foreignMetadataConflicts(object, live *unstructured.Unstructured) []regions
 	}
 	sortConflictsByManager(out)
 	return out
+}
+
+func isDefaultProtection(key string, value any) bool {
+	protection, found := regions.DeletionProtection()[key]
+	return found && value == protection
 }
 
 func isNamespace(object *unstructured.Unstructured) bool {

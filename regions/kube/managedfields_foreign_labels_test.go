@@ -6,7 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	"gotest.tools/v3/assert"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"quorate.dev/quorate/regions"
 )
 
 func mustDecodeObject(t *testing.T, text string) *unstructured.Unstructured {
@@ -106,5 +109,19 @@ func TestApplyKeepsArgoCDTrackingLabels(t *testing.T) {
 		if live, err := c.getLiveObject(t.Context(), resolved); err != nil || live.GetLabels()["app.kubernetes.io/instance"] != "prod" {
 			t.Errorf("%s: %v, %v", state.Ref, live.GetLabels(), err)
 		}
+	}
+}
+
+func TestDefaultDeletionProtectionYieldsToOtherManagers(t *testing.T) {
+	t.Parallel()
+	const key = regions.ArgoCDSyncOptions
+	for _, kind := range [][2]string{{"v1", "Namespace"}, {"apps/v1", "StatefulSet"}} {
+		live := mustDecodeObject(t, fmt.Sprintf(`{"apiVersion":%q,"kind":%q,"metadata":{"name":"bank","annotations":{%q:"Prune=confirm"},
+ "managedFields":[{"manager":"argocd-controller","operation":"Apply","apiVersion":%[1]q,"fieldsType":"FieldsV1",
+  "fieldsV1":{"f:metadata":{"f:annotations":{"f:%[3]s":{}}}}}]}}`, kind[0], kind[1], key))
+		object := mustDecodeObject(t, fmt.Sprintf(`{"apiVersion":%q,"kind":%q,"metadata":{"name":"bank"}}`, kind[0], kind[1]))
+		object.SetAnnotations(regions.DeletionProtection())
+		assert.DeepEqual(t, fieldsToApply(object, live).GetAnnotations(), map[string]string{regions.FluxPrune: "disabled"})
+		assert.Equal(t, len(foreignMetadataConflicts(object, live)), 0)
 	}
 }

@@ -2,27 +2,67 @@ package cli
 
 import (
 	"compress/gzip"
-	"encoding/json"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"gotest.tools/v3/assert"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/json"
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/terraform"
+	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
-// TestOutputMatchesReleasedVersion compares the current output with that of commit 94c3d5b9 (see testdata/released/README.md).
-func TestOutputMatchesReleasedVersion(t *testing.T) {
-	t.Parallel()
+// withChangesSinceRelease edits one cluster's released objects into today's. It lists every intended difference, and the changelog has
+// an upgrade step for each.
+func withChangesSinceRelease(_ *regions.Topology, objects []map[string]any) []map[string]any {
+	for _, object := range objects {
+		if u := (unstructured.Unstructured{Object: object}); u.GetKind() == "Namespace" || u.GetKind() == "StatefulSet" {
+			annotations := map[string]string{
+				"argocd.argoproj.io/sync-options": "Delete=false,Prune=false", "kustomize.toolkit.fluxcd.io/prune": "disabled",
+			}
+			maps.Copy(annotations, u.GetAnnotations())
+			u.SetAnnotations(annotations)
+		}
+	}
+	return objects
+}
+
+// releasedOutput is the content of NAME.built.json.gz.
+type releasedOutput struct {
+	Objects   map[string][]map[string]any `json:"objects"`
+	Canonical string                      `json:"canonical"`
+}
+
+func readReleasedOutput(t *testing.T, name string) (out releasedOutput) {
+	t.Helper()
+	assert.NilError(t, json.Unmarshal([]byte(readFixture(t, name+".built.json.gz")), &out))
+	return out
+}
+
+func assertOnlyIntendedChanges(t *testing.T, name string, d *session.Deployment) {
+	t.Helper()
+	want := readReleasedOutput(t, name).Objects
+	for cluster, objects := range want {
+		want[cluster] = withChangesSinceRelease(d.Topology, objects)
+	}
+	assert.DeepEqual(t, d.Desired, want)
+}
+
+// forEachReleasedTopology loads the topologies of a directory. name is a topology's path without the extension.
+func forEachReleasedTopology(t *testing.T, fixtures string, test func(t *testing.T, name string, d *session.Deployment)) {
+	t.Helper()
 	dir := t.TempDir() // loading a topology in place looks for .git, whose modification time then invalidates Go's test cache
-	assert.NilError(t, os.CopyFS(dir, os.DirFS("testdata/released")))
+	assert.NilError(t, os.CopyFS(dir, os.DirFS(fixtures)))
 	topologies, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	assert.NilError(t, err)
 	assert.Assert(t, len(topologies) > 0)
@@ -32,29 +72,54 @@ func TestOutputMatchesReleasedVersion(t *testing.T) {
 			t.Parallel()
 			d, err := (&session.Session{File: file, Env: os.Getenv}).LoadDeployment(t.Context())
 			assert.NilError(t, err)
-			in := d.OfflinePlanInput()
-			in.Offline = true
-
-			canonical, err := regions.CanonicalYAML(d.Topology)
-			assert.NilError(t, err)
-			built, err := json.MarshalIndent(map[string]any{"objects": d.Desired, "canonical": string(canonical)}, "", " ")
-			assert.NilError(t, err)
-			assert.Equal(t, string(built), readFixture(t, name+".built.json.gz"))
-
-			saved, err := planner.DecodeSaved([]byte(readFixture(t, name+".plan.json.gz")))
-			assert.NilError(t, err)
-			plan, stale := planner.ReplanSaved(saved, in)
-			assert.Equal(t, len(stale), 0, "%v", stale)
-			assert.Equal(t, saved.CountCompletedSteps(plan), 0, "steps of the saved plan are missing")
-
-			assert.Equal(t, terraform.DesiredState(in)["wanted"]+"\n", readFixture(t, name+".wanted"))
-
-			entry, err := exec.CommandContext(t.Context(), "quorate", "dns", "stub", "-f", file, "--cluster", saved.Clusters[0].Name,
-				"--corefile", "testdata/released/Corefile", "--to", "192.0.2.53").Output()
-			assert.NilError(t, err)
-			assert.Equal(t, string(entry), readFixture(t, name+".Corefile"))
+			test(t, name, d)
 		})
 	}
+}
+
+// A deployment from the init of commit ae066ec9 keeps its pod templates (see testdata/released-init/README.md).
+func TestReleasedInitExamplesKeepTheirPodTemplates(t *testing.T) {
+	t.Parallel()
+	forEachReleasedTopology(t, "testdata/released-init", func(t *testing.T, name string, d *session.Deployment) {
+		for cluster, released := range readReleasedOutput(t, name).Objects {
+			spec := manifest.FindObject(released, "StatefulSet", "bank")["spec"]
+			assert.Assert(t, spec != nil)
+			assert.DeepEqual(t, manifest.FindObject(d.Desired[cluster], "StatefulSet", "bank")["spec"], spec)
+			d.Desired[cluster] = slices.DeleteFunc(d.Desired[cluster], func(o map[string]any) bool { return regions.IsKind(o, "ConfigMap") })
+		}
+		assertOnlyIntendedChanges(t, name, d)
+	})
+}
+
+// TestOutputMatchesReleasedVersion compares the current output with that of commit 94c3d5b9 (see testdata/released/README.md).
+func TestOutputMatchesReleasedVersion(t *testing.T) {
+	t.Parallel()
+	forEachReleasedTopology(t, "testdata/released", func(t *testing.T, name string, d *session.Deployment) {
+		assertOnlyIntendedChanges(t, name, d)
+		released := readReleasedOutput(t, name)
+		canonical, err := regions.CanonicalYAML(d.Topology)
+		assert.NilError(t, err)
+		assert.Equal(t, string(canonical), released.Canonical)
+
+		in := d.OfflinePlanInput()
+		in.Offline = true
+		saved, err := planner.DecodeSaved([]byte(readFixture(t, name+".plan.json.gz")))
+		assert.NilError(t, err)
+		_, stale := planner.ReplanSaved(saved, in)
+		assert.Assert(t, slices.ContainsFunc(stale, func(d planner.Drift) bool { return d.Code == "rendered" }), "%v", stale)
+
+		// Only the changed objects make the saved plan stale, and trigger Terraform.
+		in.Desired = released.Objects
+		plan, stale := planner.ReplanSaved(saved, in)
+		assert.Equal(t, len(stale), 0, "%v", stale)
+		assert.Equal(t, saved.CountCompletedSteps(plan), 0, "steps of the saved plan are missing")
+		assert.Equal(t, terraform.DesiredState(in)["wanted"]+"\n", readFixture(t, name+".wanted"))
+
+		entry, err := exec.CommandContext(t.Context(), "quorate", "dns", "stub", "-f", d.File, "--cluster", saved.Clusters[0].Name,
+			"--corefile", "testdata/released/Corefile", "--to", "192.0.2.53").Output()
+		assert.NilError(t, err)
+		assert.Equal(t, string(entry), readFixture(t, name+".Corefile"))
+	})
 }
 
 // readFixture returns the content of a file, decompressed if its name ends in .gz.

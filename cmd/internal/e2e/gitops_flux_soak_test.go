@@ -109,7 +109,7 @@ func (r *reconciledRepository) handOverReplicas() {
 	r.kubectlIn("use1", "", "apply", "--field-manager", "argocd-controller", "-k", overlay)
 
 	notes := strings.Join(r.mustPlan().Notes, "\n")
-	for _, annotation := range []string{"Delete=false,Prune=false", "prune: disabled", "ssa: Merge", "last-applied-configuration"} {
+	for _, annotation := range []string{"ssa: Merge", "last-applied-configuration"} {
 		assert.Check(t, cmp.Contains(notes, annotation))
 	}
 	r.writeTopology(func(s *topologySettings) { s.Replicas = replicasPerCluster(3) })

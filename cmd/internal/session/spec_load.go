@@ -169,16 +169,15 @@ func (s *Session) renderOverlays(parsed TopologyFile) (*Deployment, error) {
 		if parsed.editRendering != nil {
 			parsed.editRendering(r)
 		}
-		return r, addIdentity(r, t, d.Profile)
+		return r, completeRendering(r, t, d.Profile)
 	}
 	d.Rendering, err = d.render(t)
 	return d, err
 }
 
-// addIdentity builds the overlays to find all containers, and adds the patches of spec.identity. An overlay that does not build is left
-// for buildOverlays to report.
-func addIdentity(r kustomize.Rendering, t *regions.Topology, p kustomize.Profile) error {
-	if !t.HasIdentity() {
+// completeRendering adds the patches that depend on the built objects. An overlay that does not build is left for buildOverlays to report.
+func completeRendering(r kustomize.Rendering, t *regions.Topology, p kustomize.Profile) error {
+	if !t.HasIdentity() && !r.MaySetSyncOptions() {
 		return nil
 	}
 	objects := map[string][]map[string]any{}
@@ -188,7 +187,7 @@ func addIdentity(r kustomize.Rendering, t *regions.Topology, p kustomize.Profile
 	if err := r.AddIdentity(t, p, objects); err != nil {
 		return failure.WithHint(failure.InvalidInput(err), hintFixOverlays)
 	}
-	return nil
+	return r.CompleteSyncOptions(objects)
 }
 
 func (d TopologyFile) replicaSourceLines() map[string]string {

@@ -27,9 +27,6 @@ spec:
           patches:
             - target: {kind: StatefulSet}
               patch: '[{"op": "remove", "path": "/spec/replicas"}]'
-            # Deleting the Namespace deletes the PVCs. This also protects it from `argocd app delete` and from a manual prune.
-            - target: {kind: (Namespace|StatefulSet)}
-              patch: '{kind: Any, metadata: {name: any, annotations: {argocd.argoproj.io/sync-options: "Delete=false,Prune=false"}}}'
       destination: {name: "{{.cluster}}", namespace: bank}
       syncPolicy:
         automated: {prune: false, selfHeal: true}

@@ -16,6 +16,3 @@ spec:
     # Without Merge, Flux removes the fields that kubectl has set: a patched spec.replicas would default to 1.
     - target: {kind: StatefulSet}
       patch: '{kind: Any, metadata: {name: any, annotations: {kustomize.toolkit.fluxcd.io/ssa: Merge}}}'
-    # Deleting the Namespace deletes the PVCs. This protects it even if pruning is turned on later.
-    - target: {kind: (Namespace|StatefulSet)}
-      patch: '{kind: Any, metadata: {name: any, annotations: {kustomize.toolkit.fluxcd.io/prune: disabled}}}'

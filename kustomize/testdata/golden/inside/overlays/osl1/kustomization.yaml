@@ -22,3 +22,11 @@ resources:
   - authority
 patches:
   - path: statefulset.yaml
+  - target:
+      kind: Namespace|StatefulSet
+      annotationSelector: '!argocd.argoproj.io/sync-options'
+    patch: '[{"op": "add", "path": "/metadata/annotations/argocd.argoproj.io~1sync-options", "value": "Delete=false,Prune=false"}]'
+  - target:
+      kind: Namespace|StatefulSet
+      annotationSelector: '!kustomize.toolkit.fluxcd.io/prune'
+    patch: '[{"op": "add", "path": "/metadata/annotations/kustomize.toolkit.fluxcd.io~1prune", "value": "disabled"}]'

@@ -29,3 +29,11 @@ patches:
       - {op: add, path: /spec/template/spec/imagePullSecrets, value: [{name: regcred}]}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --cache=35%}
   - path: topology/parts/spot.yaml
+  - target:
+      kind: Namespace|StatefulSet
+      annotationSelector: '!argocd.argoproj.io/sync-options'
+    patch: '[{"op": "add", "path": "/metadata/annotations/argocd.argoproj.io~1sync-options", "value": "Delete=false,Prune=false"}]'
+  - target:
+      kind: Namespace|StatefulSet
+      annotationSelector: '!kustomize.toolkit.fluxcd.io/prune'
+    patch: '[{"op": "add", "path": "/metadata/annotations/kustomize.toolkit.fluxcd.io~1prune", "value": "disabled"}]'

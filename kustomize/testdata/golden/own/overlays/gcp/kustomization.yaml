@@ -28,3 +28,11 @@ patches:
     patch: |-
       - {op: add, path: /spec/template/spec/imagePullSecrets, value: [{name: regcred}]}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --cache=35%}
+  - target:
+      kind: Namespace|StatefulSet
+      annotationSelector: '!argocd.argoproj.io/sync-options'
+    patch: '[{"op": "add", "path": "/metadata/annotations/argocd.argoproj.io~1sync-options", "value": "Delete=false,Prune=false"}]'
+  - target:
+      kind: Namespace|StatefulSet
+      annotationSelector: '!kustomize.toolkit.fluxcd.io/prune'
+    patch: '[{"op": "add", "path": "/metadata/annotations/kustomize.toolkit.fluxcd.io~1prune", "value": "disabled"}]'
