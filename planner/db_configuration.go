@@ -107,20 +107,23 @@ func restartForConfiguration(ps *planState, b *planBuilder) {
 		})
 		return
 	}
-	why := "; the pod keeps running"
-	if mayMoveLeader(b.plan, restarts) {
+	why, keepsLeader := "; the pod keeps running", !mayMoveLeader(b.plan, restarts)
+	if !keepsLeader {
 		restarts, why = restartsForAnyLeader(ps.Topology, restarts), "; skipped unless the replica's role by then puts it at this position"
 	}
 	for i, r := range restarts {
-		id := r.Replica
-		step := b.withFaultTolerance(Step{
+		id, required := r.Replica, "required by "+regions.SafeLine(strings.Join(r.Parameters, ", "))
+		step := Step{
 			ID: fmt.Sprintf("%s/restart-server/%s/%d", id.Cluster, id.Pod(), r.Order), Kind: KindRestartServer, Cluster: id.Cluster,
 			Region: ps.Topology.RegionOf(id.Cluster), Summary: "Restart the database server in " + id.String(),
-			Why:      "required by " + regions.SafeLine(strings.Join(r.Parameters, ", ")) + why,
-			Disrupts: []regions.ReplicaID{id},
-			Payload:  Payload{Targets: []regions.ReplicaID{id}, Order: r.Order, Condition: ConditionReady},
-		})
-		if deferred {
+			Why: required + why, Disrupts: []regions.ReplicaID{id},
+			Payload: Payload{Targets: []regions.ReplicaID{id}, Order: r.Order, Condition: ConditionReady},
+		}
+		if member, isReplaced := ps.memberToRestartInstead(restarts[i:]); isReplaced && keepsLeader {
+			step = ps.restartPodStep(member)
+			step.Why = required + "; " + step.Why
+		}
+		if step = b.withFaultTolerance(step); deferred {
 			b.deferStep(step, "an earlier restart for the configuration is deferred")
 		} else if deferred = b.deferIfVolumeAtRisk(ps.findPool(id), step) || !b.checkSurvivalGoal(step); !deferred {
 			b.chainDisruption(step)
@@ -156,19 +159,6 @@ func restartsForAnyLeader(t *regions.Topology, reported []dbconfig.Restart) (all
 		}
 	}
 	return all
-}
-
-// DescribePendingPodRestarts returns "" unless a replica that the plan does not restart reports that its container must start again.
-func (p *Plan) DescribePendingPodRestarts(reports dbconfig.Reports) string {
-	pending := dbconfig.Reports(lists.Filter(reports, func(r dbconfig.Report) bool {
-		return r.PodRestart != "" && !slices.ContainsFunc(p.Steps, func(s Step) bool {
-			return s.Traits().News != regions.ChangeConfiguration && slices.Contains(s.restartedReplicas(), r.Replica)
-		})
-	}))
-	if len(pending) == 0 {
-		return ""
-	}
-	return joinIDs(pending.Replicas()) + ": " + regions.SafeLine(pending[0].PodRestart) + "; run `quorate restart`"
 }
 
 func configurationSettingChanges(ps *planState, _ Payload) []SettingChange {

@@ -61,6 +61,8 @@ type Input struct {
 	Again bool
 	// GoesBack is set if the plan is a rollback.
 	GoesBack bool
+	// OmitsRestartsForFixes is set if a command other than apply builds the plan of an apply, and leaves those restarts pending.
+	OmitsRestartsForFixes bool
 	// ExpectNodes allows restarting replicas that no existing node could schedule.
 	ExpectNodes bool
 	// LoseDisk is the replica that the user asked to restart with an empty volume, if any. The plan then does nothing else.
@@ -164,6 +166,8 @@ type Input struct {
 
 	// keepsScripts is set for a plan that was saved with other built-in scripts, whose update was therefore not reviewed.
 	keepsScripts bool
+	// savedPlan is the reviewed plan, if this one executes it.
+	savedPlan *Plan
 }
 
 // Observation is the observed state of one cluster, or the reason why it could not be read.

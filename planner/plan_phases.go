@@ -104,7 +104,7 @@ func updatePhase() []planningPass {
 		checkNow(checkUserSecrets), reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
 		configureInterruptedInstallation, raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization,
 		suggestDynamicMembership, restartForConfiguration, updateReadyReadReplicas, updateReplicas,
-		refusePartialHostnameChange, pinPartitions, disarmQuotaAlarmAfterUpdate, distributeCertificatesAfterRestart,
+		refusePartialHostnameChange, pinPartitions, restartForFixes, disarmQuotaAlarmAfterUpdate, distributeCertificatesAfterRestart,
 	}
 }
 

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -56,7 +57,8 @@ func repairStuckReplicas(ps *planState, b *planBuilder, stuck []stuckReplica) in
 }
 
 // countUnverifiedUpdates counts the replicas that an interrupted run updated without a final health check. The last of them may be that
-// run's canary. If all replicas run the desired template, it excludes those that must still restart for a volume expansion.
+// run's canary. If all replicas run the desired template, it excludes those that must still restart for a volume expansion
+// or a fix.
 func (ps *planState) countUnverifiedUpdates(unverified string) int {
 	n, outdated, members := 0, 0, 0
 	for _, p := range ps.allPools() {
@@ -65,7 +67,9 @@ func (ps *planState) countUnverifiedUpdates(unverified string) int {
 		}
 		members += p.members
 	}
-	if pending := ps.replicasToRemount(); n > 0 && outdated == 0 && len(pending) > 0 {
+	pending := ps.replicasToRemount()
+	pending = append(pending, lists.Difference(replicaIDs(ps.membersToRestartForFixes()), pending)...)
+	if n > 0 && outdated == 0 && len(pending) > 0 {
 		return members - len(slices.DeleteFunc(pending, func(id regions.ReplicaID) bool { return !ps.isReady(id) }))
 	}
 	return n
@@ -83,8 +87,8 @@ func (ps *planState) unverifiedRun() string {
 
 // planChangesReplicas reports whether this plan takes a replica down or cuts it off, starts one, or completes an update.
 func (ps *planState) planChangesReplicas() bool {
-	return len(ps.replicasToRemount()) > 0 || ps.changesLoadBalancers() || ps.changesConfiguration() ||
-		len(ps.outdatedReadReplicas(true)) > 0 ||
+	return len(ps.replicasToRemount()) > 0 || ps.changesLoadBalancers() || ps.awaitsReplicasForConfiguration() ||
+		len(ps.outdatedReadReplicas(true))+len(ps.membersRestartingForFixes()) > 0 ||
 		slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
 			// An earlier update may have reached every replica, but stopped before verifying that.
 			unsettled := p.live != nil && !p.staysReleased && p.live.Replicas > 0 && p.live.CurrentRevision != p.targetRevision
@@ -94,6 +98,13 @@ func (ps *planState) planChangesReplicas() bool {
 			return unsettled || len(p.joins)+len(p.cancellations) > 0 || !p.cluster.isUnavailable() && (len(p.outdatedOrdinals()) > 0 ||
 				p.want > p.liveReplicas())
 		})
+}
+
+// awaitsReplicasForConfiguration is false if the changes need no restart and an upgrade restart is deferred. They may only be new defaults,
+// and the run must not wait for the member that is the obstacle.
+func (ps *planState) awaitsReplicasForConfiguration() bool {
+	return ps.changesConfiguration() &&
+		(len(ps.Configuration.Restarts()) > 0 || !ps.hasUpgradeRestart() || ps.upgradeRestartObstacle() == "")
 }
 
 // repairReplica does not wait for a health check, which cannot pass while a replica is sick. It reports whether the step waits for the

@@ -97,6 +97,7 @@ func overlayDrift(cluster string, before, after []RenderedDigest) []Drift {
 // The plan carries the saved plan's digest, because that is what was reviewed.
 func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	in = SeparateTombstonedClusters(s.Basis.withOptions(in))
+	in.savedPlan = s.Plan
 	drift := s.OfflineDrift(in)
 	fresh := Build(in)
 	ps := newPlanState(in)

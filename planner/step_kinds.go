@@ -57,6 +57,9 @@ const KindSwitchover Kind = "switchover"
 // KindRestartServer restarts the database process in a running pod, for a changed parameter.
 const KindRestartServer Kind = "restart-server"
 
+// KindRestartPod restarts a member that runs without a fix in the profile's scripts.
+const KindRestartPod Kind = "restart-pod"
+
 // KindDropTombstone deletes the tombstone of a removed cluster from the state ConfigMaps.
 const KindDropTombstone Kind = "drop-tombstone"
 
@@ -172,6 +175,10 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{
 		Kind: KindRestartServer, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts,
 		News: regions.ChangeConfiguration,
+	},
+	{
+		Kind: KindRestartPod, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts, Backup: true,
+		News: regions.ChangeRestarted,
 	},
 	{Kind: KindWait, Replicas: EffectChecks, Whole: true},
 	{

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/replicas"
@@ -19,16 +18,17 @@ const upgradeRestartCondition = "the database is in steady state"
 
 // hasUpgradeRestart reports whether an upgrade restart is due, even if it is deferred.
 func (ps *planState) hasUpgradeRestart() bool {
-	return slices.ContainsFunc(ps.Configuration, func(r dbconfig.Report) bool { return r.PodRestart != "" })
+	return len(ps.membersLackingFixes()) > 0
 }
 
-// upgradeRestartEvidence returns the queries of upgradeRestartObstacle.
+// upgradeRestartEvidence returns the queries of upgradeRestartObstacle and memberToRestartInstead.
 func (ps *planState) upgradeRestartEvidence() []evidence.Kind {
 	if !ps.stage.IsInstalled() || ps.Offline || !ps.hasUpgradeRestart() {
 		return nil
 	}
 	return slices.Concat(onlyIf(ps.Profile.Hooks.Gate != nil, evidence.Health), ps.archiveEvidence(),
-		onlyIf(ps.Profile.Import != nil, evidence.Imports), backupEvidence(ps, nil, Step{}))
+		onlyIf(ps.Profile.Import != nil, evidence.Imports), backupEvidence(ps, nil, Step{}),
+		onlyIf(len(ps.Configuration.Restarts()) > 0 && ps.Profile.Hooks.Handover != nil, evidence.Leadership))
 }
 
 // upgradeRestartObstacle returns why an upgrade restart must be deferred, or "". A query that has not run, or that the plan's role may not

@@ -117,7 +117,7 @@ type Report struct {
 	Loaded bool `json:"loaded"`
 	// Restarts are those that the replica needs in order to run with the desired configuration.
 	Restarts []Restart `json:"restarts"`
-	// PodRestart is optional, and says why the replica's container must start again. quorate only reports that.
+	// PodRestart is optional, and says why the replica's container must start again. An apply restarts such a member.
 	PodRestart string `json:"podRestart,omitempty"`
 }
 

@@ -78,6 +78,9 @@ func (f Files) AreMounted(output string) bool {
 	return true
 }
 
+// RestartVersionKey is the optional file whose content changes with each fix that a running member gets only by restarting.
+const RestartVersionKey = "restart-version.txt"
+
 // PreviousKey is the key of the ConfigMap that has a Previous until the new files have passed their test. One write stores both.
 const PreviousKey = "quorate-previous-files"
 

@@ -116,6 +116,9 @@ func (d *fakeDeclared) compareConfiguration(p *fakePod, desired dbconfig.Desired
 			report.Restarts[0].Order = 2
 		}
 	}
+	if p.restartVersion != p.mountedRestartVersion() {
+		report.PodRestart = "it started with other scripts"
+	}
 	text, _ := json.Marshal(report) // strings and numbers always encode
 	return rollout.ExecResult{Stdout: string(text)}
 }

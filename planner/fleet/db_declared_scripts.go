@@ -64,3 +64,17 @@ func (d *fakeDeclared) listChecksums(p *fakePod) rollout.ExecResult {
 	}
 	return rollout.ExecResult{Stdout: p.scripts.checksums}
 }
+
+// mountedRestartVersion reads the ConfigMap if no command has listed the pod's files yet.
+func (p *fakePod) mountedRestartVersion() string {
+	if p.scripts.files != nil {
+		return p.scripts.files[scripts.RestartVersionKey]
+	}
+	for _, object := range p.sim.clusters[p.id.Cluster].objects {
+		data, _ := object["data"].(map[string]any)
+		if version, found := data[scripts.RestartVersionKey].(string); found {
+			return version
+		}
+	}
+	return ""
+}

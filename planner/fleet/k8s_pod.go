@@ -44,7 +44,8 @@ type fakePod struct {
 	backOff           time.Duration     // the current restart delay
 	parameters        map[string]string // those with which the server became ready
 	scripts           mountedScripts
-	discardApproved   bool // the user approved discarding its volume
+	restartVersion    string // of the scripts with which the process started
+	discardApproved   bool   // the user approved discarding its volume
 }
 
 func (p *fakePod) isUp() bool {
@@ -179,6 +180,7 @@ func (p *fakePod) tryStartProcess() string {
 	if p.lacksGeneratedSecret() {
 		return reasonConfigError
 	}
+	p.restartVersion = p.mountedRestartVersion()
 	return p.sim.databaseOf(p.id).startProcess(p)
 }
 

@@ -206,7 +206,7 @@ func TestScriptsAreUpdatedOneClusterAtATime(t *testing.T) {
 			f.assertScriptsFailIn(f.prepareApply(next, "again"), "west")
 			f.assertScripts("old", "old", "old")
 		},
-		"one apply also stores the new scripts' defaults, and reports a pending restart": func(f *testSimulator) {
+		"one apply also stores the new scripts' defaults, and reports a restart that they did not announce": func(f *testSimulator) {
 			f.installWithLeader(old)
 			f.mutateLocked(func() { f.declaredDatabase().stored.Replicas = 0 }) // until the configuration is stored again
 			f.reportWithNewScripts("new", func(stdout string) string {
@@ -219,8 +219,7 @@ func TestScriptsAreUpdatedOneClusterAtATime(t *testing.T) {
 			f.mustRun(c)
 			assert.Equal(f.t, f.declaredDatabase().stored.Replicas, 3)
 			assert.Assert(f.t, slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Code == "restart-pending" }))
-			again := f.prepareApply(next, "again").plan
-			assert.Assert(f.t, again.Empty() && strings.Contains(strings.Join(again.Notes, ""), "[restart-pending]"), again.Notes)
+			assert.DeepEqual(f.t, disruptions(f.prepareApply(next, "again").plan), restartsForFixes)
 		},
 		"a plan saved with other built-in scripts still runs, and leaves them alone": func(f *testSimulator) {
 			w := postgresTopology().withParameter("200")

@@ -22,7 +22,8 @@ type configurationStep struct{ stepBase }
 // requiresConfiguration wraps an action's constructor so that it returns nil if the profile has no configuration commands.
 func requiresConfiguration(action func(configurationStep) stepAction) func(stepBase) stepAction {
 	return func(b stepBase) stepAction {
-		if c := b.run.Profile.Configuration; c == nil || b.step.Disruptive() && c.Restart == nil {
+		restartsServer := b.step.Disruptive() && b.step.Traits().News == regions.ChangeConfiguration
+		if c := b.run.Profile.Configuration; c == nil || restartsServer && c.Restart == nil {
 			return nil
 		}
 		return action(configurationStep{b})

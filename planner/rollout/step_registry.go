@@ -63,6 +63,7 @@ func stepHandlers() []stepHandler {
 			planner.KindHook, planner.HookConfigured,
 			requiresConfiguration(func(c configurationStep) stepAction { return checkConfiguredStep{c} }),
 		},
+		{planner.KindRestartPod, "", requiresConfiguration(func(c configurationStep) stepAction { return restartPodStep{c} })},
 		{planner.KindRestartServer, "", requiresConfiguration(func(c configurationStep) stepAction { return restartServerStep{c} })},
 		{planner.KindHook, planner.HookBackup, requiresArchive(func(b stepBase) stepAction { return backupStep{b} })},
 		{planner.KindHook, planner.HookPromote, requiresArchive(func(b stepBase) stepAction { return promoteStep{b} })},

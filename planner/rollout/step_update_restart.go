@@ -46,14 +46,24 @@ func (r restartReplicaStep) performStep(ctx context.Context) error {
 		if r.describePendingRestart(state, r.targetReplica()) == "" {
 			return nil // already restarted; verifyStep waits for the replica
 		}
-		if changed := planner.RevisionChangeOnRestart(state, r.targetReplica()); changed != "" {
-			return stalePlanError(changed)
-		}
-		if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
-			return err
-		}
-		return r.statefulSetClient().deletePod(ctx, *planner.FindPod(state, r.targetReplica()))
+		return r.deleteUnchangedPod(ctx, seen)
 	})
+}
+
+// deleteUnchangedPod fails if the pod would be recreated from another template.
+func (r restartReplicaStep) deleteUnchangedPod(ctx context.Context, seen clusterSnapshot) error {
+	state := seen.states[r.step.Cluster]
+	pod := planner.FindPod(state, r.targetReplica())
+	if pod == nil {
+		return nil // it is being recreated
+	}
+	if changed := planner.RevisionChangeOnRestart(state, pod.ID); changed != "" {
+		return stalePlanError(changed)
+	}
+	if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
+		return err
+	}
+	return r.statefulSetClient().deletePod(ctx, *pod)
 }
 
 func (r restartReplicaStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {

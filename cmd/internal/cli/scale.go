@@ -97,6 +97,7 @@ func (a scaleCmd) scale(ctx context.Context, targets []string, approval approval
 				a.allowExternalPrograms(!approval.dryRun)); err != nil {
 				return p, err
 			}
+			p.clusters.PartialInput.OmitsRestartsForFixes = true
 			p.plan = p.clusters.BuildPlan(ctx, p.observed, planner.Build)
 			return p, nil
 		},

@@ -111,14 +111,14 @@ func TestPostgresRestartedPrimaryWaitsForStandby(t *testing.T) {
 	d.mustRunInPod("eu1", insert)
 }
 
-// The first half has the settings of a topology from 7c8976ed, and the second those that `quorate init` writes.
-func TestPostgresRandomFaultsFirstHalf(t *testing.T)  { runRandomRounds(t, 1, 0, "") }
-func TestPostgresRandomFaultsSecondHalf(t *testing.T) { runRandomRounds(t, 11, 2, "20s") }
+// The first half has a longer failover timeout than the default.
+func TestPostgresRandomFaultsFirstHalf(t *testing.T)  { runRandomRounds(t, 1, "30s") }
+func TestPostgresRandomFaultsSecondHalf(t *testing.T) { runRandomRounds(t, 11, "") }
 
 // runRandomRounds runs ten rounds. A round's seed selects a run, a fault during that run, and their timing.
-func runRandomRounds(t *testing.T, firstSeed uint64, revision int, failoverTimeout string) {
+func runRandomRounds(t *testing.T, firstSeed uint64, failoverTimeout string) {
 	d := newPostgresDeployment(t, fmt.Sprint("random", firstSeed))
-	d.writeTopology(func(s *topologySettings) { s.Revision, s.FailoverTimeout = revision, failoverTimeout })
+	d.writeTopology(func(s *topologySettings) { s.FailoverTimeout = failoverTimeout })
 	d.install()
 	d.addDistances("100mbit")
 	c := d.startClient("application")

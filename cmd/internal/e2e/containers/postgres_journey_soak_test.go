@@ -98,10 +98,11 @@ func (j *journey) installWithRelease() (dir string) {
 // takeOver follows docs/guides/upgrading-quorate.md.
 func (j *journey) takeOver(dir string) {
 	j.beginPhase("this version takes over")
-	before := j.processes()
 	j.writeTerraformFiles(dir, strconv.Quote(j.sandbox.kubeconfig), connectionOutputs)
 	j.tofu("init")
 	j.applyWithTerraform()
+	j.waitForDiagnosis("no restart is pending", diagnosedStatus.isWellAndRestarted)
+	before := j.processes()
 	j.writeTopology(func(s *topologySettings) { s.QuorateTag = "" })
 	j.applyWithTerraform()
 	j.expectExit(0, "tokens", "renew")
@@ -109,11 +110,6 @@ func (j *journey) takeOver(dir string) {
 	assert.DeepEqual(j.t, j.processes(), before)
 	j.connectionString = j.tofu("output -raw uri").Stdout
 	expectNoLostCommit(j.startClient("application"))
-
-	j.beginPhase("the pending restart")
-	j.waitForDiagnosis("a restart is pending", func(s diagnosedStatus) bool { return s.hasWarning("restart-pending") && s.exitCode == 0 })
-	j.mustRunAndLog("restart", "--auto-approve")
-	j.waitForDiagnosis("no restart is pending", diagnosedStatus.isWellAndRestarted)
 }
 
 // enableOtherFeatures uses a single run.

@@ -13,7 +13,8 @@ import (
 // lastReleaseWithoutModule has no quorate_commit.c.
 const lastReleaseWithoutModule = "ae066ec9"
 
-// The release installs the database. This version then operates it with the least role, under writes through the endpoint.
+// The release installs the database with the settings of its `init`. This version then operates it with the least role, under writes
+// through the endpoint.
 func TestPostgresModuleIsRolledOut(t *testing.T) {
 	admin := newPostgresDeployment(t, "module")
 	admin.loadImage("17.0", postgresRoot(t, "without-module"))
@@ -36,9 +37,9 @@ func TestPostgresModuleIsRolledOut(t *testing.T) {
 	}
 
 	c.beginPhase("the new scripts")
-	before := admin.processes()
-	d.mustRunAndLog("apply", "--auto-approve")
-	assert.DeepEqual(t, admin.processes(), before)
+	templates := admin.templates()
+	admin.applyRestartingEachOnce(d, "restart-pod")
+	assert.DeepEqual(t, admin.templates(), templates)
 	expectModule(false)
 
 	c.beginPhase("the new image")
@@ -64,7 +65,6 @@ func TestPostgresModuleIsRolledOut(t *testing.T) {
 	d.mustRunAndLog("apply", "--auto-approve")
 	expectModule(false)
 	expectNoLostCommit(c)
-	c.expectNoErrorIn("the new scripts")
 }
 
 // checkStatusOfHungProcess stops a process that pg_stat_activity lists. The status must name its replica, and tolerate no further failure.

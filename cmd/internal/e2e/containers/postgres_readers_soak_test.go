@@ -112,6 +112,8 @@ func TestPostgresReadReplicasAfterUpgrade(t *testing.T) {
 	d.asRelease().install()
 	d.writeTopology(func(s *topologySettings) { s.Clusters[0].ExtraFields = "readReplicas: 1" })
 	assert.Assert(t, cmp.Contains(d.expectExit(1, "apply", "--auto-approve").Stderr, "quorate restart"))
+	assert.Assert(t, cmp.Contains(d.inPod("us1", "python3 /scripts/admin.py check-take-over").Stderr+
+		d.inPod("ap1", "python3 /scripts/admin.py check-take-over").Stderr, "quorate restart"))
 	d.mustRunAndLog("restart", "--auto-approve")
 	d.installWithTerraform()
 	assert.Equal(t, d.readerSlots("eu1"), "1")

@@ -3,6 +3,7 @@
 package containers
 
 import (
+	"encoding/json"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner"
 )
 
 // The commits of the first release with the postgres profile, and of the last one whose scripts are not packed.
@@ -53,17 +55,43 @@ func (s diagnosedStatus) isWellAndRestarted() bool {
 	return s.State == "well" && !s.hasWarning("restart-pending")
 }
 
-// The release installs the database, takes a backup, prints the operator's role, and saves a plan.
+// templates returns the revision of each cluster's pod template.
+func (d *postgresDeployment) templates() []string {
+	return lists.Map(d.clusters(), func(cluster string) string {
+		return d.mustKubectl(cluster, "-n", d.settings.Name, "get", "statefulset", d.settings.Name, "-o",
+			"jsonpath={.status.updateRevision}")
+	})
+}
+
+// applyRestartingEachOnce expects one step of that kind for each member, and no other restart.
+func (d *postgresDeployment) applyRestartingEachOnce(operator *postgresDeployment, kind string) {
+	d.t.Helper()
+	var plan planner.Plan
+	assert.NilError(d.t, json.Unmarshal([]byte(operator.expectExit(0, "plan", "--output", "json").Stdout), &plan))
+	assert.DeepEqual(d.t, lists.Map(lists.Filter(plan.Steps, planner.Step.Disruptive), func(s planner.Step) string {
+		return string(s.Kind) + " " + s.Cluster
+	}), lists.Map(d.clusters(), func(cluster string) string { return kind + " " + cluster }))
+	before := d.processes()
+	operator.mustRunAndLog("apply", "--auto-approve")
+	for i, after := range d.processes() {
+		restarts := d.mustKubectl(d.clusters()[i], "-n", d.settings.Name, "get", "pod", d.firstPodName(), "-o",
+			"jsonpath={.status.containerStatuses[*].restartCount}")
+		assert.Assert(d.t, after != before[i] && strings.Trim(restarts, "0 ") == "", "%s: %s", after, restarts)
+	}
+	operator.expectEmptyPlan()
+}
+
+// The release installs the database with its defaults, takes a backup, prints the operator's role, and saves a plan.
 func TestPostgresReleaseIsUpgraded(t *testing.T) {
 	admin := newPostgresDeployment(t, "aged")
 	admin.useRepository(admin.startRepository(), "uploader")
-	released := admin.asRelease()
+	released := admin.asCommit(lastReleaseWithoutModule)
 	released.restrictNamespaces("apply")
 	released.install()
 	admin.connectionString = released.connectionString
 	backup := released.archiveResult("backup", "create").Backup
 	d, c := &postgresDeployment{etcdDeployment: admin.withRoles("apply")}, admin.startClient("application")
-	before := admin.processes()
+	before, templates := admin.processes(), admin.templates()
 
 	c.beginPhase("the previous scripts")
 	d.waitForDiagnosis("the database is healthy", func(s diagnosedStatus) bool { return s.State == "well" && s.exitCode == 0 })
@@ -72,28 +100,32 @@ func TestPostgresReleaseIsUpgraded(t *testing.T) {
 	admin.writeTopology(func(s *topologySettings) { s.Parameters = "work_mem: 5MB" })
 	d.settings = admin.settings
 	released.expectExit(0, "plan", "--out", plan)
-	d.mustRunAndLog("apply", plan, "--auto-approve")
+	d.expectExit(16, "apply", plan, "--auto-approve")
+
+	c.beginPhase("a member is down")
+	const control = "/data/pgdata/global/pg_control"
+	admin.mustRunInPod("ap1", "chmod 0 "+control+"; "+killServer)
+	admin.mustKubectl("ap1", "-n", "aged", "wait", "pod/"+admin.firstPodName(), "--for=condition=Ready=false", "--timeout=2m")
+	admin.checkBrokenScriptStopsAtFirstCluster(d)
+	r := d.expectExit(17, "apply", "--auto-approve")
+	t.Log(r.Stdout, r.Stderr)
+	admin.expectPackedScripts(true)
+	admin.mustRunInPod("ap1", "test -e /scripts/restart-version.txt && chmod 600 "+control)
+	assert.DeepEqual(t, admin.processes()[:2], before[:2])
+	assert.DeepEqual(t, admin.templates(), templates)
+	admin.waitUntilHealthy()
+	d.waitForDiagnosis("a restart is pending", func(s diagnosedStatus) bool { return s.hasWarning("restart-pending") && s.exitCode == 0 })
 	admin.expectSetting("work_mem", "5MB")
 
-	c.beginPhase("a broken script")
-	admin.checkBrokenScriptStopsAtFirstCluster(d)
-
 	c.beginPhase("the upgrade")
-	r := d.expectExit(0, "apply", "--auto-approve")
-	t.Log(r.Stdout, r.Stderr)
-	assert.Assert(t, cmp.Contains(r.Stdout+r.Stderr, "quorate restart"))
-	d.expectEmptyPlan()
-	admin.mustRunInPod("us1", "patronictl show-config | grep maximum_lag_on_failover")
-	assert.DeepEqual(t, admin.processes(), before)
-	d.waitForDiagnosis("a restart is pending", func(s diagnosedStatus) bool { return s.hasWarning("restart-pending") && s.exitCode == 0 })
-	assert.Assert(t, cmp.Contains(admin.inPod("us1", "python3 /scripts/admin.py check-take-over").Stderr+
-		admin.inPod("ap1", "python3 /scripts/admin.py check-take-over").Stderr, "quorate restart"))
+	admin.applyRestartingEachOnce(d, "partition")
+	d.waitForDiagnosis("no restart is pending", diagnosedStatus.isWellAndRestarted)
+	admin.mustRunInPod("us1", "patronictl show-config | grep -x 'ttl: 20'")
+	admin.expectSetting("client_connection_check_interval", "10s")
+	assert.Equal(t, admin.mustKubectl("us1", "-n", "aged", "get", "pod", admin.firstPodName(), "-o",
+		"jsonpath={.spec.containers[?(@.name=='postgres')].readinessProbe.httpGet.path}"), "/health")
 	admin.archiveNow()
 	assert.Equal(t, admin.archiveResult("backup", "verify").Backup, backup)
-
-	c.beginPhase("the restart")
-	d.mustRunAndLog("restart", "--auto-approve")
-	d.waitForDiagnosis("no restart is pending", diagnosedStatus.isWellAndRestarted)
 	expectNoLostCommit(c)
 }
 
@@ -108,7 +140,7 @@ func (d *postgresDeployment) checkBrokenScriptStopsAtFirstCluster(operator *post
 	assert.Assert(d.t, cmp.Contains(r.Stderr, "[scripts-failed]"))
 	after := d.scriptsVersions()
 	assert.Assert(d.t, after[0] == before[0] && after[1] != before[1] && after[2] == before[2], "only us1 changes: %v, %v", before, after)
-	d.mustRunInPod("us1", "test ! -e /scripts/patches.py && grep -q promote_survivor /scripts/restore.py")
+	d.mustRunInPod("us1", "test ! -e /scripts/restart-version.txt && python3 /scripts/admin.py self-test")
 }
 
 // Packed and plain scripts replace each other under writes, and the release that installed the database can still operate it.
@@ -120,18 +152,16 @@ func TestPostgresPackedScripts(t *testing.T) {
 	released := d.asCommit(lastUnpackedRelease)
 	released.install()
 	d.connectionString = released.connectionString
-	c, before := d.startClient("application"), d.processes()
-	isRestartPending := func(s diagnosedStatus) bool { return s.hasWarning("restart-pending") && s.exitCode == 0 }
+	c := d.startClient("application")
 
 	c.beginPhase("the scripts are packed")
 	d.writeTopology(func(s *topologySettings) { s.Parameters = "work_mem: 6MB" })
 	plan := d.expectExit(0, "plan").Stdout
 	assert.Assert(t, strings.Count(plan, "built-in scripts") == 1 && !strings.Contains(plan, ".py"), plan)
-	d.mustRunAndLog("apply", "--auto-approve")
-	d.expectEmptyPlan()
+	d.applyRestartingEachOnce(d, "restart-pod")
 	d.expectPackedScripts(true)
 	d.expectSetting("work_mem", "6MB")
-	assert.DeepEqual(t, d.processes(), before)
+	before := d.processes()
 
 	c.beginPhase("the release rolls back")
 	d.writeTopology(func(s *topologySettings) { s.Parameters = "work_mem: 5MB" })
@@ -141,13 +171,13 @@ func TestPostgresPackedScripts(t *testing.T) {
 	d.expectSetting("work_mem", "5MB")
 	assert.DeepEqual(t, d.processes(), before)
 
-	c.beginPhase("the scripts are packed again")
+	c.beginPhase("the scripts are packed again") // the run skips the restarts, because the members have the fixes
 	d.mustRunAndLog("apply", "--auto-approve")
 	d.expectPackedScripts(true)
 	assert.DeepEqual(t, d.processes(), before)
 
 	c.beginPhase("the release diagnoses, and checks an image")
-	released.waitForDiagnosis("the packed diagnosis reports the previous Patroni", isRestartPending)
+	released.waitForDiagnosis("it reads the packed diagnosis", diagnosedStatus.isWellAndRestarted)
 	d.writeTopology(func(s *topologySettings) { s.Tag = "17.98" })
 	assert.Assert(t, cmp.Contains(released.expectExit(1, "apply", "--auto-approve").Stderr, "[unsupported-image]"))
 	d.writeTopology(func(s *topologySettings) { s.Tag = "17" })
@@ -168,7 +198,7 @@ func TestPostgresPackedScripts(t *testing.T) {
 	released.expectEmptyPlan()
 	d.expectPackedScripts(false)
 	expectNoLostCommit(c)
-	for _, phase := range []string{"the scripts are packed", "the release rolls back", "the scripts are packed again"} {
+	for _, phase := range []string{"the release rolls back", "the scripts are packed again"} {
 		c.expectNoErrorIn(phase)
 	}
 }
@@ -185,7 +215,7 @@ func (d *postgresDeployment) expectPackedScripts(isPacked bool) {
 	}
 }
 
-// The test reports how far archiving falls behind a bulk load if the repository is 100 ms away, without and with revision 2.
+// The test reports how far archiving falls behind a bulk load if the repository is 100 ms away.
 func TestPostgresArchivingRate(t *testing.T) {
 	d := newPostgresDeployment(t, "distant")
 	d.writeTopology(func(s *topologySettings) { s.Storage = "8Gi" })
@@ -194,24 +224,19 @@ func TestPostgresArchivingRate(t *testing.T) {
 	for _, cluster := range d.clusters() {
 		d.sandbox.setLink(t, cluster, "s3", 100*time.Millisecond, "unlimited")
 	}
-	for revision := 1; revision <= 2; revision++ {
-		d.writeTopology(func(s *topologySettings) { s.Revision = revision })
-		d.mustRunAndLog("apply", "--auto-approve")
-		d.archiveNow()
-		primary := d.primaryCluster() // the restart moves it
-		began, start := time.Now(), d.query(primary, "select pg_current_wal_lsn()")
-		d.sql("create table bulk as select n, md5(n::text), repeat('x', 200) from generate_series(1, 2500000) n")
-		loaded := time.Since(began)
-		waiting := d.query(primary, "select count(*) from pg_ls_archive_statusdir() where name ~ 'ready'")
-		size, err := strconv.Atoi(d.query(primary, "select div(pg_current_wal_lsn() - '"+start+"', 1 << 20)"))
-		assert.NilError(t, err)
-		d.archiveNow()
-		t.Logf("revision %d: %d MiB of WAL in %s, with %s segments then waiting; archived after %s", revision, size,
-			loaded.Round(time.Second), waiting, time.Since(began).Round(time.Second))
-		spooled := d.inPod(primary, "find /tmp/pgbackrest/spool -name '*.ok'").Stdout
-		assert.Equal(t, strings.Contains(spooled, ".ok"), revision == 2)
-		d.sql("drop table bulk")
-	}
+	d.archiveNow()
+	primary := d.primaryCluster()
+	began, start := time.Now(), d.query(primary, "select pg_current_wal_lsn()")
+	d.sql("create table bulk as select n, md5(n::text), repeat('x', 200) from generate_series(1, 2500000) n")
+	loaded := time.Since(began)
+	waiting := d.query(primary, "select count(*) from pg_ls_archive_statusdir() where name ~ 'ready'")
+	size, err := strconv.Atoi(d.query(primary, "select div(pg_current_wal_lsn() - '"+start+"', 1 << 20)"))
+	assert.NilError(t, err)
+	d.archiveNow()
+	t.Logf("%d MiB of WAL in %s, with %s segments then waiting; archived after %s", size, loaded.Round(time.Second), waiting,
+		time.Since(began).Round(time.Second))
+	assert.Assert(t, cmp.Contains(d.inPod(primary, "find /tmp/pgbackrest/spool -name '*.ok'").Stdout, ".ok"))
+	d.sql("drop table bulk")
 	d.archiveNow()
 	d.archiveResult("backup", "verify")
 }

@@ -160,8 +160,9 @@ IS_MEMBER = "usename ~ '^replicator_[0-9a-f]{8}$' and application_name !~ '^read
 IS_REQUIRED = ("(sync_state = 'sync' or sync_state = 'quorum' and "
                "strpos(current_setting('synchronous_standby_names'), '\"' || application_name || '\"') > 0)")
 
-# The version of patches.py, which each member publishes as the tag `launcher`. Raise it for a fix that running pods need.
-LAUNCHER = 6
+# The version of the code that a member loads at its start, and publishes as the tag `launcher`. For a fix that running members need, raise
+# it and restart-version.txt, so that `quorate apply` restarts them.
+LAUNCHER = 7
 
 # docs/examples/postgres/quorate_commit.c, and the setting that exempts a session from it. An exempt session must check its warnings.
 MODULE, CANCELLABLE = "quorate_commit", "quorate_commit.cancellable"

@@ -241,7 +241,7 @@ def pod_findings() -> Iterator[Finding]:
                       "may lack it", "move its tables with ALTER TABLE ... SET TABLESPACE, and drop it")
     try:
         if reason := pending_pod_restart(patroni("/patroni", timeout=1)):
-            yield finding("restart-pending", reason, "run `quorate restart`")
+            yield finding("restart-pending", reason, "run `quorate apply`")
         elif not fitness.read_watchdog():
             yield finding("watchdog-down", "its watchdog is not reporting, so a stall may cause no failover",
                           f"see {LOGS}, and run `quorate restart {CLUSTER}/{POD}`")

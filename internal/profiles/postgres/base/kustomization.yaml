@@ -31,7 +31,7 @@ configMapGenerator:
        packed/reader_commands.py, packed/reader_server.py, packed/recovery_point.py, packed/repository.py, packed/repository_check.py,
        packed/restore.py, packed/rewinds.py, packed/scratch.py, packed/slot_findings.py, packed/stalls.py, packed/standbys.py,
        packed/supervisor.py, packed/upkeep.py, packed/validation.py, packed/verdict.py, packed/verification.py, packed/volume.py,
-       packed/waits.py, packed/wal.py, packed/watchdog.py]
+       packed/waits.py, packed/wal.py, packed/watchdog.py, restart-version.txt]
     options:
       disableNameSuffixHash: true
       labels:

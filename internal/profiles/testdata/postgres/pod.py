@@ -132,7 +132,7 @@ class Etcd:
 class Patroni:
     def __init__(self):
         self.status = {"state": "running", "role": "primary", "database_system_identifier": "7", "patroni": {"name": NAME},
-                       "tags": {"launcher": 6}}
+                       "tags": {"launcher": 7}}
         self.posts, self.post_status, self.on_post = [], 200, lambda: None
 
     def respond(self, path, body, headers):
