@@ -11,6 +11,7 @@ import shutil
 import signal
 import time
 
+import certificates
 import configuration
 import fitness
 import rewinds
@@ -166,6 +167,7 @@ def start() -> NoReturn:
     }
     with open(PATRONI_FILE, "w") as file:
         json.dump(settings, file, indent=2)
+    certificates.reload_on_change(reload)
     supervisor.run(["python3", PATRONI_SCRIPT, PATRONI_FILE], store)
 
 

@@ -18,6 +18,7 @@ import threading
 import time
 from typing import Any, NamedTuple, NoReturn
 
+import certificates
 import fitness
 import rewinds
 from clients import (
@@ -311,6 +312,7 @@ def start() -> NoReturn:
         check_major_version()
     reader = Reader()
     api = HealthServer(reader)
+    certificates.reload_on_change(reload)
     signal.signal(signal.SIGHUP, reload)
     signal.signal(signal.SIGUSR1, lambda *_: setattr(reader, "is_restart_requested", True))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())

@@ -281,6 +281,7 @@ class TestCase(unittest.TestCase):
             "os.statvfs": self.statvfs, "fitness.PROCESSES": f"{self.root}/proc", "shutil.which": lambda name: f"/usr/bin/{name}",
             "os.fsync": quiet, "os.sync": lambda: None, "signal.signal": lambda *_: None, "signal.alarm": quiet,
             "os._exit": exit_process, "os.execvp": exit_process, "os.execvpe": exit_process,
+            "certificates.reload_on_change": lambda _: None,
             "supervisor.run": exit_process, "probes.flushes_within": lambda _: True, "_thread.start_new_thread": lambda *_: None,
             "os.fork": self.fail, "os.killpg": lambda *_: self.fail("a job was killed"),
         }.items():

@@ -1,4 +1,6 @@
 """Read replicas beside real members. patroni_cluster.py describes the environment."""
+import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -194,6 +196,33 @@ class ReaderTests(patroni_cluster.TestCase):
         pathlib.Path(f"{reader.root}/data/identity.json").write_text('{"generation": "earlier"}')
         wait_for("the advice", lambda: "quorate replace r1/db-read-0" in reader.problem())
         self.assertEqual(reader.copies(), 1)
+
+    def test_a_renewed_certificate_is_loaded_without_a_command(self):
+        """The files change as after a renewal by cert-manager."""
+        def serial(replica, port):
+            starttls = "-starttls postgres" if port == 5432 else ""
+            return sh(f"ip netns exec {replica.cluster} openssl s_client -connect 127.0.0.1:{port} {starttls} </dev/null 2>/dev/null | "
+                      "openssl x509 -noout -serial || true")
+
+        reader = self.ready_reader()
+        replicas, started = [*self.members, reader], "select pg_postmaster_start_time()"
+        before = [replica.query(started) for replica in replicas]
+        renewed = sh(f"""cd {self.directory}/certificates; umask 027
+            openssl x509 -x509toreq -copy_extensions copy -in member.crt -key member.key -out request
+            openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:prime256v1 -out member.key
+            openssl pkey -in member.key -pubout -out public
+            openssl x509 -req -in request -copy_extensions copy -force_pubkey public -CA ca.crt -CAkey ca.key -out member.crt
+            chgrp 999 member.*; openssl x509 -in member.crt -noout -serial""")
+        for replica in replicas:
+            sh(f"cd {self.directory}/certificates; cp -p member.key member.crt {replica.root}/etc/quorate/certificates")
+        servers = [*itertools.product(replicas, (5432, 8008)), *itertools.product(self.members, (2379, 2380))]
+        with contextlib.suppress(AssertionError):
+            wait_for("the new certificate", lambda: all(serial(*server) == renewed for server in servers), 40)
+        self.assertEqual([(replica.name, port) for replica, port in servers if serial(replica, port) != renewed], [])
+        self.primary.query("select pg_terminate_backend(pid) from pg_stat_replication")
+        self.expect_current(reader)
+        self.assertEqual([replica.query(started) for replica in replicas], before)
+        self.assertTrue(self.primary.is_primary())
 
     def test_parameters_and_a_promotion(self):
         reader = self.ready_reader()
