@@ -27,14 +27,16 @@ func ensureCertificates(ps *planState, b *planBuilder) {
 	issueDueCertificates(ps, b, present, target)
 	rotateCA(ps, b, target)
 	expiry := certificates.EarliestCAExpiry(ps.clusterStates)
+	if kept, _ := certificates.Parse([]byte(ps.CA.Kept)); expiry.IsZero() && len(kept) > 0 { // a reinstallation or a restore
+		expiry = kept[0].NotAfter
+	}
 	switch {
 	case certificates.RotationPhase(target) == certificates.PhaseTrustBoth:
 		b.addNote("once the replicas in all clusters trust the new CA, issue a new certificate to every client (`quorate certs client`), " +
 			"then run `quorate certs rotate --finish`")
-	case target == present && !expiry.IsZero() && expiry.Sub(ps.Now) < certificates.Lifetime/2:
+	case target == present && !expiry.IsZero() && expiry.Sub(ps.Now) < certificates.RenewBefore:
 		b.addNote("the CA expires on " + expiry.UTC().Format(time.DateOnly) + ", and no certificate is valid beyond that date. Rotate " +
-			"the CA " +
-			"with `quorate certs rotate --ca`")
+			"the CA with `quorate certs rotate --ca`")
 	}
 }
 

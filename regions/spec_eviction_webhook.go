@@ -24,6 +24,9 @@ const EvictionWebhookComponent = "eviction-webhook"
 // EvictionWebhookName returns the name of the webhook's Deployment, Service and ServiceAccount.
 func EvictionWebhookName(deployment string) string { return "quorate-drain-" + deployment }
 
+// WebhookRenewalDue is the EvictionWebhookState.CertificateDue of a certificate that is still valid.
+const WebhookRenewalDue = "the certificate is due for renewal"
+
 // EvictionWebhookState is the observed state of one cluster's webhook.
 type EvictionWebhookState struct {
 	// Server has the Deployment and the tokens, which work like those of a DNS server.

@@ -21,6 +21,9 @@ import (
 const (
 	CALifetime = 10 * 365 * 24 * time.Hour
 	Lifetime   = 2 * 365 * 24 * time.Hour
+	// RenewBefore is the validity that every run leaves. It covers a year, the quarter between Terraform's rollouts, and the 30 days in
+	// which the status warns.
+	RenewBefore = 500 * 24 * time.Hour
 	// clockSkewAllowance backdates NotBefore for clusters whose clocks are behind.
 	clockSkewAllowance = time.Hour
 )

@@ -205,3 +205,23 @@ func TestCARoundTripAndKeyRedaction(t *testing.T) {
 		t.Errorf("the CA's certificate is %v, %v", chain, err)
 	}
 }
+
+// Every run leaves more than a year, plus the longest warning period, and the next run on that day has nothing to do.
+func TestYearlyRunsNeverLetACertificateExpire(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	ca, want := mustNewCA(t), certificates.Requirement{File: "node", User: "node", Client: true}
+	first := mustIssue(t, ca, want, fixedNow())
+	for start := range 730 {
+		files := certificates.ClusterFiles{Trusted: string(ca.Certificate()), Chains: map[string]string{"node": first}}
+		for year := range 3 {
+			now := fixedNow().Add(time.Duration(start+365*year) * day)
+			if files.RenewalReason(want, now) != "" {
+				files.Chains["node"] = mustIssue(t, ca, want, now)
+			}
+			if left := files.ExpiresAt("node").Sub(now); left <= (366+90)*day || files.RenewalReason(want, now) != "" {
+				t.Fatalf("the run on day %d leaves %d days", start+365*year, left/day)
+			}
+		}
+	}
+}

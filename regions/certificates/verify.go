@@ -26,9 +26,10 @@ func (h ClusterFiles) RenewalReason(want Requirement, now time.Time) string {
 	if why != "" {
 		return why
 	}
-	remaining := leaf.NotAfter.Sub(now)
-	// Renewal does not help if the CA expires at the same time.
-	if remaining < leaf.NotAfter.Sub(leaf.NotBefore)/3 && !leaf.NotAfter.Equal(h.issuerExpiry(leaf)) && !h.predatesCAKeyLoss(want.File) {
+	expiresWithCA := slices.ContainsFunc(parseOrEmpty(h.Trusted), func(ca *x509.Certificate) bool { // renewal would not help
+		return ca.NotAfter.Equal(leaf.NotAfter) && leaf.CheckSignatureFrom(ca) == nil
+	})
+	if leaf.NotAfter.Sub(now) < RenewBefore && !expiresWithCA && !h.predatesCAKeyLoss(want.File) {
 		return "expires on " + formatDate(leaf.NotAfter)
 	}
 	return ""

@@ -21,17 +21,14 @@ import (
 
 	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/certificates"
 )
 
 // WebhookPathKey is the Secret key of the random URL path at which the webhook accepts requests. Only the API server knows it, so other
 // pods cannot make the webhook take the lock or move the leader.
 const WebhookPathKey = "path"
 
-// A run replaces the webhook's certificate in the last of its three years.
-const (
-	webhookCertificateLifetime = 3 * webhookCertificateRenewal
-	webhookCertificateRenewal  = 365 * 24 * time.Hour
-)
+const webhookCertificateLifetime = 3 * 365 * 24 * time.Hour
 
 func webhookConfigurationRef(scope Scope) regions.ObjectRef {
 	return regions.ObjectRef{
@@ -129,8 +126,10 @@ func webhookCertificateDue(data map[string][]byte, now time.Time) string {
 	switch pair, err := tls.X509KeyPair(data[corev1.TLSCertKey], data[corev1.TLSPrivateKeyKey]); {
 	case err != nil:
 		return "there is no certificate"
-	case pair.Leaf.NotAfter.Sub(now) < webhookCertificateRenewal:
-		return "the certificate expires on " + pair.Leaf.NotAfter.Format(time.DateOnly)
+	case now.After(pair.Leaf.NotAfter):
+		return "the certificate expired on " + pair.Leaf.NotAfter.Format(time.DateOnly)
+	case pair.Leaf.NotAfter.Sub(now) < certificates.RenewBefore:
+		return regions.WebhookRenewalDue
 	}
 	return ""
 }

@@ -18,7 +18,8 @@ func certsRenewCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "renew",
 		Short: "Renew replica certificates that expire soon",
-		Long: "Renew the replica certificates that expire soon, or distribute the certificates that cert-manager has renewed.\n\n" +
+		Long: "Renew the certificates of the replicas and the eviction webhook that expire within 500 days, or distribute the " +
+			"certificates that cert-manager has renewed.\n\n" +
 			"renew performs only the certificate steps of `quorate apply`, so it is suitable for unattended jobs such as the CronJob " +
 			"from `quorate certs schedule`. If the topology has other unapplied changes, renew exits with code 12, so that an outdated " +
 			"topology file cannot revert anything.\n\nReplicas are not restarted, unless the CA has changed and the database loads " +
@@ -38,7 +39,7 @@ func (a certsCmd) renewCertificates(ctx context.Context, approval approvalOption
 		if err != nil {
 			return preparedPlan{}, err
 		}
-		if !w.Topology.MountsCertificates() {
+		if !w.Topology.MountsCertificates() && w.Topology.Spec.EvictionWebhook == nil {
 			return preparedPlan{}, failure.WithHint(failure.InvalidInput(fmt.Errorf("quorate does not manage the replica certificates "+
 				"for %s "+
 				"(spec.tls.mode is \"%s\")", w.File, w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
@@ -80,7 +81,7 @@ func (a certsCmd) printRenewalCronJob(ctx context.Context, s cronJobOptions) err
 		return err
 	}
 	t := declared.Topology
-	if !t.MountsCertificates() {
+	if !t.MountsCertificates() && t.Spec.EvictionWebhook == nil {
 		return failure.InvalidInput(fmt.Errorf("quorate does not manage the replica certificates of deployment %s (spec.tls.mode is "+
 			"\"%s\")", t.Metadata.Name, t.Spec.TLS.Mode))
 	}

@@ -66,6 +66,9 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"    port              the profile's port named client, otherwise its seedPort;\n" +
 			"                      if it has neither, endpoints are only host names\n" +
 			"    tls               true if the topology enables TLS; otherwise false\n\n" +
+			"Result key that depends on the date (use it in triggers_replace too):\n\n" +
+			"    renewal_period    the current quarter, so that a rollout renews certificates\n" +
+			"                      in time; empty if quorate issues none\n\n" +
 			"Result keys that describe the clusters (omitted in offline mode):\n\n" +
 			"    needs_change      true, false, or unknown if a cluster is unreachable\n" +
 			"    survives          largest failure tolerated now: region, zone, node or none\n" +
@@ -117,6 +120,7 @@ func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 		return err
 	}
 	result := terraform.DesiredState(d.OfflinePlanInput())
+	result["renewal_period"] = terraform.RenewalPeriod(d.Topology, a.now())
 	if query["ca_bundle"] == "true" {
 		result["ca_bundle"] = a.readCABundle(ctx)
 	}

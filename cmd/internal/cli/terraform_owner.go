@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -182,7 +183,7 @@ func (o terraformDestroyOptions) loadDeployment(ctx context.Context, s *session.
 func (a terraformCmd) destroyOwned(ctx context.Context, o terraformDestroyOptions) error {
 	if o.protected {
 		return session.RefusalError(planner.Refusal{
-			Code: "deletion-protection", Message: "deployment " + o.identity.Name + " has deletion protection",
+			Code: "deletion-protection", Message: strings.TrimSpace("deployment "+o.identity.Name) + " has deletion protection",
 			Hint: "to uninstall it, set deletion_protection = false and run `terraform apply` first. If you renamed the module's " +
 				"for_each key, restore the previous key and apply; then rename it with a moved block",
 		})

@@ -106,9 +106,9 @@ func (c tokensCmd) warn(text string) { fmt.Fprintln(c.err, "warning: "+text) }
 // warnOfWebhookCertificates reports webhooks that new tokens alone may not restore.
 func (c tokensCmd) warnOfWebhookCertificates(states []regions.ClusterState) {
 	for _, s := range states {
-		if s.Webhook != nil && s.Webhook.Server.Exists && s.Webhook.CertificateDue != "" {
+		if w := s.Webhook; w != nil && w.Server.Exists && w.CertificateDue != "" && w.CertificateDue != regions.WebhookRenewalDue {
 			c.warn(fmt.Sprintf("the eviction webhook in %s also needs a certificate (%s). Run `quorate apply` to issue it", s.Cluster,
-				s.Webhook.CertificateDue))
+				w.CertificateDue))
 		}
 	}
 }

@@ -58,9 +58,14 @@ func (tool terraformTool) newWorkspace(d *testDeployment, moduleDir string) *ter
 	tf := &terraformWorkspace{tool, d, d.t.TempDir()}
 	tf.copyFiles(moduleDir, "quorate", "main.tf")
 	tf.writeFile("main.tf", fmt.Sprintf(terraformRootModule, d.topologyPath(), d.sandbox.kubeconfig, testEnv.quorate))
+	if moduleDir == terraformModuleDir { // the released module lacks the variable
+		tf.editFile("main.tf", "}", terraformUnprotected+"}")
+	}
 	tf.mustRun("init")
 	return tf
 }
+
+const terraformUnprotected = "  deletion_protection = false\n"
 
 // copyFiles copies only the named files, because an example's directory may contain a developer's Terraform state.
 func (tf *terraformWorkspace) copyFiles(from, to string, names ...string) {

@@ -24,6 +24,7 @@ func TestTerraformParallelDeployments(t *testing.T) {
 	tf := tool.newWorkspace(one, terraformModuleDir)
 	second := strings.Replace(fmt.Sprintf(terraformRootModule, other.topologyPath(), h.kubeconfig, testEnv.quorate), `"bank"`, `"other"`, 1)
 	tf.writeFile("other.tf", second)
+	tf.editFile("other.tf", "}", terraformUnprotected+"}")
 	tf.mustRun("init")
 	tf.mustRun("apply", "-auto-approve")
 	for _, d := range []*testDeployment{one, other} {
@@ -51,6 +52,8 @@ module "bank" {
   topology   = "topology.yaml"
   kubeconfig = %q
   depends_on = [terraform_data.topology, terraform_data.other]
+
+  deletion_protection = false
 }
 `
 
@@ -100,13 +103,13 @@ func TestTerraformRenamedKey(t *testing.T) {
 	tool := requireTerraform(t)
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "tfrenamed")
 	tf := tool.newWorkspace(d, terraformModuleDir)
-	tf.editFile("main.tf", "}", "  for_each = toset([\"a\"])\n  deletion_protection = true\n}")
+	tf.editFile("main.tf", terraformUnprotected, "  for_each = toset([\"a\"])\n")
 	tf.mustRun("apply", "-auto-approve")
 	pods := d.podUIDs()
 	tf.editFile("main.tf", `["a"]`, `["b"]`)
 	tf.expectRefusal("[deletion-protection]", "apply", "-auto-approve")
 	tf.editFile("main.tf", `["b"]`, `["a"]`)
-	tf.editFile("main.tf", "= true", "= false")
+	tf.editFile("main.tf", "}", terraformUnprotected+"}")
 	tf.mustRun("apply", "-auto-approve")
 	assert.DeepEqual(t, d.podUIDs(), pods)
 
@@ -146,14 +149,18 @@ func TestTerraformStateWithoutIdentity(t *testing.T) {
 		tf.mustRun("init")
 		return tf
 	}
-	newOldState().mustRun("destroy", "-auto-approve")
+	newOldState().expectRefusal("[deletion-protection]", "destroy", "-auto-approve")
+	d.expectExit(0, "terraform", "destroy", "--auto-approve")
 	d.expectUninstalled()
 
-	upgraded, stale := newOldState(), newOldState()
+	upgraded := newOldState()
 	pods := d.podUIDs()
 	upgraded.mustRun("apply", "-auto-approve")
 	upgraded.mustRun("plan", "-detailed-exitcode")
-	stale.expectRefusal("[wrong-owner]", "destroy", "-auto-approve")
+	upgraded.expectRefusal("[deletion-protection]", "destroy", "-auto-approve")
+	upgraded.editFile("main.tf", "}", terraformUnprotected+"}")
+	upgraded.mustRun("apply", "-auto-approve")
+	assert.Assert(t, strings.Contains(d.expectExit(12, "terraform", "destroy", "--auto-approve").Stderr, "[wrong-owner]"))
 
 	// A refused first apply leaves nothing that could destroy the deployment.
 	second := tool.newWorkspace(d, terraformModuleDir)

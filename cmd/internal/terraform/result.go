@@ -9,6 +9,7 @@ import (
 	"maps"
 	"strconv"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
@@ -38,6 +39,15 @@ func DesiredState(in planner.Input) map[string]string {
 	return result
 }
 
+// RenewalPeriod returns the current quarter, or "" if quorate issues no certificates. A rollout in each quarter renews them in time
+// (certificates.RenewBefore), although Terraform's plan reads no cluster.
+func RenewalPeriod(t *regions.Topology, now time.Time) string {
+	if !t.IssuesCertificates() && t.Spec.EvictionWebhook == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d-Q%d", now.UTC().Year(), (now.UTC().Month()+2)/3)
+}
+
 // CABundle returns the CAs that the replicas trust in a majority of all clusters, or "".
 func CABundle(states []regions.ClusterState, clusters int) string {
 	counts := map[string]int{}
@@ -55,7 +65,7 @@ func CABundle(states []regions.ClusterState, clusters int) string {
 func MissingState() map[string]string {
 	result := map[string]string{"schema_version": "1"}
 	const keys = "deployment namespace clusters statefulsets digest wanted profile secret_keys endpoints region_endpoints port tls " +
-		"connection_string service_connection_string connection_secrets"
+		"connection_string service_connection_string connection_secrets renewal_period"
 	for key := range strings.FieldsSeq(keys) {
 		result[key] = ""
 	}

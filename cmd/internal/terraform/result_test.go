@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
 
@@ -17,6 +18,7 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/certificates"
 )
 
 // deploymentFiles has one input of every kind. The generated Secret db-HASH sorts before or after db-c, depending on its hash.
@@ -243,4 +245,19 @@ func TestCABundleNeedsAMajorityOfAllClusters(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", bundles, got, want)
 		}
 	}
+}
+
+// An apply that runs no rollout follows one of the same period, and must still leave a year and the 30 days in which the status warns.
+func TestRenewalPeriodTriggersRolloutsInTime(t *testing.T) {
+	t.Parallel()
+	topology := loadInput(t, deploymentFiles()).Topology
+	topology.Spec.TLS.Mode = regions.TLSBuiltin
+	start, days := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), map[string]int{}
+	for day := range 4 * 365 {
+		days[terraform.RenewalPeriod(topology, start.AddDate(0, 0, day))]++
+	}
+	assert.Equal(t, len(days), 16)
+	assert.Assert(t, time.Duration(slices.Max(slices.Collect(maps.Values(days)))+366+30)*24*time.Hour < certificates.RenewBefore)
+	topology.Spec.TLS.Mode = "disabled"
+	assert.Equal(t, terraform.RenewalPeriod(topology, start), "")
 }

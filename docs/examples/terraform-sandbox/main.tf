@@ -13,9 +13,9 @@ variable "sandbox_name" {
 }
 
 variable "deletion_protection" {
-  description = "Refuse to uninstall the database."
+  description = "Refuse to uninstall the database. Null selects the module's default, which is true."
   type        = bool
-  default     = true
+  default     = null
 }
 
 # In production, your cloud provider's cluster resources and a kubeconfig file take the place of this resource.

@@ -1,12 +1,10 @@
 # Manages a quorate deployment with Terraform or OpenTofu. `terraform apply` installs the database and rolls out changes.
-# `terraform destroy` uninstalls it and retains its volumes. See docs/guides/terraform.md.
+# With deletion_protection = false, `terraform destroy` uninstalls it and retains its volumes. See docs/guides/terraform.md.
 #
 #   module "bank" {
 #     source     = "./quorate"
 #     topology   = "${path.module}/bank.yaml"
 #     kubeconfig = pathexpand("~/.kube/config")
-#
-#     deletion_protection = true
 #   }
 #
 # Each command uses exec, so that interrupting Terraform kills quorate instead of only its parent shell. The next apply can then resume
@@ -53,7 +51,7 @@ variable "quorate" {
 variable "deletion_protection" {
   description = "Refuse to uninstall the database. To destroy it, first apply with this set to false."
   type        = bool
-  default     = false
+  default     = true
   nullable    = false
 }
 
@@ -225,7 +223,7 @@ resource "terraform_data" "deployment" {
       OWNER     = try(self.input.owner, "")
       CLUSTERS  = try(self.input.clusters, "")
       SETS      = try(self.input.statefulsets, "")
-      PROTECTED = try(self.input.deletion_protection, false)
+      PROTECTED = try(self.input.deletion_protection, true)
       SUSPENDED = try(self.input.gitops_suspended, false)
     }
   }
@@ -246,12 +244,14 @@ resource "terraform_data" "install" {
   }
 }
 
-# Runs a rollout whenever the desired state changes. If the rollout fails or is interrupted, the next `terraform apply` resumes it.
+# Runs a rollout whenever the desired state changes, and once a quarter to renew certificates that are due. If the rollout fails or is
+# interrupted, the next `terraform apply` resumes it.
 resource "terraform_data" "rollout" {
   triggers_replace = {
     digest     = local.desired.digest
     install    = terraform_data.install.id
     deployment = terraform_data.deployment.id
+    renewal    = local.desired.renewal_period
     triggers   = var.triggers
   }
 
