@@ -150,8 +150,8 @@ func checkWebhooks(ps *planState, b *planBuilder) {
 		w := s.state.Webhook
 		isUpdating := ps.Topology.Spec.EvictionWebhook != nil && !s.isUnavailable() && w != nil && w.Server.Total > w.Server.Updated
 		if len(needs) == 0 && !isUpdating && !slices.ContainsFunc(b.plan.Objects, func(c ObjectChange) bool {
-			return c.Cluster == s.name && c.Action != ActionDelete && c.Object.IsBuiltinKind("Deployment") &&
-				c.Object.Name == regions.EvictionWebhookName(b.plan.Deployment)
+			return c.Cluster == s.name && c.Action != ActionDelete && drains.IsObject(b.plan.Deployment, c.Object) &&
+				(c.Object.IsBuiltinKind("Deployment") || c.Object.Kind == "ValidatingWebhookConfiguration")
 		}) {
 			continue
 		}

@@ -11,8 +11,8 @@ import (
 type EvictionWebhook struct {
 	// Image is an image of this quorate version, with a tag or digest.
 	Image string `yaml:"image" json:"image"`
-	// FailurePolicy decides about evictions while the webhook is down: Ignore leaves them to the PodDisruptionBudgets, and Fail rejects
-	// them. Default: Ignore.
+	// FailurePolicy decides about evictions while the webhook is down: Fail rejects those of the database's members, and Ignore leaves them
+	// to the PodDisruptionBudgets, which can lose quorum. Default: Fail.
 	FailurePolicy string `yaml:"failurePolicy,omitempty" json:"failurePolicy,omitempty"`
 }
 

@@ -154,7 +154,7 @@ func identityRules() map[string]func(*schemaNode) {
 	return map[string]func(*schemaNode){
 		"spec.identity": enumRule(IdentityDisabled, identityModes()),
 
-		"spec.evictionWebhook.failurePolicy": enumRule("Ignore", webhookFailurePolicies()),
+		"spec.evictionWebhook.failurePolicy": enumRule("Fail", webhookFailurePolicies()),
 
 		"spec.minKubernetesVersion":   patternRule(minKubernetesVersionPattern, OldestKubernetesVersion),
 		"spec.logicalReplication":     enumRule(logicalDisabled, logicalReplicationModes()),

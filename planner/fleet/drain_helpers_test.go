@@ -17,7 +17,7 @@ import (
 
 func (w testTopology) withWebhook() testTopology {
 	return w.withEdit(func(t *regions.Topology) {
-		t.Spec.EvictionWebhook = &regions.EvictionWebhook{Image: "example.com/quorate:1", FailurePolicy: "Fail"}
+		t.Spec.EvictionWebhook = &regions.EvictionWebhook{Image: "example.com/quorate:1"}
 	})
 }
 

@@ -63,5 +63,5 @@ func (s webhookStep) waitUntilCalled(ctx context.Context) error {
 		},
 	})
 	return withHintIfTimedOut(err, "read the log of Deployment "+regions.EvictionWebhookName(s.run.plan.Deployment)+", and check that "+
-		"spec.evictionWebhook.image is this version of quorate. `quorate status` shows when the webhook works")
+		"spec.evictionWebhook.image is this version of quorate. Postpone node drains until `quorate status` shows that the webhook works")
 }

@@ -20,11 +20,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// With the default failure policy, the API server skips the webhook whenever their connection is cut.
+// With the failure policy Ignore, the API server skips the webhook whenever their connection is cut.
 func TestDrainWaitsThroughLostConnections(t *testing.T) {
 	t.Parallel()
 	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "cut") // other tests need schedulable nodes
-	d.enableEvictionWebhook()
+	d.enableEvictionWebhook("Ignore")
 	d.mustApply()
 	d.waitForCoordinatedDrains()
 	bringBack := d.cordonCluster("usw1")

@@ -12,13 +12,13 @@ import (
 
 // enableEvictionWebhook adds spec.evictionWebhook to a topology file that ends with its spec. The sandbox runs the real command in each
 // of the webhook's pods.
-func (d *testDeployment) enableEvictionWebhook() {
+func (d *testDeployment) enableEvictionWebhook(failurePolicy string) {
 	d.t.Helper()
 	data, err := os.ReadFile(d.topologyPath())
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	data = append(data, "  evictionWebhook: {image: \"quorate.test/quorate:dev\"}\n"...)
+	data = append(data, "  evictionWebhook: {image: \"quorate.test/quorate:dev\", failurePolicy: "+failurePolicy+"}\n"...)
 	if err := os.WriteFile(d.topologyPath(), data, 0o600); err != nil {
 		d.t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 func TestEvictionWebhookFollowsItsSecret(t *testing.T) {
 	t.Parallel()
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "drained")
-	d.enableEvictionWebhook()
+	d.enableEvictionWebhook("Fail")
 	d.mustApply()
 	d.expectEmptyPlan()
 	d.waitForCoordinatedDrains()

@@ -44,8 +44,8 @@ func TestRunbookRestoresDNSAndDrainsAfterAllTokensExpire(t *testing.T) {
 	d.enableInClusterDNS(64)
 	withoutWebhook, err := os.ReadFile(d.topologyPath())
 	assert.NilError(t, err)
-	// With this failure policy, only the webhook's admission lets an eviction through.
-	withWebhook := string(withoutWebhook) + "  evictionWebhook: {image: \"quorate.test/quorate:dev\", failurePolicy: Fail}\n"
+	// With the default failure policy, only the webhook's admission lets an eviction through.
+	withWebhook := string(withoutWebhook) + "  evictionWebhook: {image: \"quorate.test/quorate:dev\"}\n"
 	assert.NilError(t, os.WriteFile(d.topologyPath(), []byte(withWebhook), 0o600))
 	d.mustApply()
 	d.waitForCoordinatedDrains()

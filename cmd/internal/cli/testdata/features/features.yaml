@@ -80,7 +80,7 @@ features:
   evictionWebhook:
     only: &databases [postgres, etcd, cockroachdb, own-etcd, own-cockroachdb]
     spec: {evictionWebhook: &webhook {image: example.com/quorate:v1.0.0}}
-  failClosed: {only: *databases, after: evictionWebhook, spec: {evictionWebhook: {failurePolicy: Fail}}}
+  failOpen: {only: *databases, after: evictionWebhook, spec: {evictionWebhook: {failurePolicy: Ignore}}}
   networkPolicy:
     only: *builtin
     spec: {networkPolicy: {clients: &peers [{namespace: apps, labels: {app: shop}}, {cidr: 10.200.0.0/16}], monitoring: *peers}}
