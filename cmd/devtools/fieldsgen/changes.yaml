@@ -13,7 +13,7 @@ spec.base:
 spec.advertised: {later: free, but: but it must match your own manifests}
 spec.container:
   {to: db, later: free, with: {spec.profile: generic, spec.base: ./base, spec.podSecurity: null, spec.resources: null, spec.storage: null}}
-spec.image: {to: "cockroachdb/cockroach:v25.4.1", later: restarts}
+spec.image: {to: "cockroachdb/cockroach:v25.4.18", later: restarts}
 spec.helperImage: {to: "registry.example.com/quorate:v0.2.0", later: free}
 spec.sidecars:
   to: {etcd: {image: "registry.example.com/etcd:v3.7.3"}}
@@ -47,7 +47,7 @@ spec.endpoints.threads: {to: 4, with: {<<: *postgres, spec.endpoints: *endpoints
 spec.synchronousStandbys: {to: 2, with: *postgres, later: free}
 spec.evictionWebhook: {to: &webhook {image: "registry.example.com/quorate:v0.1.0"}, later: free}
 spec.evictionWebhook.image: {to: "registry.example.com/quorate:v0.2.0", with: {spec.evictionWebhook: *webhook}, later: free}
-spec.evictionWebhook.failurePolicy: {to: Fail, with: {spec.evictionWebhook: *webhook}, later: free}
+spec.evictionWebhook.failurePolicy: {to: Ignore, with: {spec.evictionWebhook: *webhook}, later: free}
 spec.logicalReplication: {to: enabled, with: *postgres, later: restarts}
 spec.archive: {to: &archive {secret: shop-archive, retentionDays: 14, repository: {type: s3, path: /shop}}, with: *postgres, later: restarts}
 spec.archive.repository: {to: {type: s3, path: /other}, with: &archived {<<: *postgres, spec.archive: *archive}, later: free}

@@ -24,7 +24,7 @@ defaultVoters:
   region: 5
 
 topology:
-  image: cockroachdb/cockroach:v25.4.1
+  image: cockroachdb/cockroach:v25.4.18
   userBase: true
 
 # The values of {arguments} and {parameters} in the commands below, without and with TLS. Queries of crdb_internal connect to the system
