@@ -22,7 +22,7 @@ func readReplicaTemplateValues(t *regions.Topology, c regions.Cluster) (v readRe
 			Name: t.ReadPool(), Replicas: c.ReadReplicas, StorageClass: t.StorageOf(c).ClassName, StorageSize: t.StorageOf(c).Size,
 		}
 		v.StateConfigMap = regions.StateConfigMapName(t.Metadata.Name)
-		v.Requests, v.Limits = requestsAndLimits(t.ReadReplicaResourcesOf(c))
+		v.Requests, v.Limits = t.ReadReplicaResourcesOf(c).WithDefaults()
 	}
 	return v
 }

@@ -145,7 +145,7 @@ func clusterOverridesPatch(t *regions.Topology, c regions.Cluster) (string, erro
 		out = append(out, jsonPatchOperation{"replace", container + "/image", c.Image})
 	}
 	if len(c.Resources.Requests)+len(c.Resources.Limits) > 0 {
-		requests, limits := requestsAndLimits(t.ResourcesOf(c))
+		requests, limits := t.ResourcesOf(c).WithDefaults()
 		out = append(out, jsonPatchOperation{"add", container + "/resources", map[string]any{"requests": requests, "limits": limits}})
 	}
 	if c.Storage.ClassName != "" {

@@ -117,7 +117,7 @@ type poolValues struct {
 const basePathFromOverlay = "../../base"
 
 func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
-	requests, limits := requestsAndLimits(t.Spec.Resources)
+	requests, limits := t.Spec.Resources.WithDefaults()
 	var issuer regions.Issuer
 	if t.Spec.TLS.Issuer != nil {
 		issuer = *t.Spec.TLS.Issuer
@@ -189,7 +189,7 @@ func overlayTemplateValues(base templateValues, t *regions.Topology, p Profile, 
 	v.DNSServers = t.PodDNSServers(c)
 	v.Authority = t.InClusterDNSServer() != nil
 	v.Image, v.Proxy = t.ImageOf(c), proxyTemplateValues(t, p, region.Name)
-	_, limits := requestsAndLimits(t.ResourcesOf(c))
+	_, limits := t.ResourcesOf(c).WithDefaults()
 	v.OwnCPULimit = limits["cpu"] != "" && base.Limits["cpu"] == ""
 	v.setNetworkPolicyPeers(t, c)
 	v.Readers = readReplicaTemplateValues(t, c)
@@ -256,16 +256,4 @@ func replicaDNSNames(t *regions.Topology) []string {
 func formatReplicaList(names []string, format string, port int) string {
 	out := lists.Map(names, func(name string) string { return hooks.ExpandPlaceholders(format, name, port) })
 	return strings.Join(out, ",")
-}
-
-// requestsAndLimits defaults requests and limits to each other if one is entirely unset. Individual resources are not defaulted.
-func requestsAndLimits(r regions.Resources) (requests, limits map[string]string) {
-	requests, limits = r.Requests, r.Limits
-	if len(requests) == 0 {
-		requests = limits
-	}
-	if len(limits) == 0 {
-		limits = requests
-	}
-	return requests, limits
 }

@@ -23,6 +23,18 @@ func (t *Topology) ResourcesOf(c Cluster) Resources {
 	}
 }
 
+// WithDefaults defaults requests and limits to each other if one is entirely unset. Individual resources are not defaulted.
+func (r Resources) WithDefaults() (requests, limits map[string]string) {
+	requests, limits = r.Requests, r.Limits
+	if len(requests) == 0 {
+		requests = limits
+	}
+	if len(limits) == 0 {
+		limits = requests
+	}
+	return requests, limits
+}
+
 // SidecarOf returns a sidecar's settings in a cluster: the profile's defaults with the topology's overrides.
 func (t *Topology) SidecarOf(name string, c Cluster) Sidecar {
 	s := t.Spec.Sidecars[name]

@@ -86,7 +86,8 @@ func DesiredOf(t *regions.Topology) Desired {
 		if size := regions.QuantityBytes(t.StorageOf(c).Size); i == 0 || size < d.StorageBytes {
 			d.StorageBytes = size
 		}
-		if limit := regions.QuantityBytes(t.ResourcesOf(c).Limits["memory"]); limit > 0 {
+		_, limits := t.ResourcesOf(c).WithDefaults()
+		if limit := regions.QuantityBytes(limits["memory"]); limit > 0 {
 			d.MemoryLimitBytes = min(limit, cmp.Or(d.MemoryLimitBytes, limit))
 		}
 	}
