@@ -1,9 +1,11 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 
 	"quorate.dev/quorate/internal/dbconfig"
+	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/scripts"
 	"quorate.dev/quorate/regions"
@@ -75,7 +77,8 @@ func (ps *planState) membersToRestartForFixes() []replica {
 
 // whyRestartForFixesIsDeferred returns an empty reason if the member may restart now.
 func (ps *planState) whyRestartForFixesIsDeferred(r replica) (reason, until string) {
-	if obstacle := ps.upgradeRestartObstacle(); obstacle != "" {
+	uncompared := regions.SafeLine(ps.describeFailedQuery(evidence.Configuration)) // the step depends on that query
+	if obstacle := cmp.Or(ps.upgradeRestartObstacle(), uncompared); obstacle != "" {
 		return obstacle, upgradeRestartCondition
 	}
 	if ps.savedPlan != nil && ps.savedPlan.findStep(restartPodStepID(r.id())) == nil {

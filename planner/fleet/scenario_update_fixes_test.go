@@ -155,6 +155,12 @@ func TestRestartsForFixesAreDeferred(t *testing.T) {
 			f.editArchiveReports(`"failing":true`)
 			return func() { f.mutateLocked(func() { f.queries.exec = nil }) }
 		}),
+		"the configuration can't be read": func(f *testSimulator) {
+			f.installWithLeader(w.withoutFixes())
+			f.failQueriesFor(verbCompare, time.Hour)
+			plan := f.prepareApply(w, "plan").plan
+			assert.Assert(f.t, len(plan.Held) > 3 && len(disruptions(plan)) == 0 && !plan.Empty())
+		},
 		"a required backup is missing": func(f *testSimulator) {
 			f.installWithLeader(w.withoutFixes())
 			in := f.observeInput(w.withEdit(func(t *regions.Topology) { t.Spec.Rollout.RequireBackup = "1h" }), "plan")
