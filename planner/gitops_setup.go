@@ -132,7 +132,8 @@ func isAppliedByKustomization(o regions.ObjectState) bool {
 }
 
 func hasSyncOption(o regions.ObjectState, option string) bool {
-	return slices.Contains(lists.Map(strings.Split(liveMetadata(o, "annotations", regions.ArgoCDSyncOptions), ","), strings.TrimSpace), option)
+	options := strings.Split(liveMetadata(o, "annotations", regions.ArgoCDSyncOptions), ",")
+	return slices.Contains(lists.Map(options, strings.TrimSpace), option)
 }
 
 // hasFluxOption accepts a label too, and ignores case, as Flux does.

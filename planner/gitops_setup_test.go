@@ -56,7 +56,7 @@ func TestGitOpsSetupWarnings(t *testing.T) {
 		"sole owner":            {controller: argo, annotations: argoCDProtection, managers: "argocd-controller", want: "last-applied"},
 		"owned by kubectl":      {controller: argo, annotations: argoCDProtection, managers: "kubectl-patch", want: "quorate-rollout"},
 		"Flux, protected":       {controller: flux, labels: fluxProtection + fluxMerge, annotations: lastAppliedReplicas},
-		"Flux, Namespace":       {controller: flux, kind: "Namespace", annotations: regions.FluxPrune + ": enabled", want: "prune: disabled"},
+		"Flux, Namespace":       {controller: flux, kind: "Namespace", annotations: regions.FluxPrune + ": x", want: "prune: disabled"},
 		"Flux without Merge":    {controller: flux, annotations: fluxProtection, want: "ssa: Merge"},
 		"HelmRelease":           {controller: flux, labels: release, want: "resource-policy"},
 		"HelmRelease, kept":     {controller: flux, labels: release, annotations: "helm.sh/resource-policy: keep"},

@@ -61,7 +61,8 @@ func layerRules() []layerRule {
 		}},
 		{"regions/certificates", layerPure, []string{"regions", "internal/profiles"}},
 		{"regions/kube", layerAdapter, []string{
-			"regions", "regions/addresses", "regions/discover", "internal/hooks", "internal/loadbalancer", "internal/drains",
+			"regions", "regions/addresses", "regions/certificates", "regions/discover", "internal/hooks", "internal/loadbalancer",
+			"internal/drains",
 		}},
 		{"regions/reach", layerAdapter, nil},
 

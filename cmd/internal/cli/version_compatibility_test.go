@@ -85,7 +85,7 @@ func TestReleasedInitExamplesKeepTheirPodTemplates(t *testing.T) {
 			spec := manifest.FindObject(released, "StatefulSet", "bank")["spec"]
 			assert.Assert(t, spec != nil)
 			assert.DeepEqual(t, manifest.FindObject(d.Desired[cluster], "StatefulSet", "bank")["spec"], spec)
-			d.Desired[cluster] = slices.DeleteFunc(d.Desired[cluster], func(o map[string]any) bool { return regions.IsKind(o, "ConfigMap") })
+			d.Desired[cluster] = slices.DeleteFunc(d.Desired[cluster], func(o map[string]any) bool { return o["kind"] == "ConfigMap" })
 		}
 		assertOnlyIntendedChanges(t, name, d)
 	})

@@ -160,7 +160,7 @@ func TestTerraformStateWithoutIdentity(t *testing.T) {
 	upgraded.expectRefusal("[deletion-protection]", "destroy", "-auto-approve")
 	upgraded.editFile("main.tf", "}", terraformUnprotected+"}")
 	upgraded.mustRun("apply", "-auto-approve")
-	assert.Assert(t, strings.Contains(d.expectExit(12, "terraform", "destroy", "--auto-approve").Stderr, "[wrong-owner]"))
+	assert.Assert(t, strings.Contains(d.expectExit(12, "terraform", "destroy", "--auto-approve").stderr, "[wrong-owner]"))
 
 	// A refused first apply leaves nothing that could destroy the deployment.
 	second := tool.newWorkspace(d, terraformModuleDir)

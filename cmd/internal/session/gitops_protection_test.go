@@ -41,6 +41,7 @@ func TestDeletionProtectionLeavesThePodTemplateAlone(t *testing.T) {
 	assert.DeepEqual(t, (&unstructured.Unstructured{Object: sts}).GetAnnotations(), regions.DeletionProtection())
 	pod, _, _ := unstructured.NestedMap(sts, "spec", "template", "spec")
 	env := pod["containers"].([]any)[0].(map[string]any)["env"].([]any)
-	assert.DeepEqual(t, env[len(env)-2:], []any{map[string]any{"name": "TWICE", "value": "a"}, map[string]any{"name": "TWICE", "value": "b"}})
+	want := []any{map[string]any{"name": "TWICE", "value": "a"}, map[string]any{"name": "TWICE", "value": "b"}}
+	assert.DeepEqual(t, env[len(env)-2:], want)
 	assert.Equal(t, pod["terminationGracePeriodSeconds"], int64(1000680000))
 }

@@ -30,8 +30,7 @@ configMapGenerator:
        packed/primary.py, packed/probes.py, packed/read_slots.py, packed/reader.py, packed/reader_commands.py, packed/reader_server.py,
        packed/recovery_point.py, packed/repository.py, packed/repository_check.py, packed/restore.py, packed/rewinds.py, packed/scratch.py,
        packed/slot_findings.py, packed/stalls.py, packed/standbys.py, packed/supervisor.py, packed/upkeep.py, packed/validation.py,
-       packed/verdict.py, packed/verification.py, packed/volume.py, packed/waits.py, packed/wal.py, packed/watchdog.py, restart,
-       version.txt]
+       packed/verdict.py, packed/verification.py, packed/volume.py, packed/waits.py, packed/wal.py, packed/watchdog.py, restart-version.txt]
     options:
       disableNameSuffixHash: true
       labels:
