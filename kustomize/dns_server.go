@@ -58,7 +58,7 @@ type dnsServerValues struct {
 	ClientCIDRs                             []string // the cluster's pod and node ranges
 	LoadBalancerRole                        string   // the Role for watching Services; empty if the topology has no load balancers
 	RemoteAccounts                          []string // the ServiceAccounts that are bound to it
-	Limited                                 bool     // enables the forwarder's load limits
+	Limited, Sheds                          bool     // the forwarder limits its concurrent queries, and drops excess ones
 	Services                                []string // pool=governing Service, sorted
 	SRVPorts                                []string // name=port, sorted; only for a profile from a directory
 	Port, DNSPort, HealthPort               int
@@ -86,6 +86,9 @@ func renderDNSServer(files map[string][]byte, dir string, t *regions.Topology, c
 	}
 	return nil
 }
+
+// shedPluginSince is the first CoreDNS release with the plugin shed. Earlier ones exit if the Corefile names it.
+const shedPluginSince = "v1.14.7"
 
 // servedTopology returns the topology that the DNS servers read, in canonical form.
 func servedTopology(t *regions.Topology) ([]byte, error) {
@@ -124,7 +127,8 @@ func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cl
 		Credentials: regions.CredentialsSecretName(t.Metadata.Name), CredentialsDir: regions.CredentialsDir, StateDir: dnsServerStateDir,
 		Component:  regions.DNSServerComponent,
 		PodAccount: regions.DNSServerPodAccount(t.Metadata.Name), PriorityClass: config.PriorityClassName, APIPorts: apiServerPorts(t),
-		Image: config.Image, Forwarder: config.Forwarder, Limited: config.ForwarderLimits == regions.ForwarderLimitsEnabled,
+		Image: config.Image, Forwarder: config.Forwarder, Limited: t.HasForwarderLimits(),
+		Sheds:       t.HasForwarderLimits() && (VersionOf(config.Forwarder) == "" || imageVersionAtLeast(shedPluginSince, config.Forwarder)),
 		DNSServers:  c.DNSServers,
 		ClientCIDRs: slices.Concat(c.PodCIDRs, c.NodeCIDRs), Services: services,
 		Port: regions.DNSServerPort, DNSPort: forwarderDNSPort, HealthPort: dnsServerHealthPort,

@@ -297,9 +297,8 @@ func TestDNSServerWatchesGoverningServices(t *testing.T) {
 	golden.Assert(t, output.String(), "errors-governing-services.golden")
 }
 
-// Limits are opt-in, so the default Corefile and pods are unchanged.
 func TestForwarderLimits(t *testing.T) {
-	for value, want := range map[string]int{"": 0, regions.ForwarderLimitsDisabled: 0, regions.ForwarderLimitsEnabled: 2} {
+	for value, want := range map[string]int{"": 2, regions.ForwarderLimitsDisabled: 0, regions.ForwarderLimitsEnabled: 2} {
 		top := mustParseTopology(t, "inside")
 		top.InClusterDNSServer().ForwarderLimits = value
 		for _, o := range mustRender(t, top).Overlays {
@@ -308,5 +307,15 @@ func TestForwarderLimits(t *testing.T) {
 				t.Errorf("forwarderLimits %q in %s:\n%s", value, o.Cluster, corefile)
 			}
 		}
+	}
+}
+
+func TestDefaultForwarderLimitsNameNoMissingPlugin(t *testing.T) {
+	top := mustParseTopology(t, "inside")
+	top.InClusterDNSServer().Forwarder = "example.com/coredns:v1.12.1"
+	r := mustRender(t, top)
+	corefile := string(r.Files[r.Overlays[0].NameServerDir()+"/Corefile"])
+	if strings.Contains(corefile, "shed") || strings.Count(corefile, "max_concurrent 1000") != 2 {
+		t.Error(corefile)
 	}
 }

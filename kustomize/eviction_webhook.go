@@ -1,6 +1,7 @@
 package kustomize
 
 import (
+	"cmp"
 	"embed"
 	"fmt"
 	"path"
@@ -44,8 +45,9 @@ func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topol
 		Header: generatedFileHeader(t), Name: name, Cluster: c.Name, Namespace: c.Namespace, Component: regions.EvictionWebhookComponent,
 		Object: regions.EvictionWebhookName(name), Global: drains.QualifiedName(name, c.Namespace), Probe: drains.ProbeName(name),
 		Record: regions.StateConfigMapName(name), Status: drains.StatusName(name), Credentials: drains.SecretName(name),
-		CredentialsDir: regions.CredentialsDir, Image: config.Image, FailurePolicy: config.FailurePolicy,
-		OpenShift: t.Spec.PodSecurity == regions.PodSecurityOpenShift, LoadBalancers: t.MayHaveLoadBalancers(),
+		CredentialsDir: regions.CredentialsDir, Image: config.Image,
+		FailurePolicy: cmp.Or(config.FailurePolicy, t.Installed[regions.SettingFailurePolicy], "Fail"),
+		OpenShift:     t.Spec.PodSecurity == regions.PodSecurityOpenShift, LoadBalancers: t.MayHaveLoadBalancers(),
 		OwnProfile: t.ProfileSource != nil, SleepsWithCommand: regions.RejectsPreStopSleep(t.Spec.MinKubernetesVersion),
 	}
 	patterns := []string{v.Probe}

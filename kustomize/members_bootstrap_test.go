@@ -2,7 +2,6 @@ package kustomize_test
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -106,15 +105,22 @@ func TestBootstrapConfigMapFiles(t *testing.T) {
 	}
 }
 
-// TestRenderGolden covers the content of these files.
-func TestStaticMembershipIsDefault(t *testing.T) {
-	top := mustParseTopology(t, "members")
-	without := mustRender(t, top).Files
-	top.Spec.Membership = regions.MembershipStatic
-	assert.DeepEqual(t, mustRender(t, top).Files, without)
-	assert.Assert(t, !slices.ContainsFunc(slices.Collect(maps.Keys(without)), func(f string) bool {
-		return strings.HasPrefix(f, "founding/")
-	}))
+func TestDefaultsOfEtcd(t *testing.T) {
+	for name, k := range map[string]struct {
+		edit            func(*regions.Spec)
+		dynamic, checks bool
+	}{
+		"built-in":      {func(*regions.Spec) {}, true, true},
+		"no version":    {func(s *regions.Spec) { s.Image = "example.com/etcd:stable" }, true, true},
+		"3.5":           {func(s *regions.Spec) { s.Image = "example.com/etcd:v3.5.37" }, true, false},
+		"3.5 in one":    {func(s *regions.Spec) { s.Regions[1].Clusters[0].Image = "example.com/etcd:v3.5.37" }, true, false},
+		"own manifests": {func(s *regions.Spec) { s.Base = "./base" }, false, false},
+	} {
+		top := mustParseTopology(t, "members")
+		top.Spec.Membership = ""
+		k.edit(&top.Spec)
+		assert.Check(t, top.HasDynamicMembership() == k.dynamic && top.HasDataChecks() == k.checks, name)
+	}
 }
 
 func TestPatchesCannotChangeMemberList(t *testing.T) {

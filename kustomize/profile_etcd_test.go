@@ -42,7 +42,7 @@ func TestEtcdDataChecks(t *testing.T) {
 		top.Spec.DataChecks = value
 		sts := mustFindObject(t, renderAndBuild(t, top, top.Spec.Regions[0].Clusters[0].Name), "StatefulSet", top.Metadata.Name)
 		command := toStringSlice(firstItemAt(valueAt(sts, "spec", "template", "spec", "containers"), "command"))
-		if slices.Contains(command, checks) != (value == regions.DataChecksEnabled) {
+		if slices.Contains(command, checks) != (value != regions.DataChecksDisabled) {
 			t.Errorf("dataChecks %q gives %q", value, command)
 		}
 	}
@@ -106,7 +106,7 @@ func TestDeclaresMembersMatchesProfile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		top := &regions.Topology{Spec: regions.Spec{Profile: name}}
+		top := &regions.Topology{Spec: regions.Spec{Profile: name, Membership: regions.MembershipStatic}}
 		if top.HasStaticMembership() != (p.Members.ListedIn != "") {
 			t.Errorf("profile %s lists its members in %q, a topology says %v", name, p.Members.ListedIn, top.HasStaticMembership())
 		}

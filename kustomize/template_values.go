@@ -45,7 +45,7 @@ type templateValues struct {
 	// Restricted selects that Pod Security level. With OpenShift, the namespace assigns the pods' UID.
 	Restricted, OpenShift bool
 	NonRoot               bool // the pods never run as root
-	ProfileRevision       int  // spec.profileRevision, or 0
+	Installed             regions.InstalledValues
 
 	GeneratedSecret string                   // the Secret with the profile's generatedSecrets
 	ArchiveSecret   string                   // spec.archive.secret, if any
@@ -118,10 +118,6 @@ const basePathFromOverlay = "../../base"
 
 func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
 	requests, limits := t.Spec.Resources.WithDefaults()
-	var issuer regions.Issuer
-	if t.Spec.TLS.Issuer != nil {
-		issuer = *t.Spec.TLS.Issuer
-	}
 	volume, mountedAt := "certificates", ""
 	if t.Spec.Base != "" && t.MountsCertificates() {
 		volume, mountedAt = regions.CertificatesVolume, t.CertificatesDirectory()
@@ -140,7 +136,7 @@ func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
 		MemberList:   memberListConfigMapName(t),
 		ZoneSource:   t.Spec.Locality.Zone,
 		PerZone:      t.HasStatefulSetPerZone(),
-		DataChecks:   t.Spec.DataChecks == regions.DataChecksEnabled,
+		DataChecks:   t.HasDataChecks(),
 		DataQuota:    dataQuotaBytes(t),
 		Spread:       regions.HasRegionExpansion(t),
 		Identity:     t.HasIdentity(),
@@ -150,7 +146,7 @@ func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
 		Certificates: regions.CertificatesName(t.Metadata.Name),
 		Volume:       volume,
 		MountedAt:    mountedAt,
-		Issuer:       issuer,
+		Issuer:       t.Issuer(),
 		Issued:       certManagerCertificates(t, regions.Cluster{}, p),
 		DNSZone:      normalizedDNSZone(t),
 		Restricted:   t.Spec.PodSecurity != "",
@@ -162,7 +158,7 @@ func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
 		NonRoot:      p.Topology.NonRoot,
 		Sidecars:     sidecarTemplateValues(t, p),
 
-		ProfileRevision: t.Spec.ProfileRevision, Webhook: t.Spec.EvictionWebhook != nil,
+		Installed: t.Installed, Webhook: t.Spec.EvictionWebhook != nil,
 		GeneratedSecret: regions.GeneratedSecretName(t.Metadata.Name), ArchiveSecret: cmp.Or(t.Spec.Archive, &regions.Archive{}).Secret,
 	}
 }

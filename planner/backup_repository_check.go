@@ -77,7 +77,7 @@ func (ps *planState) neededRepositoryCheck(b *planBuilder) *repositoryCheck {
 }
 
 func addRepositoryCheck(ps *planState, b *planBuilder, check repositoryCheck) {
-	if ps.keepsScripts {
+	if ps.KeepsScripts {
 		b.addNote("the backup repository is not checked beforehand, because another version saved this plan. To check it, save a new plan")
 		return
 	}

@@ -24,7 +24,7 @@ const (
 // CheckRotation returns a refused plan if a rotation cannot start, an empty plan if it is already complete, and otherwise nil. Any other
 // change must first be applied in a separate run. An interrupted rotation may resume.
 func CheckRotation(in Input, rotation Rotation) *Plan {
-	in.OmitsRestartsForFixes = true
+	in.KeepsDefaults = true
 	plan := Build(in)
 	in.Rotation = rotation
 	lost := in.lostCAReplacementGeneration() > 0

@@ -49,6 +49,7 @@ const (
 	checkUpgradeVersions = "upgrade-path"
 	checkDataVersion     = "data-version"
 	checkQuota           = "data-quota"
+	checkDataHashes      = "data-hashes"
 	checkUserSecrets     = "user-secrets"
 	checkManifestObjects = "manifests"
 	checkPause           = "pause"
@@ -141,6 +142,10 @@ func safetyChecks() []safetyCheck {
 		{
 			name: checkQuota, effects: effectChangesTemplate, evidence: dataQuotaEvidence, evaluate: ignoringSteps(checkDataQuota),
 			exemptions: []exemption{{isInstallation, "a new database has no data"}},
+		},
+		{
+			name: checkDataHashes, effects: effectChangesTemplate | effectTakesDown, evidence: explicitHashesEvidence,
+			evaluate: ignoringSteps(refuseDataChecksOnDivergedData),
 		},
 		{
 			name: checkUserSecrets, effects: effectChangesTemplate, evaluate: ignoringSteps(checkUserCertificates, refuseMissingSecrets),

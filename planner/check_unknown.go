@@ -78,8 +78,8 @@ func UnobservedResult(cause string) CheckResult {
 // their queries fail, and have their own ways forward.
 func AssumableChecks() []string {
 	return []string{
-		checkBackup, "capacity", checkCorruptionAlarm, checkQuota, checkDataVersion, "destructive-flags", checkHealth, checkLastCopy,
-		checkNeededReplica, checkQuorum, "removal-dry-run", checkSlots, checkSplitBrain, checkStateKeys, "survival-goal",
+		checkBackup, "capacity", checkCorruptionAlarm, checkDataHashes, checkQuota, checkDataVersion, "destructive-flags", checkHealth,
+		checkLastCopy, checkNeededReplica, checkQuorum, "removal-dry-run", checkSlots, checkSplitBrain, checkStateKeys, "survival-goal",
 		"voter-placement",
 	}
 }

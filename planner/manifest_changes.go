@@ -58,7 +58,7 @@ func compareObjects(ps *planState, b *planBuilder) {
 }
 
 func (ps *planState) leavesScriptsAlone(o regions.ObjectState) bool {
-	if !ps.keepsScripts || o.Live == nil {
+	if !ps.KeepsScripts || o.Live == nil {
 		return false
 	}
 	if ps.isProxyConfigMap(o.Ref) {

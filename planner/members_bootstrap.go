@@ -157,22 +157,13 @@ func (p *pool) usesMemberListConfigMap(deployment string) bool {
 	return sts != nil && strings.Contains(fmt.Sprint(NewestTemplate(*sts)), regions.MemberListName(deployment))
 }
 
-// suggestDynamicMembership adds a note if the plan restarts every replica anyway, and warns if the plan reverts to static membership.
-func suggestDynamicMembership(ps *planState, b *planBuilder) {
-	if ps.Topology.HasStaticMembership() && slices.ContainsFunc(ps.allPools(),
-		func(p *pool) bool { return p.usesMemberListConfigMap(b.plan.Deployment) }) {
+// noteStaticMembership warns if the plan reverts to static membership.
+func noteStaticMembership(ps *planState, b *planBuilder) {
+	usesList := func(p *pool) bool { return p.usesMemberListConfigMap(b.plan.Deployment) }
+	if ps.Topology.HasStaticMembership() && slices.ContainsFunc(ps.allPools(), usesList) {
 		b.addNote("this plan switches the database from " + dynamicMembershipSetting + " back to a static member list. With a static " +
-			"list, replicas " +
-			"with empty volumes could bootstrap a second database. To keep dynamic membership, add " + dynamicMembershipSetting +
-			" under spec and " +
-			"run `quorate apply`")
-		return
-	}
-	if ps.Topology.HasStaticMembership() && ps.Topology.Spec.Base == "" && !ps.GoesBack && len(b.plan.Refusals) == 0 &&
-		len(ps.outdatedReplicas().update) == len(ps.desiredReplicas()) {
-		b.addNote("this plan restarts every replica anyway, so consider adding " + dynamicMembershipSetting + " under spec. This " +
-			"setting lets you add, " +
-			"remove and replace members, and prevents replicas with empty volumes from bootstrapping a second database")
+			"list, replicas with empty volumes could bootstrap a second database. To keep dynamic membership, set " +
+			dynamicMembershipSetting + " under spec and run `quorate apply`")
 	}
 }
 

@@ -276,7 +276,9 @@ func TestMembershipChangeRefusals(t *testing.T) {
 			c.replace = "euw1/bank-0"
 			c.recordMembershipChange("use1/bank-1", regions.MemberJoining)
 		}},
-		{"a fixed list", "static-members", "etcd", func(c *memberFixture) { c.replace, c.topology.Spec.Membership = "euw1/bank-0", "" }},
+		{"a fixed list", "static-members", "etcd", func(c *memberFixture) {
+			c.replace, c.topology.Spec.Membership = "euw1/bank-0", "static"
+		}},
 		{"a fixed list in the template", "static-members", "etcd", func(c *memberFixture) {
 			c.replace, c.clusters["euw1"].statefulSets["bank"].memberList = "euw1/bank-0", "--initial-cluster=a"
 		}},

@@ -36,6 +36,8 @@ type Plan struct {
 	Preamble []string             `json:"preamble,omitempty"` // what a run creates before its first step
 	Steps    []Step               `json:"steps"`
 	Objects  []ObjectChange       `json:"objects"`
+	// Defaults are the omitted settings whose defaults the running deployment lacks.
+	Defaults []ChangedDefault `json:"defaults,omitempty"`
 	// Settings are the changes to database settings, in step order.
 	Settings []SettingChange `json:"settings,omitempty"`
 	DNS      DNSChanges      `json:"dns"`

@@ -30,6 +30,8 @@ type planBuilder struct {
 	postponedPeerLists map[string]regions.ObjectRef
 	// postponedScripts are the clusters whose scripts a step of its own updates.
 	postponedScripts []string
+	// updatesDeferredBy is why no healthy member is updated, if the update would introduce a changed default.
+	updatesDeferredBy string
 	// postponesProxies is set if steps of their own apply the proxies' objects.
 	postponesProxies bool
 	// loadBalancers is nil until an operation needs it.

@@ -61,8 +61,12 @@ type Input struct {
 	Again bool
 	// GoesBack is set if the plan is a rollback.
 	GoesBack bool
-	// OmitsRestartsForFixes is set if a command other than apply builds the plan of an apply, and leaves those restarts pending.
-	OmitsRestartsForFixes bool
+	// KeepsDefaults is set if another command builds the plan of an apply. It leaves changed defaults and restarts for fixes pending.
+	KeepsDefaults bool
+	// DefaultsDeferredBy is why an apply leaves the pod templates with the values in Topology.Installed.
+	DefaultsDeferredBy string
+	// EarlierDigests are the topology's RollbackDigest with each of its EarlierValues, if the deployment lacks a default.
+	EarlierDigests []string
 	// ExpectNodes allows restarting replicas that no existing node could schedule.
 	ExpectNodes bool
 	// LoseDisk is the replica that the user asked to restart with an empty volume, if any. The plan then does nothing else.
@@ -108,6 +112,8 @@ type Input struct {
 	DataVersion string
 	// Space has the members' data sizes according to a majority of clusters, if they were queried (see DataSizeQuery).
 	Space []answers.QuotaUsage
+	// Hashes has the ready members' hashes of their data, if they were queried.
+	Hashes map[regions.ReplicaID]string
 	// Backup describes the latest backup, if rollout.requireBackup is set.
 	Backup Backup
 	// Former has the pod templates of the recorded topology. They are needed to recreate a missing StatefulSet if no ControllerRevision
@@ -163,9 +169,8 @@ type Input struct {
 	TopologyID string
 	// ReplicasAt has, by cluster, the file:line at which the topology sets the replica count, for messages.
 	ReplicasAt map[string]string
-
-	// keepsScripts is set for a plan that was saved with other built-in scripts, whose update was therefore not reviewed.
-	keepsScripts bool
+	// KeepsScripts leaves the update of the built-in scripts pending, for certificates, or because a saved plan has not shown it.
+	KeepsScripts bool
 	// savedPlan is the reviewed plan, if this one executes it.
 	savedPlan *Plan
 }

@@ -28,6 +28,7 @@ func buildApplyRequest(in Input, request applyRequest, appliesDatabaseSettings b
 	}
 	ps.approvesProfile, ps.appliesDatabaseSettings, ps.restoreSource = true, appliesDatabaseSettings, request.Restore
 	first := []planningPass{
+		refuseOmittedIssuerKind,
 		postponeProxies, refuseRestoreOverData, repairLoadBalancers, ensureMemberListsFirst, checkUpdatedImages, removeReadReplicas,
 		removeClusters,
 	}
@@ -103,7 +104,7 @@ func updatePhase() []planningPass {
 		verifyRepairedLoadBalancers, checkRepositoryBeforeUpdate, changeLoadBalancers,
 		checkNow(checkUserSecrets), reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
 		configureInterruptedInstallation, raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization,
-		suggestDynamicMembership, restartForConfiguration, updateReadyReadReplicas, updateReplicas,
+		noteStaticMembership, restartForConfiguration, updateReadyReadReplicas, deferUpdatesForDefaults, updateReplicas,
 		refusePartialHostnameChange, pinPartitions, restartForFixes, disarmQuotaAlarmAfterUpdate, distributeCertificatesAfterRestart,
 	}
 }
@@ -153,6 +154,7 @@ func runPlanningPasses(ps *planState, request Request, ops []planningPass, final
 	planPreferredLeader(ps, b)
 	noteArchiveGap(ps, b)
 	listSettingChanges(ps, b)
+	listChangedDefaults(ps, b)
 	planProfileApproval(ps, b)
 	markDeclaredLost(ps, b)
 	summarisePlan(ps, b)

@@ -26,7 +26,7 @@ func TestIndependentRefusalsAreListedTogether(t *testing.T) {
 		}, []string{"members-moving", "volumes-denied"}},
 		"a replacement that is never possible": {func(t *testing.T) *planner.Plan {
 			c := newMemberFixture(t, "etcd", fiveReplicaLayout)
-			c.replace, c.topology.Spec.Membership = "euw1/bank-0", ""
+			c.replace, c.topology.Spec.Membership = "euw1/bank-0", "static"
 			c.editInput = func(in *planner.Input) { denyPVs(in); in.LeaveClaims = true }
 			return c.buildCommandPlan()
 		}, []string{"static-members"}},

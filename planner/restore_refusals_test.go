@@ -236,7 +236,7 @@ func TestRestoreRefusals(t *testing.T) {
 			code:    "not-fenced", hint: "--confirm-unfenced use1,usw1",
 		},
 		"the membership is static": {
-			allowed: restore, trigger: func(f *recoveryFixture) { f.in.Topology.Spec.Membership = "" }, code: "cannot-restore",
+			allowed: restore, trigger: func(f *recoveryFixture) { f.in.Topology.Spec.Membership = "static" }, code: "cannot-restore",
 			hint: "membership",
 		},
 		"there is no helper image": {

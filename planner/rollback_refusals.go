@@ -23,6 +23,9 @@ func refuseRolledBackTemplates(ps *planState, b *planBuilder) {
 		return // saves encoding every StatefulSet for the digest
 	}
 	run := votes.FindRollbackOf(states, RollbackDigest(ps.Topology, ps.Desired), ps.Now)
+	for _, digest := range ps.EarlierDigests {
+		run = cmp.Or(run, votes.FindRollbackOf(states, digest, ps.Now))
+	}
 	switch {
 	case run == nil:
 	case ps.Again:

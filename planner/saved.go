@@ -60,6 +60,8 @@ type Baseline struct {
 	// Applied is the digest of the StatefulSets and the database configuration of the latest run (regions.RunRecord.Sets). It is set only
 	// if the plan could not compare the configuration.
 	Applied string `json:"applied,omitempty"`
+	// Installed has the omitted settings that keep the values of the running deployment.
+	Installed regions.InstalledValues `json:"installed,omitempty"`
 	// Rebuilt has the clusters that the user declared rebuilt, with the UIDs that the user was shown.
 	Rebuilt map[string]string `json:"rebuilt,omitempty"`
 	// LoseDisk is the replica that the user asked to restart with an empty volume.
@@ -108,7 +110,7 @@ func newBaseline(in Input) Baseline {
 		CleanUp: slices.Clone(in.CleanUp), DropTombstones: slices.Clone(in.DropTombstones),
 		Topology: redactedTopology(cmp.Or(in.FileTopology, in.Topology)), Profile: in.Profile.Digest(), Offline: in.Offline,
 		ForceManagers: slices.Clone(in.ForceManagers), Again: in.Again, NewCA: in.NewCA, ExpectNodes: in.ExpectNodes,
-		Rebuilt:  in.RebuiltClusterUIDs(),
+		Rebuilt: in.RebuiltClusterUIDs(), Installed: in.Topology.Installed,
 		LoseDisk: in.LoseDisk, LeaveClaims: in.LeaveClaims, NewDisks: in.NewDisks, RestartToGrow: in.RestartToGrow,
 		GitOpsSuspended: in.GitOpsSuspended, AllowRemoval: slices.Clone(in.AllowRemoval), SkipDataVolumeChecks: in.SkipDataVolumeChecks,
 		DatabaseID: in.databaseID(), Clusters: []ClusterBaseline{}, AllowVotingChange: in.AllowVotingChange,

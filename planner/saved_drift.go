@@ -114,7 +114,7 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 		drift = append(drift, Drift{Code: "database", Message: "the database existed when the plan was saved, but can no longer be found"})
 	}
 	for _, change := range fresh.Objects {
-		if in.keepsScripts && in.isProxyConfigMap(change.Object) { // the script accompanies a reviewed change to the configuration
+		if in.KeepsScripts && in.isProxyConfigMap(change.Object) { // the script accompanies a reviewed change to the configuration
 			change.Fields = slices.DeleteFunc(slices.Clone(change.Fields), isShellScriptField)
 		}
 		drift = append(drift, s.objectDrift(change)...)
@@ -140,7 +140,7 @@ func (b Baseline) withOptions(in Input) Input {
 	in.LeaveClaims, in.NewDisks, in.RestartToGrow, in.GitOpsSuspended = b.LeaveClaims, b.NewDisks, b.RestartToGrow,
 		b.GitOpsSuspended
 	in.SkipDataVolumeChecks, in.CleanUp, in.DropTombstones = b.SkipDataVolumeChecks, b.CleanUp, b.DropTombstones
-	in.AllowVotingChange, in.keepsScripts = b.AllowVotingChange, b.hasOtherScripts(in)
+	in.AllowVotingChange, in.KeepsScripts = b.AllowVotingChange, b.hasOtherScripts(in)
 	return in
 }
 

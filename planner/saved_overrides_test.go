@@ -28,7 +28,7 @@ func TestSavedPlanListsOverrideFlags(t *testing.T) {
 // Every field of a saved plan's baseline is either a fact, which is verified against the files and clusters, or an override flag.
 func TestEverySavedOverrideMustBeRepeated(t *testing.T) {
 	t.Parallel()
-	facts := []string{"Topology", "Profile", "Offline", "DatabaseID", "Applied", "Clusters"}
+	facts := []string{"Topology", "Profile", "Offline", "DatabaseID", "Applied", "Installed", "Clusters"}
 	overrides := reflect.ValueOf(planner.Baseline{
 		ForceManagers: []string{"helm"}, Again: true, NewCA: true, ExpectNodes: true, Rebuilt: map[string]string{"use1": ""},
 		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, LeaveClaims: true, NewDisks: true, RestartToGrow: true,

@@ -23,7 +23,10 @@ func mustParseTopology(f testingT, profile, layout string, extra ...string) *reg
 			"  resources: {requests: {cpu: \"1\", memory: 1Gi}}\n  tls: {mode: disabled}\n")
 	case "etcd":
 		y.WriteString("  image: example.com/etcd:v3.6.16\n  storage: {size: 4Gi, className: fast}\n" +
-			"  resources: {requests: {cpu: \"1\", memory: 1Gi}}\n  tls: {mode: disabled}\n")
+			"  resources: {requests: {cpu: \"1\", memory: 1Gi}}\n  tls: {mode: disabled}\n  dataChecks: disabled\n")
+		if !strings.Contains(strings.Join(extra, "\n"), "membership:") {
+			y.WriteString("  membership: static\n")
+		}
 	default:
 		y.WriteString("  base: ./base\n")
 	}

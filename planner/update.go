@@ -9,6 +9,9 @@ import (
 // updateReplicas rolls out the desired template one replica at a time across all clusters, the canary first, with a health check and a
 // soak after each.
 func updateReplicas(ps *planState, b *planBuilder) {
+	if ps.leavesDefaultsPending() {
+		return
+	}
 	due := ps.outdatedReplicas()
 	position := due.countUpdatedByRepair() // a deferred replica does not count as a canary
 	for i, r := range due.update {
@@ -36,6 +39,10 @@ func updateReplicas(ps *planState, b *planBuilder) {
 func addUpdateStep(b *planBuilder, p *pool, step Step) bool {
 	step = b.withFaultTolerance(step)
 	switch {
+	case b.updatesDeferredBy != "" && !p.isRead:
+		b.deferStepUntil(step, b.updatesDeferredBy, upgradeRestartCondition)
+		b.pinned[p] = true
+		return false
 	case b.deferIfVolumeAtRisk(p, step), !b.checkSurvivalGoal(step):
 		b.pinned[p] = true
 		return false

@@ -18,7 +18,7 @@ const upgradeRestartCondition = "the database is in steady state"
 
 // hasUpgradeRestart reports whether an upgrade restart is due, even if it is deferred.
 func (ps *planState) hasUpgradeRestart() bool {
-	return len(ps.membersLackingFixes()) > 0
+	return len(ps.membersLackingFixes())+len(ps.pendingPodDefaults()) > 0
 }
 
 // upgradeRestartEvidence returns the queries of upgradeRestartObstacle and memberToRestartInstead.
@@ -28,7 +28,8 @@ func (ps *planState) upgradeRestartEvidence() []evidence.Kind {
 	}
 	return slices.Concat(onlyIf(ps.Profile.Hooks.Gate != nil, evidence.Health), ps.archiveEvidence(),
 		onlyIf(ps.Profile.Import != nil, evidence.Imports), backupEvidence(ps, nil, Step{}),
-		onlyIf(len(ps.Configuration.Restarts()) > 0 && ps.Profile.Hooks.Handover != nil, evidence.Leadership))
+		onlyIf(len(ps.Configuration.Restarts()) > 0 && ps.Profile.Hooks.Handover != nil, evidence.Leadership),
+		onlyIf(ps.enablesDataChecks(), evidence.Hashes))
 }
 
 // upgradeRestartObstacle returns why an upgrade restart must be deferred, or "". A query that has not run, or that the plan's role may not

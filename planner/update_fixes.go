@@ -15,7 +15,7 @@ import (
 
 // restartsForFixes is false for the other commands that build the plan of an apply.
 func (ps *planState) restartsForFixes() bool {
-	return ps.comparesConfiguration() && !ps.OmitsRestartsForFixes && !ps.GoesBack && !ps.keepsScripts && ps.Rotation == "" &&
+	return ps.comparesConfiguration() && !ps.KeepsDefaults && !ps.GoesBack && !ps.KeepsScripts && ps.Rotation == "" &&
 		len(ps.Returns) == 0
 }
 

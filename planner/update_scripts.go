@@ -40,8 +40,10 @@ func postponeScripts(ps *planState, b *planBuilder) {
 // updateScripts precedes every repair and needs no healthy database, because the new scripts may be the repair. It also covers the pods
 // that have yet to receive a ConfigMap that is already current.
 func updateScripts(ps *planState, b *planBuilder) {
-	if ps.keepsScripts {
-		b.addNote("the profile's scripts have changed since the plan was saved. To update them, run `quorate apply` afterwards")
+	if ps.KeepsScripts {
+		if len(b.postponedScripts) > 0 {
+			b.addNote("this plan leaves the profile's scripts as they are. To update them, run `quorate apply` afterwards")
+		}
 		return
 	}
 	step, isSynced := Step{

@@ -1,6 +1,7 @@
 package regions
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -22,7 +23,8 @@ func (t *Topology) UsesMemberList() bool {
 // HasDynamicMembership reports whether the member list comes from a ConfigMap that runs write, so that members can be added and removed.
 func (t *Topology) HasDynamicMembership() bool {
 	facts := t.ProfileFacts()
-	return facts.Members.ListedIn != "" && t.Spec.Membership == MembershipDynamic || facts.StartupState
+	return facts.Members.ListedIn != "" && (t.Spec.Membership == MembershipDynamic || t.usesPodDefault(SettingMembership)) ||
+		facts.StartupState
 }
 
 // MemberListName returns the name of the member list's ConfigMap.
@@ -123,6 +125,15 @@ func (l *MemberList) BootstrapMembers() []ReplicaID {
 	}
 	slices.SortFunc(out, ReplicaID.Compare)
 	return out
+}
+
+// RunsWithoutMemberList reports whether the cluster has a StatefulSet whose current revision does not read the member list's ConfigMap.
+func (s ClusterState) RunsWithoutMemberList(deployment string) bool {
+	return slices.ContainsFunc(s.StatefulSets, func(sts StatefulSetState) bool {
+		return slices.ContainsFunc(sts.Revisions, func(r Revision) bool {
+			return r.Name == sts.CurrentRevision && !strings.Contains(fmt.Sprint(r.Template), MemberListName(deployment))
+		})
+	})
 }
 
 // ListedVoters returns the cluster's voting replicas in a database with a member list, even if they have no pod or PVC. It uses the

@@ -12,6 +12,7 @@ kind: Topology
 metadata: {name: kv}
 spec:
   profile: etcd
+  membership: static
   dns: {zone: kv.example.com}
 `+spec+`
   regions:

@@ -24,6 +24,7 @@ func (t *Topology) applyDefaults(isSet func(path string) bool) {
 		setDefault(&s.TLS.Mode, TLSBuiltin)
 	}
 	if s.TLS.Issuer != nil {
+		s.TLS.Issuer.OmitsKind = s.TLS.Issuer.Kind == ""
 		setDefault(&s.TLS.Issuer.Kind, "ClusterIssuer")
 		setDefault(&s.TLS.Issuer.Group, "cert-manager.io")
 	}

@@ -92,10 +92,10 @@ func workloadRules() map[string]func(*schemaNode) {
 		"spec.tls.services[]":                  dnsLabelRule,
 		"spec.tls.files":                       func(s *schemaNode) { s.Required = []string{"ca", "cert", "key"} },
 		"spec.locality.zone":                   enumRule(defaultLocalityZoneMode, localityZoneModes()),
-		"spec.dataChecks":                      enumRule(DataChecksDisabled, dataCheckModes()),
+		"spec.dataChecks":                      enumRule("", dataCheckModes()),
 		"spec.scaleInProtection":               enumRule("", scaleInProtectionModes()),
 		"spec.spread":                          enumRule(RegionExpansionDisabled, regionExpansionModes()),
-		"spec.membership":                      enumRule(MembershipStatic, membershipModes()),
+		"spec.membership":                      enumRule("", membershipModes()),
 		"spec.podSecurity":                     enumRule("", podSecurityModes()),
 
 		"spec.networkPolicy.clients[]":              networkPeerRule,
@@ -195,7 +195,7 @@ func dnsRules() map[string]func(*schemaNode) {
 		serve + ".listen":                      patternRule(patternHostPort, "0.0.0.0:53"),
 		serve + ".inCluster":                   func(s *schemaNode) { s.Required = []string{"image", "forwarder"} },
 		serve + ".inCluster.podDNS":            enumRule(podDNSConfig, podDNSModes()),
-		serve + ".inCluster.forwarderLimits":   enumRule(ForwarderLimitsDisabled, forwarderLimitModes()),
+		serve + ".inCluster.forwarderLimits":   enumRule(ForwarderLimitsEnabled, forwarderLimitModes()),
 		serve + ".inCluster.priorityClassName": zone,
 		update: func(s *schemaNode) {
 			s.Required = []string{"server", "keyName"}

@@ -29,10 +29,14 @@ type TLS struct {
 
 // Issuer is a reference to a cert-manager issuer.
 type Issuer struct {
-	Name string `yaml:"name" json:"name"`                     // the issuer's name
-	Kind string `yaml:"kind,omitempty" json:"kind,omitempty"` // the issuer's kind: Issuer, ClusterIssuer, or an external kind
+	Name string `yaml:"name" json:"name"` // the issuer's name
+	// Kind is Issuer, ClusterIssuer, or an external kind. A first installation requires it. Prefer a dedicated Issuer, because a shared
+	// ClusterIssuer admits whoever can request a certificate from it. If it is omitted, a running deployment keeps its installed kind.
+	Kind string `yaml:"kind,omitempty" json:"kind,omitempty"`
 	// Group is the issuer's API group. Default: cert-manager.io.
 	Group string `yaml:"group,omitempty" json:"group,omitempty"`
+	// OmitsKind is set if the file has no kind. Kind is then ClusterIssuer.
+	OmitsKind bool `yaml:"-" json:"-"`
 }
 
 // TLSFiles are the absolute paths of the files that a client uses to connect.

@@ -21,6 +21,8 @@ type Topology struct {
 	// ProfileSource is the profile in the directory that spec.profile names. It is nil for a built-in profile, and after Parse, which
 	// reads no directory.
 	ProfileSource *ProfileSource `yaml:"-" json:"-"`
+	// Installed has the omitted settings that keep the values of the running deployment. It is nil after Parse.
+	Installed InstalledValues `yaml:"-" json:"-"`
 }
 
 // Metadata identifies the deployment. With a single-pool profile, the StatefulSet has the same name, which limits the name to 52
@@ -100,13 +102,14 @@ type Spec struct {
 	// pool requires --allow-voting-change.
 	NonVotingPools []string `yaml:"nonVotingPools,omitempty" json:"nonVotingPools,omitempty"`
 	// DataChecks enables corruption checks, in which the replicas compare their data. Only for profiles that support them. Default:
-	// disabled. Changing it triggers a rolling restart.
+	// enabled with the built-in manifests of etcd 3.6 or newer, and otherwise disabled. Changing it triggers a rolling restart.
 	DataChecks string `yaml:"dataChecks,omitempty" json:"dataChecks,omitempty"`
 	// DataQuota is the data size per replica at which the database rejects writes, as a Kubernetes quantity. Only for profiles whose
 	// database has such a quota. Default: the database's default. Changing it triggers a rolling restart.
 	DataQuota string `yaml:"dataQuota,omitempty" json:"dataQuota,omitempty"`
 	// Membership controls whether members can be added, removed and replaced (dynamic) or are fixed (static). Only for profiles whose
-	// replicas start with a member list. Default: static. Changing it triggers a rolling restart.
+	// replicas start with a member list. Default: dynamic with the built-in manifests of etcd, and otherwise static. Changing it
+	// triggers a rolling restart.
 	Membership string `yaml:"membership,omitempty" json:"membership,omitempty"`
 	// ScaleInProtection protects against accidental scale-down: a plan that removes replicas or clusters only runs if you name the
 	// clusters with --allow-removal. The setting is stored in the clusters, so a change to disabled takes effect from the next run.
@@ -258,7 +261,7 @@ type InClusterServe struct {
 	// Forwarder is a CoreDNS image, with a tag or digest. CoreDNS receives all queries, and forwards those for names outside the zone to
 	// the cluster DNS.
 	Forwarder string `yaml:"forwarder,omitempty" json:"forwarder,omitempty"`
-	// ForwarderLimits limits the number of concurrent queries in the forwarder, which drops the excess. Default: disabled. Changing it
+	// ForwarderLimits limits the number of concurrent queries in the forwarder, which drops the excess. Default: enabled. Changing it
 	// triggers a rolling restart of the DNS server pods.
 	ForwarderLimits string `yaml:"forwarderLimits,omitempty" json:"forwarderLimits,omitempty"`
 	// PodDNS is how the database pods reach the DNS server: directly (dnsConfig, the default), or through the

@@ -133,7 +133,7 @@ func (c validator) validateIssuer() {
 			"this field only applies to `tls.mode: %s`", TLSCertManager)
 	case tls.Mode != TLSCertManager:
 	case tls.Issuer == nil || tls.Issuer.Name == "":
-		c.errorf(issuer, codeTLSRequired, "set issuer: {name: …, kind: ClusterIssuer} to an issuer that exists in every cluster",
+		c.errorf(issuer, codeTLSRequired, "set issuer: {name: …, kind: Issuer} to an issuer that exists in every cluster",
 			"`tls.mode: %s` requires tls.issuer", TLSCertManager)
 	case tls.AlsoTrust != "":
 		c.validateCABundle(also, tls.AlsoTrust)

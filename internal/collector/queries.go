@@ -67,7 +67,7 @@ func (c Collector) query(ctx context.Context, in planner.Input, plan *planner.Pl
 		evidence.SwitchoverTarget: c.leadership, evidence.Configuration: c.configuration, evidence.GeneratedSecret: c.generatedSecret,
 		evidence.Archive: c.archive, evidence.Survivors: c.survivors, evidence.Health: c.health,
 		evidence.Participation: c.participation, evidence.Scripts: c.scripts, evidence.Proxies: c.proxies, evidence.Slots: c.slots,
-		evidence.Accounts: c.accounts, evidence.Imports: c.imports,
+		evidence.Accounts: c.accounts, evidence.Hashes: c.hashes, evidence.Imports: c.imports,
 	}[kind]
 	if query == nil {
 		return outcome{err: fmt.Errorf("quorate has no query for %s. Report this bug", kind)}
@@ -317,6 +317,16 @@ func (c Collector) dataSizes(ctx context.Context, in planner.Input, _ *planner.P
 		return outcome{err: cmp.Or(append(errs, errors.New("no majority of the clusters reported the same members"))...)}
 	}
 	return outcome{store: func(in *planner.Input) { in.Space = space }}
+}
+
+// hashes has the profile's timeout at once, because the query reads all data.
+func (c Collector) hashes(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
+	how := in.EffectiveProfile().Members.Recovery
+	if how == nil || how.Hashes == nil {
+		return outcome{err: errNotInProfile}
+	}
+	hashes, err := c.withProfileTimeouts().Database.DataHashes(ctx, *how.Hashes, StatesToReport(in))
+	return outcome{func(in *planner.Input) { in.Hashes = hashes }, err}
 }
 
 func (c Collector) diskUsage(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {

@@ -17,6 +17,7 @@ const (
 	Members          Kind = "member-list"
 	DataVersion      Kind = "data-version"
 	DataSizes        Kind = "data-sizes"
+	Hashes           Kind = "data-hashes"
 	DiskUsage        Kind = "disk-usage"
 	RemovalDryRun    Kind = "removal-dry-run"
 	UpgradeBlockers  Kind = "upgrade-blockers"
@@ -68,6 +69,7 @@ func (k Kind) Description() string {
 		Health: "the database's health", Participation: "which replicas vote and acknowledge commits",
 		Slots: "the state of the replication slots", Accounts: "the databases, roles and connection Secrets",
 		Archive: "the state of archiving", Imports: "the state of imports",
+		Hashes: "the hashes of the members' data",
 		Backup: "the time of the latest backup", Objects: "the clusters' objects, or compare them with the topology",
 	}[k]; text != "" {
 		return text

@@ -43,6 +43,8 @@ type FailoverSeconds struct {
 	Max int `yaml:"max"`
 	// Recommended is the default.
 	Recommended int `yaml:"recommended"`
+	// Setting is the name under which configuration.compare reports a change of the timeout, in seconds.
+	Setting string `yaml:"setting" json:"-"`
 }
 
 // SizedParameter is a database parameter whose value is a share of the memory limit or of the volume. Set one of the percentages.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/mod/semver"
@@ -22,8 +23,36 @@ type Recovery struct {
 	Corrupt string `yaml:"corrupt"`
 	// Disarm clears all alarms, and prints them like Alarms.
 	Disarm Hook `yaml:"disarm"`
+	// Hashes compares the members' data before spec.dataChecks is enabled. It is optional.
+	Hashes *Hashes `yaml:"hashes" json:"-"`
 	// Advice is only displayed, so it is not part of the profile's digest.
 	Advice RecoveryAdvice `yaml:"advice" json:"-"`
+}
+
+// Hashes prints a hash of one member's data up to {revision}, where 0 stands for the latest revision. Value captures the hash.
+type Hashes struct {
+	Hook `yaml:",inline"`
+	// Revision is a regular expression whose group captures the member's latest revision.
+	Revision string `yaml:"revision"`
+	// Compacted is a regular expression whose group captures the revision at which the hashed data starts.
+	Compacted string `yaml:"compacted"`
+}
+
+// At returns the command for a revision.
+func (h Hashes) At(revision int64) Hook {
+	return h.WithPlaceholders("{revision}", strconv.FormatInt(revision, 10))
+}
+
+func (h *Hashes) validate(fieldPath string, port int) (errs []error) {
+	if h == nil {
+		return nil
+	}
+	for _, text := range []string{h.Value, h.Revision, h.Compacted} {
+		if pattern, err := regexp.Compile(text); err != nil || pattern.NumSubexp() != 1 {
+			errs = append(errs, fmt.Errorf("%s: %q is not a regular expression with one capture group", fieldPath, text))
+		}
+	}
+	return append(errs, h.At(0).validate(fieldPath, port)...)
 }
 
 // RecoveryAdvice has the name of the corruption alarm, and commands that users run manually as arguments of the profile's Client.
@@ -77,6 +106,7 @@ func (r *Recovery) validate(fieldPath string, port int) []error {
 		return nil
 	}
 	errs := append(r.Alarms.validate(fieldPath+".alarms", port), r.Disarm.validate(fieldPath+".disarm", port)...)
+	errs = append(errs, r.Hashes.validate(fieldPath+".hashes", port)...)
 	if pattern, err := regexp.Compile(r.Corrupt); err != nil || pattern.NumSubexp() != 1 {
 		errs = append(errs, fmt.Errorf("%s.corrupt: %q is not a regular expression with one capture group", fieldPath, r.Corrupt))
 	}

@@ -108,6 +108,20 @@ type Topology struct {
 	DataChecks bool `yaml:"dataChecks"`
 	// DataQuota is zero unless the database has a storage quota that the manifests can set.
 	DataQuota DataQuota `yaml:"dataQuota" json:",omitzero"`
+	// PodDefaults are the settings that the built-in manifests enable if a topology omits them. They have no effect with spec.base.
+	PodDefaults []PodDefault `yaml:"podDefaults" json:"-"`
+}
+
+// PodDefault is a default that changes the pod template, and that a running deployment may lack.
+type PodDefault struct {
+	// Setting is membership, dataChecks or profileRevision.
+	Setting string `yaml:"setting"`
+	// Since is the first minor version of the database that supports the setting. Default: all versions.
+	Since string `yaml:"since"`
+	// Marker is a text that the pod template, as JSON, contains only with the setting.
+	Marker string `yaml:"marker"`
+	// Reason tells the reader of a plan why the setting is the default.
+	Reason string `yaml:"reason"`
 }
 
 // DataQuota describes the data size at which a database rejects writes. Sizes are Kubernetes quantities.

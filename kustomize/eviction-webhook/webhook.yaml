@@ -7,7 +7,7 @@ webhooks:
   - name: evictions.quorate.dev
     admissionReviewVersions: [v1]
     sideEffects: NoneOnDryRun
-    failurePolicy: {{if .FailurePolicy}}{{.FailurePolicy}}{{else}}Fail{{end}}
+    failurePolicy: {{.FailurePolicy}}
     timeoutSeconds: 25
     # quorate apply adds the caBundle and the path.
     clientConfig:

@@ -4,6 +4,7 @@ metadata:
   name: kv
 spec:
   profile: etcd
+  membership: static
   image: example.com/etcd:v3.6.16
   storage: {size: 10Gi, className: fast-ssd}
   resources: {limits: {cpu: "1", memory: 2Gi}}

@@ -109,7 +109,7 @@ func rareMembershipCases() []commandCase {
 		f.mustApply(five, "rest")
 	}
 	return []commandCase{
-		rollback, toDynamic, rebuilt,
+		rollback, toDynamic, changedDefaultsCase(), rebuilt,
 		membershipChangeCase("region-added", three, south, 0),
 		replaceCase("replace-healthy", five, east,
 			1).withExtraSetup(func(f *testSimulator) { f.mutateLocked(func() { f.asEtcd().setLeader(east) }) }),

@@ -3,11 +3,13 @@ package fleet
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"hash/fnv"
 	"slices"
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
 
@@ -46,6 +48,13 @@ func (d *fakeEtcd) replicateLog() (volumes []*fakePV) {
 		v.data = latest
 	}
 	return volumes
+}
+
+// runHashKV prints a hash of the member's latest data.
+func (d *fakeEtcd) runHashKV(id regions.ReplicaID) rollout.ExecResult {
+	data := d.sim.dataVolumeOf(id).data
+	return rollout.ExecResult{Stdout: fmt.Sprintf(`[{"HashKV":{"header":{"revision":%d},"hash":%d,"compact_revision":-1}}]`,
+		data.info().Revision, crc32.ChecksumIEEE([]byte(data.keys)))}
 }
 
 // putKey simulates a client's write, and reports whether a quorum acknowledged it.

@@ -88,6 +88,8 @@ func runEtcdCommand(d *fakeEtcd, id regions.ReplicaID, command string, argv []st
 		return jsonResult(d.endpointStatuses(d.reachableReplicas()))
 	case strings.HasPrefix(command, "endpoint status"):
 		return d.reportOwnStatus(id)
+	case strings.Contains(command, "endpoint hashkv"):
+		return d.runHashKV(id)
 	case strings.HasPrefix(command, "move-leader"):
 		return d.moveLeader(id, argv[len(argv)-1])
 	}

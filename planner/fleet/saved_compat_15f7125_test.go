@@ -29,7 +29,6 @@ func savedPlanCasesAt15f7125() []commandCase {
 	return []commandCase{
 		{name: "install-inside", setup: nothing, target: cockroachWithInClusterDNS(imageV1)},
 		{name: "install-with-certificates", setup: nothing, target: withBuiltinTLS(small(cockroachTopology(imageV1)))},
-		{name: "static-install", setup: nothing, target: etcdTopology(etcdImageV1)},
 		{name: "upgrade", setup: installed(withLateFinalize(cockroachV25Image)), target: withLateFinalize(cockroachV26Image)},
 		{
 			name: "finalize", setup: installed(small(cockroachTopology(cockroachV25Image))),
@@ -60,9 +59,9 @@ func TestPlansSavedByCommit15f7125StillRun(t *testing.T) {
 			f.assertConverged(k.target)
 		})
 	}
-	// These step kinds are not in those plans. They are unused, belong to commands other than apply, or are newer.
+	// These step kinds are not in those plans. They are unused, belong to commands other than apply or to a stale plan, or are newer.
 	never := []string{
-		"discard", "hookowner", "switchover", "hookleaderRegions",
+		"hookclusterID", "discard", "hookowner", "switchover", "hookleaderRegions",
 		"dns", "approve", "fault", "heal", "stop", "erase", "leave", "restart", "hookevacuated", "hookrestored", "hookrebuilt",
 		"hookdisarm", "grow", "remount", "remake",
 		"hookrestart", "hookrestarted", "hook", "list", "join", "remove", "recall", "shrink", "give-up", "disk",
@@ -77,6 +76,18 @@ func TestPlansSavedByCommit15f7125StillRun(t *testing.T) {
 			t.Errorf("no saved plan has a step of kind %s", name)
 		}
 	}
+}
+
+// These plans' topologies omit membership, and their overlays have a static member list.
+func TestSavedPlanThatADefaultChangesIsStale(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		withTLS := minimalEtcd().withImage(etcdImageV2).withEdit(withBuiltinTLS(minimalEtcd()).edit)
+		for name, w := range map[string]testTopology{"static-install": minimalEtcd(), "94c3d5b9/etcd-tls-update": withTLS} {
+			drift := readSavedPlan(t, "testdata/saved/"+name+".json.gz").OfflineDrift(f.observeInput(w, "former"))
+			assert.Assert(t, len(drift) == 3 && drift[0].Code == "rendered", "%s: %v", name, drift)
+		}
+	})
 }
 
 func readSavedPlan(t *testing.T, name string) *planner.SavedPlan {

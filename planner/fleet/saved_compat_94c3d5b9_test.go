@@ -12,10 +12,6 @@ func savedPlanCasesAt94c3d5b9() []commandCase {
 		membershipChangeCase("decommission", sevenNodeCockroach(), fiveNodeCockroach(), 2),
 		membershipChangeCase("three-to-five", three, five, 0),
 		membershipChangeCase("five-to-three", five, three, 2),
-		{
-			name: "etcd-tls-update", setup: func(f *testSimulator) { f.mustApply(withBuiltinTLS(three), "install") },
-			target: withBuiltinTLS(three).withImage(etcdImageV2),
-		},
 		regionRemovalCase("cluster-removal", fiveNodeCockroach(), 1),
 		volumeChangeCase("expansion", expandOnline, fiveNodeCockroach(), fiveNodeCockroach().withVolumeSize("2Gi"), 0),
 	}

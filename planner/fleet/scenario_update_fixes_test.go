@@ -189,7 +189,7 @@ func TestOnlyAnApplyRestartsForFixes(t *testing.T) {
 			in := f.observeInput(w, "plan")
 			assert.DeepEqual(f.t, disruptions(planner.Build(in)), restartsForFixes)
 			rollback, scale := in, in
-			rollback.GoesBack, scale.OmitsRestartsForFixes = true, true
+			rollback.GoesBack, scale.KeepsDefaults = true, true
 			for _, plan := range []*planner.Plan{planner.BuildRenewal(in), planner.Build(rollback), planner.Build(scale)} {
 				assert.Assert(f.t, plan.Empty() && len(plan.Held) == 0, plan.Steps)
 			}

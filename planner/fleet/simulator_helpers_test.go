@@ -77,6 +77,8 @@ type testSimulator struct {
 	omitsAllowRemoval bool
 	// acceptsRisks lets followAdvice pass the --assume-safe flags that the output names.
 	acceptsRisks bool
+	// rendersOverlays selects the real manifests instead of minimal ones.
+	rendersOverlays bool
 	// endOutage, if set, brings back the regions that a scenario's setup has lost.
 	endOutage func()
 	// activeRuns tracks the runs that have not returned yet.
@@ -111,6 +113,9 @@ func (f *testSimulator) observeInput(w testTopology, id string) planner.Input {
 	f.t.Helper()
 	topology := w.buildTopology(f.t)
 	in := planner.Input{Topology: topology, Profile: w.profileFor(topology), Desired: desiredObjects(topology, f.opts)}
+	if f.rendersOverlays {
+		in.Desired = renderAndBuildOverlays(topology, f.opts)
+	}
 	in.AssumeSafe = f.assumeSafe
 	if !f.omitsAllowRemoval {
 		f.readLocked(func() { in.AllowRemoval = slices.Sorted(maps.Keys(f.clusters)) })

@@ -72,6 +72,9 @@ spec:
 		fmt.Fprintf(&text, "    - {name: r-%s, clusters: [{name: %s, replicas: %d, zones: [%s-a, %s-b, %s-c]}]}\n",
 			name, name, w.replicas[name], name, name, name)
 	}
+	if w.database == "etcd" {
+		text.WriteString("  membership: static\n")
+	}
 	return w.parseAndEdit(t, text.String())
 }
 
@@ -175,6 +178,7 @@ func cachedProfile(topology *regions.Topology) kustomize.Profile {
 	return profile.(kustomize.Profile)
 }
 
+// etcdTopology has static membership.
 func etcdTopology(image string) testTopology {
 	return testTopology{database: "etcd", image: image, soak: "30s", replicas: map[string]int{"east": 1, "west": 1, "north": 1}}
 }

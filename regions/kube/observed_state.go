@@ -98,15 +98,16 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	credentialsReadable := true
 	var certificates *regions.CertificatesState
 	var memberList *regions.MemberList
+	var memberListErr error
 	var services loadBalancerServices
 	var proxies *appsv1.Deployment
 	var webhook *regions.EvictionWebhookState
 	err := runConcurrently(
 		func() (err error) { webhook, err = o.dnsServers.readWebhookState(ctx, scope); return err },
 		func() (err error) { proxies, err = o.getProxyDeployment(ctx, scope); return err },
-		func() (err error) {
-			memberList, err = memberListStore{o.connection}.readMemberList(ctx, scope)
-			return err
+		func() error {
+			memberList, memberListErr = memberListStore{o.connection}.readMemberList(ctx, scope)
+			return nil
 		},
 		func() (err error) { certificates, err = o.certs.readCertificateState(ctx, scope); return err },
 		func() (err error) { info, err = o.info.readClusterInfo(ctx, scope); return err },
@@ -132,7 +133,10 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 		return regions.ClusterState{Cluster: o.name, Region: scope.Region}, err
 	}
 	state := buildClusterState(o.name, scope, info, objects)
-	if err := o.addDiagnostics(ctx, scope, info, objects, &state); err != nil {
+	if apierrors.IsForbidden(memberListErr) && state.RunsWithoutMemberList(scope.Deployment) { // its roles need no access to the list
+		memberList, memberListErr = nil, nil
+	}
+	if err := cmp.Or(memberListErr, o.addDiagnostics(ctx, scope, info, objects, &state)); err != nil {
 		return regions.ClusterState{Cluster: o.name, Region: scope.Region}, err
 	}
 	state.Record, state.Lease, state.Authority, state.Certificates = record, lease, dnsServer, certificates

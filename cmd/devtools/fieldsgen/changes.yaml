@@ -79,13 +79,13 @@ spec.tls.services: {later: free}
 spec.tls.hostNames: {to: [db.example.com], later: free}
 spec.tls.alsoTrust: {later: free}
 spec.tls.handOn: {to: enabled, with: {spec.tls.mode: cert-manager, spec.tls.issuer: {name: ca, kind: ClusterIssuer}}, later: free}
-spec.dataChecks: {to: enabled, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
+spec.dataChecks: {to: disabled, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
 spec.dataQuota:
   {to: 4Gi, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts, but: but not below the current data size}
 spec.nonVotingPools: {later: free, but: but only with `--allow-voting-change`}
 spec.preferredLeaderRegions: {to: [us-east1], with: {spec.profile: etcd, spec.image: "registry.example.com/etcd:v3.6.16"}, later: free}
 spec.scaleInProtection: {to: enabled, later: free}
-spec.membership: {to: dynamic, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
+spec.membership: {to: static, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
 spec.spread:
   {to: enabled, later: restarts,
     with: {spec.base: ./nodes, spec.tls.mode: disabled, spec.podSecurity: null, spec.resources: null, spec.storage: null}}
@@ -121,7 +121,7 @@ spec.dns.authorities: {to: ["10.0.0.53:53"], later: free}
 spec.dns.publish: {later: free}
 spec.dns.publish[].serve.inCluster.image: {to: "registry.example.com/quorate:v1.1.0", later: free}
 spec.dns.publish[].serve.inCluster.forwarder: {to: "registry.example.com/coredns:v1.15.1", later: free}
-spec.dns.publish[].serve.inCluster.forwarderLimits: {to: enabled, later: free}
+spec.dns.publish[].serve.inCluster.forwarderLimits: {to: disabled, later: free}
 spec.dns.publish[].serve.inCluster.podDNS: {to: stubDomain, later: restarts}
 spec.dns.publish[].serve.inCluster.priorityClassName: {to: system-cluster-critical, later: free}
 spec.dns.publish[].serve.listen: {to: "0.0.0.0:53", later: free}
@@ -131,7 +131,7 @@ spec.regions[].clusters[].name: {to: use4, later: never}
 spec.regions[].clusters[].context: {to: prod-us-east1, later: free}
 spec.regions[].clusters[].namespace: {to: databases, later: never}
 spec.regions[].clusters[].replicas:
-  {to: 4, later: free, but: "up or down; etcd requires `membership: dynamic`, and profile generic can only scale up"}
+  {to: 4, later: free, but: "up or down, but not with static membership; profile generic can only scale up"}
 spec.regions[].clusters[].readReplicas: {to: 2, with: *postgres, later: free}
 spec.regions[].clusters[].pools: {later: free, but: but profile generic can only scale up}
 spec.regions[].clusters[].replicaIDBase: {to: 20, with: *identity, later: never}

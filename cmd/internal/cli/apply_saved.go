@@ -160,6 +160,9 @@ func (a applyCmd) connectForSavedPlan(ctx context.Context, file string, saved *p
 		return nil, failure.InvalidInput(fmt.Errorf("%s is a plan for deployment \"%s\", but %s describes deployment \"%s\". Select the "+
 			"matching topology file with -f", file, saved.Deployment, w.File, name))
 	}
+	if err := w.UseValuesOf(saved); err != nil {
+		return nil, err
+	}
 	if drift := saved.OfflineDrift(w.PlanInput(nil)); len(drift) > 0 {
 		return nil, a.reportStalePlan(file, drift)
 	}

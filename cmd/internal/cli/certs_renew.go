@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/planner"
 )
 
@@ -35,7 +36,7 @@ func certsRenewCommand(a *app) *cobra.Command {
 
 func (a certsCmd) renewCertificates(ctx context.Context, approval approvalOptions) error {
 	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
-		w, observed, err := a.session.LoadAndObserve(ctx, true, a.allowExternalPrograms(!approval.dryRun))
+		w, observed, err := a.session.LoadAndObserve(ctx, true, session.KeepInstalledVersion, a.allowExternalPrograms(!approval.dryRun))
 		if err != nil {
 			return preparedPlan{}, err
 		}

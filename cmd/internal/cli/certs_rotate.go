@@ -106,7 +106,8 @@ func (a certsCmd) rotateCertificates(ctx context.Context, o rotateOptions) error
 		return err
 	}
 	return a.planAndRun(ctx, changeRequest{approvalOptions: o.approvalOptions, buildPlan: func(ctx context.Context) (preparedPlan, error) {
-		w, observed, err := a.session.LoadAndObserve(ctx, true, session.EnableCADiscovery, a.allowExternalPrograms(!o.dryRun))
+		w, observed, err := a.session.LoadAndObserve(ctx, true, session.EnableCADiscovery, session.KeepInstalledVersion,
+			a.allowExternalPrograms(!o.dryRun))
 		if err != nil {
 			return preparedPlan{}, err
 		}

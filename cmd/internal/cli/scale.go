@@ -93,11 +93,10 @@ func (a scaleCmd) scale(ctx context.Context, targets []string, approval approval
 			for _, named := range e.changes {
 				a.session.PlanOptions.AllowRemoval = append(a.session.PlanOptions.AllowRemoval, named.Cluster)
 			}
-			if p.clusters, p.observed, err = a.session.ConnectAndObserve(ctx, d, true,
+			if p.clusters, p.observed, err = a.session.ConnectAndObserve(ctx, d, true, session.KeepInstalledDefaults,
 				a.allowExternalPrograms(!approval.dryRun)); err != nil {
 				return p, err
 			}
-			p.clusters.PartialInput.OmitsRestartsForFixes = true
 			p.plan = p.clusters.BuildPlan(ctx, p.observed, planner.Build)
 			return p, nil
 		},

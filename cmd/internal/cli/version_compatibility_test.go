@@ -24,8 +24,11 @@ import (
 
 // withChangesSinceRelease edits one cluster's released objects into today's. It lists every intended difference, and the changelog has
 // an upgrade step for each.
-func withChangesSinceRelease(_ *regions.Topology, objects []map[string]any) []map[string]any {
+func withChangesSinceRelease(t *regions.Topology, objects []map[string]any) []map[string]any {
 	for _, object := range objects {
+		if regions.IsKind(object, "StatefulSet") && t.Spec.Profile == "etcd" && t.Spec.Base == "" {
+			addEtcdDefaults(t, object)
+		}
 		if u := (unstructured.Unstructured{Object: object}); u.GetKind() == "Namespace" || u.GetKind() == "StatefulSet" {
 			annotations := map[string]string{
 				"argocd.argoproj.io/sync-options": "Delete=false,Prune=false", "kustomize.toolkit.fluxcd.io/prune": "disabled",
@@ -35,6 +38,44 @@ func withChangesSinceRelease(_ *regions.Topology, objects []map[string]any) []ma
 		}
 	}
 	return objects
+}
+
+func addEtcdDefaults(t *regions.Topology, sts map[string]any) {
+	containers, _, _ := unstructured.NestedFieldNoCopy(sts, "spec", "template", "spec", "containers")
+	etcd := containers.([]any)[0].(map[string]any)
+	if t.Spec.DataChecks == "" {
+		etcd["command"] = append(etcd["command"].([]any), "--feature-gates=InitialCorruptCheck=true,CompactHashCheck=true")
+	}
+	if t.Spec.Membership != "" {
+		return
+	}
+	etcd["command"] = slices.DeleteFunc(etcd["command"].([]any), func(arg any) bool {
+		return arg == "--initial-cluster-state=new" || strings.HasPrefix(arg.(string), "--initial-cluster=")
+	})
+	variable := func(name, key string) any {
+		ref := map[string]any{"name": regions.MemberListName(t.Metadata.Name), "key": key}
+		return map[string]any{"name": name, "valueFrom": map[string]any{"configMapKeyRef": ref}}
+	}
+	etcd["env"] = slices.Insert(etcd["env"].([]any), 1, variable("ETCD_INITIAL_CLUSTER", "list"),
+		variable("ETCD_INITIAL_CLUSTER_STATE", "state"))
+}
+
+// addForwarderLimits edits the released Corefile. The DNS servers' pod template has a digest of it, which must change.
+func addForwarderLimits(t *testing.T, released, current []map[string]any, name string) {
+	t.Helper()
+	data := manifest.FindObject(released, "ConfigMap", name)["data"].(map[string]any)
+	data["Corefile"] = strings.NewReplacer(
+		"    forward . 127.0.0.1",
+		"    # Questions that arrive faster than they can be answered are dropped, and do not pile up in memory.\n    shed\n"+
+			"    forward . 127.0.0.1",
+		"max_fails 0\n", "max_fails 0\n        max_concurrent 1000\n",
+		"    # A name that is denied", "    shed\n    # A name that is denied",
+	).Replace(data["Corefile"].(string))
+	path := []string{"spec", "template", "metadata", "annotations", "quorate.dev/authority"}
+	before, _, _ := unstructured.NestedString(manifest.FindObject(released, "Deployment", name), path...)
+	after, _, _ := unstructured.NestedString(manifest.FindObject(current, "Deployment", name), path...)
+	assert.Assert(t, before != after)
+	assert.NilError(t, unstructured.SetNestedField(manifest.FindObject(released, "Deployment", name), after, path...))
 }
 
 // releasedOutput is the content of NAME.built.json.gz.
@@ -54,6 +95,9 @@ func assertOnlyIntendedChanges(t *testing.T, name string, d *session.Deployment)
 	want := readReleasedOutput(t, name).Objects
 	for cluster, objects := range want {
 		want[cluster] = withChangesSinceRelease(d.Topology, objects)
+		if server := d.Topology.InClusterDNSServer(); server != nil && server.ForwarderLimits == "" {
+			addForwarderLimits(t, objects, d.Desired[cluster], regions.DNSServerName(d.Topology.Metadata.Name))
+		}
 	}
 	assert.DeepEqual(t, d.Desired, want)
 }
@@ -109,7 +153,7 @@ func TestOutputMatchesReleasedVersion(t *testing.T) {
 		assert.Assert(t, slices.ContainsFunc(stale, func(d planner.Drift) bool { return d.Code == "rendered" }), "%v", stale)
 
 		// Only the changed objects make the saved plan stale, and trigger Terraform.
-		in.Desired = released.Objects
+		in.Desired, in.Topology = released.Objects, in.Topology.WithInstalled(planner.EarlierValues(in.Topology)[0])
 		plan, stale := planner.ReplanSaved(saved, in)
 		assert.Equal(t, len(stale), 0, "%v", stale)
 		assert.Equal(t, saved.CountCompletedSteps(plan), 0, "steps of the saved plan are missing")

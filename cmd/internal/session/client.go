@@ -55,6 +55,10 @@ type Clusters struct {
 	skipKubelets     bool
 	// comparesOverlays is set once an observation has diffed the overlays, and collected the evidence for an apply.
 	comparesOverlays bool
+	// hasFixedValues keeps observations from changing Topology.Installed.
+	hasFixedValues bool
+	// savedDeferral is why a saved plan has deferred the restart for changed defaults.
+	savedDeferral string
 	// wasUnreachable is set while a run builds its plan again. It has, for each cluster that was unreachable, whether to try it briefly.
 	wasUnreachable map[string]bool
 }
@@ -161,9 +165,7 @@ func newClusterScope(d *Deployment, c regions.Cluster, readOnly bool) kube.Scope
 	if d.Topology.MountsCertificates() {
 		scope.Certificates, scope.CertificatesBrought = kube.CertificatesPublic, d.Topology.HasExternalCertificates()
 		scope.CertificatesIssued, scope.CertificatesHandedOn = d.certManagerFiles(), regions.DistributesCertificates(d.Topology)
-		if issuer := d.Topology.Spec.TLS.Issuer; issuer != nil {
-			scope.CertificatesIssuer = *issuer
-		}
+		scope.CertificatesIssuer = d.Topology.Issuer()
 	}
 	for _, p := range d.Topology.Pools(c) {
 		scope.Pools = append(scope.Pools, p.Name)

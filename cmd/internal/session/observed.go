@@ -112,9 +112,8 @@ func (w *Clusters) WatchChanges(ctx context.Context) <-chan struct{} {
 	return out
 }
 
-// Observe reads all clusters in parallel. If compare is set, it also diffs them against the overlays and runs the queries that a plan
-// needs. Unreachable clusters are part of the result, with the reason, and cause no error.
-func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observation, error) {
+// observeAsRendered is Observe for the topology as it is.
+func (w *Clusters) observeAsRendered(ctx context.Context, compare bool) ([]planner.Observation, error) {
 	if compare && !w.PartialInput.ReadOnly {
 		w.EnableSecretReads() // the plan may be applied
 	}
@@ -138,7 +137,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	}
 	w.discoverCAIfNeeded(ctx, out)
 	if planner.SetTrustAnnotation(planner.WithoutRemovedClusters(w.PlanInput(out))) {
-		return w.Observe(ctx, compare) // the pod templates include the number of CA changes, which is known only now
+		return w.observeAsRendered(ctx, compare) // the pod templates include the number of CA changes, which is known only now
 	}
 	w.checkUserProvidedSecrets(ctx, out)
 	w.keepEvidence(w.collector().ForApply(ctx, w.PlanInput(out)), out)

@@ -123,7 +123,7 @@ func (w *Clusters) copyForReplanning() *Clusters {
 		Deployment: new(*w.Deployment), ObserveOptions: w.ObserveOptions, RunOptions: w.RunOptions, ByName: maps.Clone(w.ByName),
 		Scopes: maps.Clone(w.Scopes), Now: w.Now, Log: w.Log, Narration: io.Discard, PartialInput: w.PartialInput,
 		InterceptExec: w.InterceptExec, EphemeralCA: w.EphemeralCA, profileGuard: w.profileGuard, removedClusters: w.removedClusters,
-		tombstones: w.tombstones, comparesOverlays: w.comparesOverlays, wasUnreachable: map[string]bool{},
+		tombstones: w.tombstones, comparesOverlays: w.comparesOverlays, wasUnreachable: map[string]bool{}, hasFixedValues: true,
 	}
 	out.caState.Next, out.removedClusters.connectErrors = w.caState.Next, maps.Clone(w.removedClusters.connectErrors)
 	out.removedClusters.connect = func(l regions.RemovedCluster) error {

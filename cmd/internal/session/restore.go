@@ -62,6 +62,12 @@ func (w *Clusters) observeRemainingClusters(ctx context.Context) ([]planner.Obse
 	if err != nil {
 		return nil, err
 	}
+	if kind := planner.InstalledIssuerKind(w.PlanInput(observed)); kind != nil && len(w.Topology.Installed) == 0 {
+		if err := w.setInstalledValues(kind, ""); err != nil {
+			return nil, err
+		}
+		return w.observeRemainingClusters(ctx)
+	}
 	w.discoverCAIfNeeded(ctx, observed)
 	if planner.SetTrustAnnotation(w.PlanInput(observed)) {
 		return w.observeRemainingClusters(ctx) // as in Observe

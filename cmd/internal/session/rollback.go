@@ -63,7 +63,8 @@ func (s *Session) buildPreviousDeployment(current *Clusters, target regions.Roll
 		}
 	}
 	d, err := s.BuildDeployment(parsed)
-	if err == nil && referencesLocalFiles(parsed.Topology) && planner.RollbackDigest(d.Topology, d.Desired) != target.To.Sets {
+	if err == nil && referencesLocalFiles(parsed.Topology) && planner.RollbackDigest(d.Topology, d.Desired) != target.To.Sets &&
+		!slices.Contains(d.earlierDigests(), target.To.Sets) {
 		return nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("files referenced by the topology have changed since run %s",
 			target.To.ID)),
 			"restore the files to their state at the time of that run (for example with git), then re-run the command")

@@ -38,6 +38,7 @@ func (s *Session) RunPlan(
 	w.profileGuard.allowForRun(plan)
 	checks := evidencePort{w, observed, w.removedClusters.rediscover}
 	defer w.removedClusters.freeze()()
+	w.hasFixedValues = true
 	defer w.Drill.startProbes(ctx, plan, &newListener)()
 	ctx, stop, done := s.withGracefulInterrupt(ctx)
 	defer done()

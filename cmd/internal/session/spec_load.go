@@ -187,6 +187,9 @@ func completeRendering(r kustomize.Rendering, t *regions.Topology, p kustomize.P
 	if err := r.AddIdentity(t, p, objects); err != nil {
 		return failure.WithHint(failure.InvalidInput(err), hintFixOverlays)
 	}
+	if t.KeepsInstalled(regions.SettingDeletionProtection) {
+		return nil
+	}
 	return r.CompleteSyncOptions(objects)
 }
 

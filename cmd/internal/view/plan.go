@@ -26,6 +26,7 @@ func WritePlan(w io.Writer, s Style, p *planner.Plan) {
 		writePlanFaultTolerance(w, s, p)
 	}
 	writePlanProfile(w, s, p.Profile)
+	writePlanDefaults(w, s, p.Defaults)
 	writePlanChanges(w, s, p)
 	writePlanLoadBalancers(w, s, p)
 	writePlanDNSRecords(w, s, p)

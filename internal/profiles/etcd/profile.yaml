@@ -20,6 +20,14 @@ topology:
   # Five members tolerate a further failure while one restarts. Every additional member slows down writes.
   replicas: 5
   dataChecks: true
+  podDefaults:
+    - setting: membership
+      marker: ETCD_INITIAL_CLUSTER
+      reason: with a static member list, two members with empty volumes can bootstrap a second, empty database
+    - setting: dataChecks
+      since: v3.6
+      marker: InitialCorruptCheck=true
+      reason: without them, a member whose data has diverged serves wrong results unnoticed
   userBase: true
   # etcd logs a warning at startup if the quota exceeds 8 GiB (server/storage/quota.go). Defragmentation and a snapshot from the leader each
   # write a second copy of the database file. The write-ahead log keeps five 64 MB files, and more between snapshots.
@@ -105,6 +113,13 @@ members:
     disarm:
       argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", alarm, disarm]
       timeout: 15s
+    # Hashes are comparable only if they cover the same range of revisions (etcdserver/corrupt.go).
+    hashes:
+      argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", --command-timeout=5m, endpoint, hashkv, "--rev={revision}", --write-out=json]
+      value: '"hash":(\d+)'
+      revision: '"revision":(\d+)'
+      compacted: '"compact_revision":(-?\d+)'
+      timeout: 5m
     advice:
       alarm: CORRUPT
       remove: member remove {target:hex}

@@ -20,6 +20,10 @@ topology:
   replicas: 3
   nonRoot: true
   revision: 2 # a topology may name 1 or 2, which do not differ
+  podDefaults:
+    - setting: profileRevision
+      marker: '"path":"/health"'
+      reason: standbys stay ready without a primary, the server drops dead clients, and archiving, backups and restores are parallel
 
 layout:
   regions: 3
@@ -146,7 +150,7 @@ configuration:
   restart:
     argv: [python3, /scripts/admin.py, restart]
     timeout: 10m
-  failoverSeconds: {min: 20, max: 300, recommended: 20} # Patroni raises a lower ttl to 20
+  failoverSeconds: {min: 20, max: 300, recommended: 20, setting: patroni.ttl} # Patroni raises a lower ttl to 20
   maxSynchronousStandbys: 2
   logicalReplication: true
   accounts:

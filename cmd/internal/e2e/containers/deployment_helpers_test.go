@@ -98,8 +98,8 @@ metadata: {name: {{.Name}}}
 spec:
   profile: etcd
   image: quorate.test/etcd:{{.Version}}
-{{- if not .Static}}
-  membership: dynamic
+{{- if .Static}}
+  membership: static
 {{- end}}
   storage: {size: {{or .Storage "1Gi"}}, className: {{.Class}}}
 {{- with .LeaderRegion}}

@@ -276,11 +276,11 @@ spec:
           # There is no liveness probe: Patroni opens its port only once etcd has a quorum.
           readinessProbe:
             httpGet:
-{{- if gt .ProfileRevision 1}}
+{{- if index .Installed "profileRevision"}}
+              path: /readiness
+{{- else}}
               # Since Patroni 4.1, /readiness also fails in a standby that has lost its primary.
               path: /health
-{{- else}}
-              path: /readiness
 {{- end}}
               port: patroni
               scheme: HTTPS

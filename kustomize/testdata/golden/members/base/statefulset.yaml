@@ -110,6 +110,10 @@ spec:
             # 2 GiB, the etcd default. The volume must be larger, because it also stores the
             # write-ahead log and snapshots.
             - --quota-backend-bytes=2147483648
+            # Corruption checks: a member compares its data with its peers before serving, and exits
+            # on a mismatch. The leader compares all members after each compaction, and raises the
+            # CORRUPT alarm on a mismatch (etcd.io, "Data Corruption").
+            - --feature-gates=InitialCorruptCheck=true,CompactHashCheck=true
           env:
             - name: POD_NAME
               valueFrom:

@@ -34,7 +34,7 @@ spec:
         app.kubernetes.io/managed-by: quorate
       annotations:
         # Hash of the Corefile and the topology's DNS settings. A change rolls the pods.
-        quorate.dev/authority: sha256:5f83ee9a5e82450038214f1beed84eb3b7ee8422509e1474650f7ddf1da77562
+        quorate.dev/authority: sha256:b368f015fe8f62710749ad3f55b2ad36ebe20fc70590e753c752be05bf420784
     spec:
       serviceAccountName: quorate-dns-on-pod
       automountServiceAccountToken: false

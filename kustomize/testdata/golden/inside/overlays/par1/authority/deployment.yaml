@@ -34,7 +34,7 @@ spec:
         app.kubernetes.io/managed-by: quorate
       annotations:
         # Hash of the Corefile and the topology's DNS settings. A change rolls the pods.
-        quorate.dev/authority: sha256:1ce982cd1703fe4ef2b0f5a4d78d278369c58401995f27536211ce4fc93ae564
+        quorate.dev/authority: sha256:dfe6a8aa247025befc678035e6a7d8c862c9331d6df8990838b242447e667aac
     spec:
       serviceAccountName: quorate-dns-on-pod
       automountServiceAccountToken: false

@@ -1,0 +1,129 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+
+	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/regions"
+)
+
+// ChangedDefault is an omitted setting whose default the running deployment lacks.
+type ChangedDefault struct {
+	Setting string `json:"setting"`
+	Before  string `json:"before"`
+	After   string `json:"after"`
+	Why     string `json:"why"`
+	// Keep says how to keep the previous value. It is empty if that is not possible.
+	Keep string `json:"keep,omitempty"`
+	// Restart is true if the replicas restart for it. Deferred is why they do not restart in this run.
+	Restart  bool   `json:"restart,omitempty"`
+	Deferred string `json:"deferred,omitempty"`
+}
+
+// DefaultsDeferredBy returns why the plan defers the restart for changed defaults, or "".
+func (p *Plan) DefaultsDeferredBy() string {
+	return cmp.Or(lists.Map(p.Defaults, func(d ChangedDefault) string { return d.Deferred })...)
+}
+
+// pendingPodDefaults returns the defaults that the desired pod template has, and that a member or a live template lacks.
+func (ps *planState) pendingPodDefaults() []profiles.PodDefault {
+	if !ps.stage.IsInstalled() || ps.GoesBack || ps.restoring {
+		return nil
+	}
+	return lists.Filter(ps.Topology.PodDefaults(), func(d profiles.PodDefault) bool { return ps.rollsOut(d.Marker) })
+}
+
+// rollsOut reports whether the desired pod template has a marker that a member or a live template lacks.
+func (ps *planState) rollsOut(marker string) bool {
+	live := ps.countInLiveObjects("StatefulSet", marker)
+	return live.without > 0 || live.with > 0 && ps.countInMembers(marker).without > 0
+}
+
+// podDefaultsObstacle returns why no member may restart for a pending default now, or "".
+func (ps *planState) podDefaultsObstacle() string {
+	pending := ps.pendingPodDefaults()
+	if len(pending) == 0 {
+		return ""
+	}
+	obstacle := ps.upgradeRestartObstacle()
+	if slices.ContainsFunc(pending, func(d profiles.PodDefault) bool { return d.Setting == regions.SettingDataChecks }) {
+		return cmp.Or(obstacle, ps.describeDivergedData(), regions.SafeLine(ps.describeFailedQuery(evidence.Hashes)))
+	}
+	return obstacle
+}
+
+// deferUpdatesForDefaults covers live pod templates that have the defaults already, after a GitOps sync or an interrupted run.
+func deferUpdatesForDefaults(ps *planState, b *planBuilder) {
+	b.updatesDeferredBy = ps.podDefaultsObstacle()
+}
+
+// leavesDefaultsPending reports whether another command finds such templates, and does not change them itself.
+func (ps *planState) leavesDefaultsPending() bool {
+	return ps.KeepsDefaults && len(ps.pendingPodDefaults()) > 0 &&
+		!slices.ContainsFunc(ps.allPools(), func(p *pool) bool { return p.templateChanged })
+}
+
+// listChangedDefaults shows each default that this plan introduces or defers.
+func listChangedDefaults(ps *planState, b *planBuilder) {
+	if !isApplyOfTopology(b.plan, Step{}) || ps.KeepsDefaults || ps.GoesBack || !ps.stage.IsInstalled() {
+		return
+	}
+	all := ps.changedPodDefaults()
+	if slices.ContainsFunc(all, func(d ChangedDefault) bool { return ps.Topology.KeepsInstalled(d.Setting) }) {
+		b.deferStepUntil(Step{ID: "defaults", Summary: "Restart the members with the changed defaults"}, ps.DefaultsDeferredBy,
+			upgradeRestartCondition)
+	}
+	for _, d := range objectDefaults(ps.Topology) {
+		if d.isOmitted && ps.countInLiveObjects(d.kind, d.marker).without > 0 {
+			all = append(all, d.ChangedDefault)
+		}
+	}
+	if ps.isScaleInProtectionNew() {
+		all = append(all, ChangedDefault{
+			Setting: regions.SettingScaleInProtection, Before: regions.ScaleInProtectionDisabled, After: regions.ScaleInProtectionEnabled,
+			Why: "an outdated topology file can otherwise remove members. A removal now needs --allow-removal",
+		})
+	}
+	for _, d := range append(all, ps.changedFailoverTimeout(b.plan.Settings)...) {
+		if d.Setting != regions.SettingProfileRevision {
+			d.Keep = cmp.Or(d.Keep, "set `"+d.Setting+": "+d.Before+"`")
+		}
+		b.plan.Defaults = append(b.plan.Defaults, d)
+	}
+}
+
+func (ps *planState) changedFailoverTimeout(settings []SettingChange) (out []ChangedDefault) {
+	rules := ps.Profile.Configuration
+	if rules == nil || rules.FailoverSeconds == nil || ps.Topology.Spec.FailoverTimeout != "" {
+		return nil
+	}
+	for _, c := range settings {
+		if c.Name == rules.FailoverSeconds.Setting && c.Before != "" {
+			out = append(out, ChangedDefault{
+				Setting: regions.SettingFailoverTimeout, Before: c.Before + "s", After: c.After + "s",
+				Why: "a leader that is unreachable is replaced sooner, which shortens the outage",
+			})
+		}
+	}
+	return out
+}
+
+func (ps *planState) changedPodDefaults() (out []ChangedDefault) {
+	after := map[string]string{
+		regions.SettingMembership: regions.MembershipDynamic, regions.SettingDataChecks: regions.DataChecksEnabled,
+		regions.SettingProfileRevision: "2",
+	}
+	pending, obstacle := ps.pendingPodDefaults(), cmp.Or(ps.DefaultsDeferredBy, ps.podDefaultsObstacle())
+	for _, d := range ps.Topology.PodDefaults() {
+		if ps.Topology.KeepsInstalled(d.Setting) || slices.Contains(pending, d) {
+			out = append(out, ChangedDefault{
+				Setting: d.Setting, Before: previousPodValue(d.Setting), After: after[d.Setting], Why: d.Reason, Restart: true,
+				Deferred: obstacle,
+			})
+		}
+	}
+	return out
+}

@@ -1,0 +1,57 @@
+package planner_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// certManagerInput has one live Certificate in each cluster for which a kind is given.
+func certManagerInput(t *testing.T, issuer string, liveKinds ...string) planner.Input {
+	t.Helper()
+	topology, problems := regions.Parse([]byte(strings.Replace(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: kv}, spec: {
+profile: etcd, image: "example.com/etcd:v3.6.16", storage: {size: 10Gi, className: fast}, resources: {requests: {cpu: "1", memory: 1Gi}},
+dns: {zone: kv.example.com}, tls: {mode: cert-manager, issuer: ISSUER}, regions: [{name: r1, clusters: [{name: a, replicas: 1}]},
+{name: r2, clusters: [{name: b, replicas: 1}]}, {name: r3, clusters: [{name: c, replicas: 1}]}]}}`, "ISSUER", issuer, 1)), "kv.yaml")
+	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
+	profile, err := kustomize.ProfileOf(topology)
+	assert.NilError(t, err)
+	in := planner.Input{Topology: topology, Profile: profile, CheckManifests: true, Offline: len(liveKinds) == 0}
+	certificate := func(kind string) map[string]any {
+		return map[string]any{"spec": map[string]any{"issuerRef": map[string]any{"name": "ca", "kind": kind}}}
+	}
+	for i, kind := range liveKinds {
+		o := planner.Observation{Cluster: regions.ClusterNames(topology)[i], Objects: []regions.ObjectState{{
+			Ref: regions.ObjectRef{Kind: "Certificate", Name: "member"}, Live: certificate(kind), After: certificate(topology.Issuer().Kind),
+		}}}
+		o.State.Cluster, o.State.Record.Exists = o.Cluster, true
+		in.Observed = append(in.Observed, o)
+	}
+	return in
+}
+
+func TestOnlyFirstInstallationRequiresIssuerKind(t *testing.T) {
+	t.Parallel()
+	isRefused := func(in planner.Input) bool {
+		return slices.ContainsFunc(planner.Build(in).Refusals, func(r planner.Refusal) bool { return r.Code == "issuer-kind-required" })
+	}
+	assert.Check(t, isRefused(certManagerInput(t, "{name: ca}")))
+	assert.Check(t, !isRefused(certManagerInput(t, "{name: ca, kind: ClusterIssuer}")))
+	assert.Check(t, !isRefused(certManagerInput(t, "{name: ca}", "ClusterIssuer", "ClusterIssuer", "ClusterIssuer")))
+}
+
+func TestRunningDeploymentKeepsItsIssuerKind(t *testing.T) {
+	t.Parallel()
+	kindOf := func(in planner.Input) string {
+		return in.Topology.WithInstalled(planner.InstalledValues(in, false)).Issuer().Kind
+	}
+	assert.Equal(t, kindOf(certManagerInput(t, "{name: ca}", "Issuer", "Issuer", "ClusterIssuer")), "Issuer")
+	assert.Equal(t, kindOf(certManagerInput(t, "{name: ca}", "ClusterIssuer", "ClusterIssuer", "Issuer")), "ClusterIssuer")
+	assert.Equal(t, kindOf(certManagerInput(t, "{name: ca, kind: ClusterIssuer}", "Issuer", "Issuer", "Issuer")), "ClusterIssuer")
+}

@@ -1,0 +1,81 @@
+package regions
+
+import (
+	"cmp"
+	"slices"
+
+	"golang.org/x/mod/semver"
+
+	"quorate.dev/quorate/internal/profiles"
+)
+
+// The settings whose default a running deployment may lack. All but the last are paths in a topology's spec.
+const (
+	SettingMembership         = "membership"
+	SettingDataChecks         = "dataChecks"
+	SettingProfileRevision    = "profileRevision"
+	SettingFailoverTimeout    = "failoverTimeout"
+	SettingScaleInProtection  = "scaleInProtection"
+	SettingForwarderLimits    = "dns.publish[].serve.inCluster.forwarderLimits"
+	SettingFailurePolicy      = "evictionWebhook.failurePolicy"
+	SettingIssuerKind         = "tls.issuer.kind"
+	SettingDeletionProtection = "GitOps deletion protection"
+)
+
+// InstalledValues has, by setting, the value that a running deployment has instead of the default.
+type InstalledValues map[string]string
+
+// WithInstalled returns a copy of the topology in which these omitted settings keep their installed values.
+func (t *Topology) WithInstalled(values InstalledValues) *Topology {
+	out := *t
+	out.Installed = values
+	return &out
+}
+
+// KeepsInstalled reports whether an omitted setting keeps its installed value.
+func (t *Topology) KeepsInstalled(setting string) bool { return t.Installed[setting] != "" }
+
+// PodDefaults returns the settings that the topology omits, and that the profile's manifests therefore enable in the pod template.
+func (t *Topology) PodDefaults() []profiles.PodDefault {
+	s, facts := t.Spec, t.ProfileFacts()
+	if s.Base != "" || !facts.BringsManifests {
+		return nil
+	}
+	isOmitted := map[string]bool{
+		SettingMembership: s.Membership == "", SettingDataChecks: s.DataChecks == "", SettingProfileRevision: s.ProfileRevision < 2,
+	}
+	return slices.DeleteFunc(slices.Clone(facts.Topology.PodDefaults), func(d profiles.PodDefault) bool {
+		return !isOmitted[d.Setting] || d.Since != "" && t.hasImageBefore(d.Since)
+	})
+}
+
+// hasImageBefore is false for images without a version tag.
+func (t *Topology) hasImageBefore(version string) bool {
+	return slices.ContainsFunc(t.OrderedClusters(), func(c Cluster) bool {
+		own := profiles.ImageVersion(t.ImageOf(c))
+		return own != "" && semver.Compare(semver.MajorMinor(own), version) < 0
+	})
+}
+
+func (t *Topology) usesPodDefault(setting string) bool {
+	isSetting := func(d profiles.PodDefault) bool { return d.Setting == setting }
+	return !t.KeepsInstalled(setting) && slices.ContainsFunc(t.PodDefaults(), isSetting)
+}
+
+// HasDataChecks reports whether the replicas compare their data.
+func (t *Topology) HasDataChecks() bool {
+	return t.Spec.DataChecks == DataChecksEnabled || t.usesPodDefault(SettingDataChecks)
+}
+
+// HasForwarderLimits reports whether the forwarder of the in-cluster DNS server limits its concurrent queries.
+func (t *Topology) HasForwarderLimits() bool {
+	server := t.InClusterDNSServer()
+	return server != nil && server.ForwarderLimits != ForwarderLimitsDisabled && !t.KeepsInstalled(SettingForwarderLimits)
+}
+
+// Issuer returns the cert-manager issuer, or the zero value if there is none.
+func (t *Topology) Issuer() Issuer {
+	issuer := *cmp.Or(t.Spec.TLS.Issuer, &Issuer{})
+	issuer.Kind = cmp.Or(t.Installed[SettingIssuerKind], issuer.Kind)
+	return issuer
+}
