@@ -110,9 +110,8 @@ func noteDeletedObjects(ps *planState, b *planBuilder, s *targetCluster) {
 // noteUnappliedFields notes overlay values that are not applied because another field manager owns the field.
 func noteUnappliedFields(b *planBuilder, s *targetCluster, o regions.ObjectState) {
 	for _, l := range o.Left {
-		b.addNote(fmt.Sprintf("%s: %s: %s keeps the value set by field manager %q%s. quorate does not overwrite namespace labels or "+
-			"annotations of other managers. To use your value, set it on the namespace directly", s.name, o.Ref, l.Field, l.Manager,
-			describeWriteTime(o.Left, l.Manager)))
+		b.addNote(fmt.Sprintf("%s: %s: %s keeps the value set by field manager %q%s. To use your value, set it on the object "+
+			"directly", s.name, o.Ref, l.Field, l.Manager, describeWriteTime(o.Left, l.Manager)))
 	}
 }
 

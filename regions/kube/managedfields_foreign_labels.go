@@ -42,7 +42,7 @@ type foreignMetadataKey struct {
 }
 
 // findForeignMetadata returns the labels and annotations that other managers own with a different value and that quorate does not
-// overwrite: all of those on a Namespace, which is shared, and on any object the tracking labels and the default deletion protection.
+// overwrite: all of those on a Namespace, which is shared, and on any object the tracking labels and the deletion protection.
 func findForeignMetadata(object, live *unstructured.Unstructured) []foreignMetadataKey {
 	if live == nil {
 		return nil
@@ -52,7 +52,7 @@ func findForeignMetadata(object, live *unstructured.Unstructured) []foreignMetad
 		wanted, _, _ := unstructured.NestedMap(object.Object, "metadata", field)
 		current, _, _ := unstructured.NestedMap(live.Object, "metadata", field)
 		for key, value := range wanted {
-			yields := isNamespace(object) || slices.Contains(trackingLabels, key) || isDefaultProtection(key, value)
+			yields := isNamespace(object) || slices.Contains(trackingLabels, key) || regions.DeletionProtection()[key] != ""
 			if have, found := current[key]; !found || have == value || !yields {
 				continue
 			}
@@ -70,7 +70,8 @@ func findForeignMetadata(object, live *unstructured.Unstructured) []foreignMetad
 func foreignMetadataConflicts(object, live *unstructured.Unstructured) []regions.FieldConflict {
 	var out []regions.FieldConflict
 	for _, l := range findForeignMetadata(object, live) {
-		if slices.Contains(trackingLabels, l.key) || isDefaultProtection(l.key, object.GetAnnotations()[l.key]) {
+		protection, hasDefault := regions.DeletionProtection()[l.key]
+		if slices.Contains(trackingLabels, l.key) || hasDefault && object.GetAnnotations()[l.key] == protection {
 			continue
 		}
 		path := fieldpath.MakePathOrDie("metadata", l.field, l.key)
@@ -80,11 +81,6 @@ func foreignMetadataConflicts(object, live *unstructured.Unstructured) []regions
 	}
 	sortConflictsByManager(out)
 	return out
-}
-
-func isDefaultProtection(key string, value any) bool {
-	protection, found := regions.DeletionProtection()[key]
-	return found && value == protection
 }
 
 func isNamespace(object *unstructured.Unstructured) bool {

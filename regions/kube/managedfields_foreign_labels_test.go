@@ -112,7 +112,7 @@ func TestApplyKeepsArgoCDTrackingLabels(t *testing.T) {
 	}
 }
 
-func TestDefaultDeletionProtectionYieldsToOtherManagers(t *testing.T) {
+func TestDeletionProtectionYieldsToOtherManagers(t *testing.T) {
 	t.Parallel()
 	const key = regions.ArgoCDSyncOptions
 	for _, kind := range [][2]string{{"v1", "Namespace"}, {"apps/v1", "StatefulSet"}} {
@@ -123,5 +123,9 @@ func TestDefaultDeletionProtectionYieldsToOtherManagers(t *testing.T) {
 		object.SetAnnotations(regions.DeletionProtection())
 		assert.DeepEqual(t, fieldsToApply(object, live).GetAnnotations(), map[string]string{regions.FluxPrune: "disabled"})
 		assert.Equal(t, len(foreignMetadataConflicts(object, live)), 0)
+
+		object.SetAnnotations(map[string]string{key: "Prune=confirm,Delete=false"}) // the user's value, completed by the rendering
+		assert.Equal(t, len(fieldsToApply(object, live).GetAnnotations()), 0)
+		assert.Equal(t, len(foreignMetadataConflicts(object, live)), 1)
 	}
 }
