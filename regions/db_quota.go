@@ -16,15 +16,18 @@ func maxQuotaForVolume(rules profiles.DataQuota, volume int64) int64 {
 	return max(0, volume-QuantityBytes(rules.Beside)) / rules.Copies / minPlausibleBytes * minPlausibleBytes
 }
 
-// InitialDataQuota returns spec.dataQuota for a new deployment: the database's default, or less if that does not fit the volume size. It is
-// empty if the profile has no quota, or if no quota fits.
+// InitialDataQuota returns spec.dataQuota for a new deployment whose volumes are too small for the database's default quota. It is empty if
+// the default fits, if no quota fits, or if the profile has none.
 func InitialDataQuota(profile, size string) string {
 	facts, _ := profiles.Of(profile)
 	rules := facts.Topology.DataQuota
-	if rules.Flag == "" || maxQuotaForVolume(rules, QuantityBytes(size)) == 0 {
+	if rules.Flag == "" {
 		return ""
 	}
-	return FormatQuantity(min(QuantityBytes(rules.Default), maxQuotaForVolume(rules, QuantityBytes(size))))
+	if quota := maxQuotaForVolume(rules, QuantityBytes(size)); quota > 0 && quota < QuantityBytes(rules.Default) {
+		return FormatQuantity(quota)
+	}
+	return ""
 }
 
 const dataQuotaPath = "spec.dataQuota"

@@ -50,7 +50,7 @@ spec:
 }
 
 func TestInitialDataQuotaFitsVolume(t *testing.T) {
-	for size, want := range map[string]string{"100Gi": "2Gi", "1Gi": "256Mi", "1G": "220Mi", "512Mi": ""} {
+	for size, want := range map[string]string{"100Gi": "", "1Gi": "256Mi", "1G": "220Mi", "512Mi": ""} {
 		assert.Equal(t, InitialDataQuota("etcd", size), want)
 	}
 	assert.Equal(t, InitialDataQuota("cockroachdb", "100Gi"), "")

@@ -171,16 +171,12 @@ func ProblemCodes() []CodeDoc {
 	return append(all, adviceCodeDocs()...)
 }
 
-// The codes of advice that only `quorate validate` gives. CodeNoDNSServer is also the code of the plan's refusal.
-const (
-	CodeNoDNSServer         = "no-authority"
-	CodeRecommendedSettings = "recommended-settings"
-)
+// CodeNoDNSServer is the code of a warning that only `quorate validate` gives, and of the plan's refusal.
+const CodeNoDNSServer = "no-authority"
 
 func adviceCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{CodeNoDNSServer, SeverityWarning, "no [DNS server](../guides/dns.md) is configured, so plans are refused except in a sandbox"},
-		{CodeRecommendedSettings, SeverityNote, "the topology lacks [recommended settings](../guides/planning.md#recommended-settings)"},
 	}
 }
 

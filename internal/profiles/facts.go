@@ -11,9 +11,6 @@ import (
 	"quorate.dev/quorate/internal/lists"
 )
 
-// Default is the profile of a topology without spec.profile.
-const Default = "cockroachdb"
-
 // Generic is the built-in profile for a database that quorate has no commands for. Use the name only to select that profile. To decide
 // what a topology supports, use its Facts, which also describe a profile from a directory.
 const Generic = "generic"

@@ -42,9 +42,6 @@ func TestEveryProfileHasCompleteFacts(t *testing.T) {
 	if _, ok := Of("cassandra"); ok {
 		t.Error("a profile was found that does not exist")
 	}
-	if f, ok := Of(Default); !ok || !f.BringsManifests {
-		t.Errorf("the default profile is %+v", f)
-	}
 }
 
 // Facts is copied field by field from the decoded definition. Decoding the file directly detects a field that was missed.

@@ -51,14 +51,9 @@ func formatSurvivalGoal(t *regions.Topology, db detectedDatabase) string {
 `, model, s.Failure, s.Voters)
 }
 
-const scaleInProtectionYAML = `  # Removing replicas or clusters needs --allow-removal CLUSTER, in case this file is outdated.
-  scaleInProtection: ` + regions.ScaleInProtectionEnabled + "\n"
-
-// LacksOnlyScaleInProtection reports whether an existing file equals a generated one except for spec.scaleInProtection, which earlier
-// versions did not write, and for the wording of comments.
-func LacksOnlyScaleInProtection(existing, generated []byte) bool {
-	before, after, found := strings.Cut(string(generated), scaleInProtectionYAML)
-	return found && EqualExceptCommentText(existing, []byte(before+after))
+// StripScaleInProtection returns an existing topology without spec.scaleInProtection and its comment, which earlier versions wrote.
+func StripScaleInProtection(existing []byte) []byte {
+	return regexp.MustCompile("(?m)^  #.*\n  scaleInProtection: enabled\n").ReplaceAll(existing, nil)
 }
 
 // StripJSONPatchTestOps returns a generated file without the JSON patch operations that test the name of a container or volume, which
@@ -94,7 +89,6 @@ func formatTopology(clusters []clusterInventory, statefulSets []string, db detec
 	case db.model != "" && !db.isRecognised():
 		line("  survive: {model: %s}", formatYAMLScalar(db.model))
 	}
-	b.WriteString(scaleInProtectionYAML)
 	writeDNSSettings(line, db, o)
 	line("  regions:")
 	writeRegions(line, clusters, name, statefulSets)

@@ -22,12 +22,7 @@ func TestFilesFromReleasedVersionAreAccepted(t *testing.T) {
 		assert.NilError(t, err)
 		generated, err := fs.ReadFile(current, name)
 		assert.NilError(t, err)
-		generated = adopt.StripJSONPatchTestOps(generated)
-		if name == "topology.yaml" || name == adopt.RegionExpansionFile {
-			assert.Check(t, adopt.LacksOnlyScaleInProtection(existing, generated), name)
-		} else {
-			assert.Check(t, adopt.EqualExceptCommentText(existing, generated), name)
-		}
+		assert.Check(t, adopt.EqualExceptCommentText(existing, adopt.StripJSONPatchTestOps(generated)), name)
 		return nil
 	}))
 }

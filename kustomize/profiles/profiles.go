@@ -8,9 +8,6 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 )
 
-// Default is the profile of a topology without spec.profile.
-const Default = profiles.Default
-
 // Facts describes a database.
 type Facts = profiles.Facts
 

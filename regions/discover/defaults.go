@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
+// survivalGoal has zero values for the fields to omit.
 type survivalGoal struct {
 	failure, whileUpdating regions.Failure
 	voters                 int
@@ -45,7 +46,24 @@ func (b *proposalBuilder) strongestSurvivalGoal(draft *regions.Topology) surviva
 	if hint := b.regionSurvivalHint(p); hint != "" {
 		p.explanation = append(p.explanation, hint)
 	}
-	return p
+	return b.withoutDefaults(p)
+}
+
+// withoutDefaults clears each field that parsing would give the same value.
+func (b *proposalBuilder) withoutDefaults(goal survivalGoal) survivalGoal {
+	want := goal
+	for _, omit := range []func(*survivalGoal){
+		func(g *survivalGoal) { g.whileUpdating = "" }, func(g *survivalGoal) { g.voters = 0 }, func(g *survivalGoal) { g.failure = "" },
+	} {
+		shorter := goal
+		omit(&shorter)
+		if t, _ := regions.ParseWithProfile(b.renderTopology(shorter), "", b.choices.OpenProfile); t != nil &&
+			t.Spec.Survive.Failure == want.failure && t.Spec.Survive.Voters == want.voters &&
+			t.Spec.Survive.WhileUpdating == want.whileUpdating {
+			goal = shorter
+		}
+	}
+	return goal
 }
 
 func describeWhileUpdating(f regions.Failure) string {
@@ -83,10 +101,15 @@ func (b *proposalBuilder) rolloutOrder() []string {
 	}
 	out := b.regionNames()
 	slices.SortStableFunc(out, func(x, y string) int { return cmp.Compare(sizes[x], sizes[y]) })
-	if at := slices.Index(out, b.choices.LeaderRegion); at >= 0 {
-		out = append(slices.Delete(out, at, at+1), b.choices.LeaderRegion)
-	}
-	return out
+	return withLast(out, b.choices.LeaderRegion)
 }
 
-func sortedKeys(m map[string]int) []string { return slices.Sorted(maps.Keys(m)) }
+// withLast moves a name to the end, if the list has it.
+func withLast(names []string, last string) []string {
+	if at := slices.Index(names, last); at >= 0 {
+		return append(slices.Delete(names, at, at+1), last)
+	}
+	return names
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

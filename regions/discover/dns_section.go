@@ -40,7 +40,7 @@ func (b *proposalBuilder) writeDNS(w *yamlWriter) {
 		w.writeComment(4, "Option 2: run a DNS server in every cluster. Each cluster then also needs the fields \"dnsServers\" and "+
 			"\"podCIDRs\":")
 		w.writeLinef("    # publish:\n    #   - serve:\n    #       inCluster: {image: \"REGISTRY/quorate:TAG\", forwarder: " +
-			"\"REGISTRY/coredns:TAG\", forwarderLimits: enabled}")
+			"\"REGISTRY/coredns:TAG\"}")
 	}
 }
 
@@ -53,7 +53,6 @@ func (b *proposalBuilder) writeInClusterDNS(w *yamlWriter) {
 	}
 	w.writeLinef("    publish:\n      - serve:\n          inCluster:\n            image: %s\n            forwarder: %s", yamlScalar(server),
 		yamlScalar(forwarder))
-	w.writeSettings(12, "spec.dns.publish[].serve.inCluster", b.settings)
 }
 
 func (b *proposalBuilder) imagePushCommands() []string {

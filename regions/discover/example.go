@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const exampleHeader = "An example from `quorate init --example`, with the recommended settings. Simulate it with `quorate rehearse`. " +
-	"The clusters, their addresses, the StorageClass and the image registry are placeholders. To generate a topology for your own " +
-	"clusters, run `quorate init` without --example."
+const exampleHeader = "An example from `quorate init --example`. Simulate it with `quorate rehearse`. The clusters, their addresses, " +
+	"the StorageClass and the image registry are placeholders. To generate a topology for your own clusters, run `quorate init` " +
+	"without --example."
 
 // ProposeExample is Propose for three placeholder clusters in three regions. Choices.Image defaults to the profile's example image, and
 // Choices.Class to a placeholder.
@@ -29,12 +29,9 @@ func ProposeExample(c Choices) Proposal {
 		"The ClusterIP for the in-cluster DNS server: a free address in the Service CIDR.",
 	}
 	b.distributeReplicas()
-	b.locality = localityChoice{
-		zoneModePodLabel,
-		"Replicas read their availability zone from a pod label (Kubernetes " + regions.MinZoneLabelCopyVersion + " or newer).",
-	}
+	b.locality.mode = zoneModePodLabel
 	p := b.buildProposal()
-	p.Ahead, p.MissingFlags = nil, nil // an example is not applied
+	p.Ahead, p.MissingFlags = b.webhookTasks(), nil // the other tasks depend on real clusters
 	return p
 }
 

@@ -1,17 +1,10 @@
 package discover
 
-import (
-	"quorate.dev/quorate/internal/recommended"
-	"quorate.dev/quorate/regions"
-)
+import "quorate.dev/quorate/regions"
 
-func (b *proposalBuilder) kubernetesVersionSettings() []recommended.Setting {
-	oldest := b.findCluster(func(f ProposedCluster) bool { return regions.RejectsPreStopSleep(f.Version) })
-	if oldest == nil {
-		return nil
+func (b *proposalBuilder) writeKubernetesVersion(w *yamlWriter) {
+	if b.findCluster(func(f ProposedCluster) bool { return regions.RejectsPreStopSleep(f.Version) }) != nil {
+		w.writeComment(2, "A cluster runs this version, which rejects the default preStop hook of quorate's own pods.")
+		w.writeLinef("  minKubernetesVersion: %s", regions.OldestKubernetesVersion)
 	}
-	return []recommended.Setting{{
-		Parent: "spec", Field: "minKubernetesVersion", Value: regions.OldestKubernetesVersion,
-		Reason: "A cluster runs this version, which rejects the default preStop hook of quorate's own pods.",
-	}}
 }

@@ -28,10 +28,7 @@ func (b *proposalBuilder) chooseLocality() {
 	const unlabelled = "Cluster %s has nodes without the label topology.kubernetes.io/zone: label them, then set locality.zone to %s."
 	switch {
 	case old == nil && unlabelledCluster == nil:
-		b.locality = localityChoice{
-			zoneModePodLabel, fmt.Sprintf("Every cluster runs Kubernetes %s or newer, and no node lacks a zone label, so replicas read "+
-				"their availability zone from a pod label (KEP-4742).", regions.MinZoneLabelCopyVersion),
-		}
+		b.locality = localityChoice{mode: zoneModePodLabel}
 	case old == nil:
 		b.locality = localityChoice{zoneModeNone, fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, zoneModePodLabel)}
 	default:

@@ -3,7 +3,6 @@ package discover
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/recommended"
 	"quorate.dev/quorate/regions"
 )
 
@@ -18,16 +17,17 @@ func (b *proposalBuilder) rendersPods() bool {
 	return b.profile.BringsManifests || b.usesInClusterDNS()
 }
 
-// podSecuritySettings returns the setting that OpenShift's default SCC, restricted-v2, requires. Other clusters assign no user IDs, so
-// it cannot be used if there are any.
-func (b *proposalBuilder) podSecuritySettings() []recommended.Setting {
-	if !b.allOpenShift() || !b.rendersPods() {
-		return nil
+// writePodSecurity chooses the value that OpenShift's default SCC, restricted-v2, requires only if all clusters assign user IDs.
+func (b *proposalBuilder) writePodSecurity(w *yamlWriter) {
+	switch {
+	case b.allOpenShift() && b.rendersPods():
+		w.writeComment(2, "The clusters run OpenShift, which assigns user IDs per namespace and rejects pods that set their own.")
+		w.writeLinef("  podSecurity: %s", regions.PodSecurityOpenShift)
+	case b.profile.BringsManifests && !b.profile.Topology.NonRoot:
+		w.writeComment(2, "Pods run as non-root user 1000 to meet the restricted Pod Security Standard. On OpenShift, which assigns user "+
+			"IDs per namespace, set podSecurity: openshift instead.")
+		w.writeLinef("  podSecurity: %s", regions.PodSecurityRestricted)
 	}
-	return []recommended.Setting{{
-		Parent: "spec", Field: "podSecurity", Value: regions.PodSecurityOpenShift,
-		Reason: "The clusters run OpenShift, which assigns user IDs per namespace and rejects pods that set their own.",
-	}}
 }
 
 func (b *proposalBuilder) podSecurityTasks() []string {
@@ -41,6 +41,9 @@ func (b *proposalBuilder) podSecurityTasks() []string {
 	}
 	if b.usesInClusterDNS() {
 		command += " -z " + regions.DNSServerPodAccount(b.choices.Name)
+	}
+	if b.hasWebhook {
+		command += " -z " + regions.EvictionWebhookName(b.choices.Name)
 	}
 	if b.profile.BringsManifests && b.profile.Endpoints != nil {
 		command += " -z default"

@@ -9,7 +9,6 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/internal/recommended"
 	"quorate.dev/quorate/regions"
 )
 
@@ -53,10 +52,10 @@ type proposalBuilder struct {
 	withoutRegion []Facts
 	nameLimits    map[string]int // see clusterNameLimits
 
-	overlaps []podCIDROverlap
-	locality localityChoice
-	settings []recommended.Setting
-	example  bool // the clusters are placeholders
+	overlaps   []podCIDROverlap
+	locality   localityChoice
+	hasWebhook bool
+	example    bool // the clusters are placeholders
 }
 
 func (b *proposalBuilder) skipContext(context, reason string) {
@@ -151,12 +150,10 @@ func describeNodes(f ProposedCluster) string {
 	return text + ", pod CIDRs " + strings.Join(ranges, ", ")
 }
 
-// buildProposal renders the file twice: first without survival goals and recommended settings, to compute which ones apply.
+// buildProposal renders the file twice: first without survival goals and the eviction webhook, to compute which ones apply.
 func (b *proposalBuilder) buildProposal() Proposal {
 	draft, _ := regions.ParseWithProfile(b.renderTopology(survivalGoal{}), "", b.choices.OpenProfile)
-	if draft != nil {
-		b.settings = recommended.Missing(draft)
-	}
+	b.hasWebhook = b.canUseWebhook(draft)
 	text := b.renderTopology(b.strongestSurvivalGoal(draft))
 	_, problems := regions.ParseWithProfile(text, "", b.choices.OpenProfile)
 	return Proposal{

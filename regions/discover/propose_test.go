@@ -96,7 +96,7 @@ func TestGoldenProposals(t *testing.T) {
 				}),
 			}, nil, true,
 		},
-		"issuer":  {newTestChoices(func(c *Choices) { c.Issuer = "databases" }), three, nil, true},
+		"issuer":  {newTestChoices(func(c *Choices) { c.Issuer, c.IssuerKind = "databases", "Issuer" }), three, nil, true},
 		"generic": {Choices{Name: "db", Profile: "generic", Base: "./base", Replicas: 3}, three[:1], nil, true},
 		"etcd": {newTestChoices(func(c *Choices) {
 			c.Profile, c.Image, c.Replicas = "etcd", "registry.example/etcd@sha256:"+strings.Repeat("a", 64), 1
@@ -108,7 +108,7 @@ func TestGoldenProposals(t *testing.T) {
 				choices.Regions = map[string]string{"b": "r2"}
 			}
 			p := Propose(choices, test.facts, test.unreachable)
-			assertHasRecommendedSettings(t, p)
+			assertRepeatsNoDefault(t, p)
 			if valid := len(p.Problems.Errors()) == 0; valid != test.valid {
 				t.Errorf("valid: %v, want %v: %v", valid, test.valid, p.Problems)
 			}

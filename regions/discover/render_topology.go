@@ -10,12 +10,14 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/recommended"
 	"quorate.dev/quorate/regions"
 )
 
 const commentWrapWidth = 110
+
+// IssuerAdvice explains why the kind of a cert-manager issuer has no default.
+const IssuerAdvice = "Use a dedicated Issuer in the database's namespace. With a shared ClusterIssuer, anyone who can request a " +
+	"certificate from it can connect to the database."
 
 type yamlWriter struct{ strings.Builder }
 
@@ -58,6 +60,7 @@ func yamlFlowSequence(texts []string) string {
 	return "[" + strings.Join(out, ", ") + "]"
 }
 
+// renderTopology writes no field that only repeats its default.
 func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 	w := &yamlWriter{}
 	if b.example {
@@ -69,33 +72,33 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 	w.writeLinef("apiVersion: %s\nkind: %s\nmetadata:\n  name: %s\nspec:\n  profile: %s", regions.APIVersion, regions.Kind,
 		yamlScalar(b.choices.Name), yamlScalar(b.choices.Profile))
 	b.writeWorkload(w)
-	w.writeSettings(2, "spec", b.podSecuritySettings())
-	w.writeSettings(2, "spec", b.kubernetesVersionSettings())
-	w.writeSettings(2, "spec", lists.Filter(b.settings, recommended.Setting.RestartsReplicas))
+	b.writePodSecurity(w)
+	b.writeKubernetesVersion(w)
 	b.writeIdentity(w)
 	b.writeSurvivalTLSAndLocality(w, p)
-	w.writeSettings(2, "spec", slices.DeleteFunc(slices.Clone(b.settings), recommended.Setting.RestartsReplicas))
 	b.writeDNS(w)
-	b.writeLeaderRegion(w)
-	w.writeComment(2, "Regions are updated in the order listed. The smallest region is listed first, to limit the impact of a bad "+
-		"change. If you know which region has the least traffic, move it to the front.")
-	w.writeLinef("  rollout:\n    order: %s", yamlFlowSequence(b.rolloutOrder()))
-	w.writeComment(4, "The maximum number of replicas that can be down at the same time, across all clusters.")
-	w.writeLinef("    maxUnavailable: 1\n  regions:")
+	b.writeEvictionWebhook(w)
+	b.writeUpdateOrder(w)
+	w.writeLinef("  regions:")
 	b.writeClusters(w)
 	return []byte(w.String())
 }
 
-// writeLeaderRegion writes the user's choice even if it is invalid, so that validation reports it.
-func (b *proposalBuilder) writeLeaderRegion(w *yamlWriter) {
-	region := b.choices.LeaderRegion
-	if order := b.rolloutOrder(); region == "" && len(order) > 1 && b.profile.SwitchoverLimit == "" {
-		region = order[len(order)-1]
+// writeUpdateOrder writes the user's leader region even if it is invalid, so that validation reports it.
+func (b *proposalBuilder) writeUpdateOrder(w *yamlWriter) {
+	order, leader := b.rolloutOrder(), b.choices.LeaderRegion
+	if leader == "" && len(order) > 1 && b.profile.SwitchoverLimit == "" {
+		leader = order[len(order)-1]
 	}
-	if region != "" {
+	if leader != "" {
 		w.writeComment(2, "Rollouts end with the leader in the first healthy region of this list. Name the region of the applications "+
-			"that write most, and keep it last in rollout.order.")
-		w.writeLinef("  preferredLeaderRegions: %s", yamlFlowSequence([]string{region}))
+			"that write most, and update it last.")
+		w.writeLinef("  preferredLeaderRegions: %s", yamlFlowSequence([]string{leader}))
+	}
+	if !slices.Equal(order, withLast(b.regionNames(), leader)) {
+		w.writeComment(2, "Regions are updated in the order listed. The smallest region is listed first, to limit the impact of a bad "+
+			"change. If you know which region has the least traffic, move it to the front.")
+		w.writeLinef("  rollout:\n    order: %s", yamlFlowSequence(order))
 	}
 }
 
@@ -111,7 +114,9 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 		w.writeComment(2, explainImagePinning(c.Image))
 		w.writeLinef("  image: %s", yamlScalar(c.Image))
 	}
-	w.writeLinef("  namespace: %s", yamlScalar(b.namespace()))
+	if b.namespace() != c.Name {
+		w.writeLinef("  namespace: %s", yamlScalar(b.namespace()))
+	}
 	if !b.profile.BringsManifests {
 		return
 	}
@@ -132,7 +137,7 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 	}
 	cpu, memory, explanation := b.chooseResourceRequests()
 	w.writeComment(2, explanation)
-	w.writeLinef("  resources:\n    requests: {cpu: %s, memory: %s}\n    limits: {cpu: %s, memory: %s}", cpu, memory, cpu, memory)
+	w.writeLinef("  resources:\n    requests: {cpu: %s, memory: %s}", cpu, memory)
 	b.writeParameters(w, memory, c.Size)
 	b.writeSidecars(w)
 	if b.profile.Configuration.AccountRules() != nil {
@@ -160,7 +165,7 @@ func (b *proposalBuilder) writeParameters(w *yamlWriter, memory, size string) {
 	if b.profile.Configuration == nil || len(b.profile.Configuration.Sized) == 0 {
 		return
 	}
-	w.writeComment(2, "Sized from the memory limit and the volume. Adjust them when you change those.")
+	w.writeComment(2, "Sized from the memory and the volume. Adjust them when you change those.")
 	w.writeLinef("  parameters:")
 	for _, p := range b.profile.Configuration.Sized {
 		value := p.Value(regions.QuantityBytes(memory), regions.QuantityBytes(size))
@@ -187,16 +192,6 @@ func (b *proposalBuilder) officialImage(example string) string {
 	return registry + "/" + path.Base(example)
 }
 
-// writeSettings writes the settings that are fields of the mapping at a path.
-func (p *yamlWriter) writeSettings(indent int, parent string, settings []recommended.Setting) {
-	for _, s := range settings {
-		if s.Parent == parent {
-			p.writeComment(indent, s.Reason)
-			p.writeLinef("%*s%s: %s", indent, "", s.Field, s.Value)
-		}
-	}
-}
-
 func explainImagePinning(image string) string {
 	switch name := image[strings.LastIndex(image, "/")+1:]; {
 	case strings.Contains(name, "@"):
@@ -208,25 +203,34 @@ func explainImagePinning(image string) string {
 }
 
 func (b *proposalBuilder) writeSurvivalTLSAndLocality(w *yamlWriter, p survivalGoal) {
-	if p.failure != "" {
+	if p.failure+p.whileUpdating != "" || p.voters > 0 {
 		w.writeComment(2, p.explanation...)
-		w.writeLinef("  survive:\n    failure: %s", p.failure)
+		w.writeLinef("  survive:")
+		if p.failure != "" {
+			w.writeLinef("    failure: %s", p.failure)
+		}
 		if p.voters > 0 {
 			w.writeLinef("    voters: %d", p.voters)
 		}
 		if p.whileUpdating != "" {
 			w.writeLinef("    whileUpdating: %s", p.whileUpdating)
 		}
+	} else if len(p.explanation) > 0 {
+		w.writeComment(2, p.explanation...)
+		w.writeLinef("")
 	} else if b.profile.Model == string(regions.ModelNone) {
 		w.writeComment(2, "No survival goal is set, because quorate does not know this database's quorum rules. If all replicas vote in "+
 			"one "+
 			"group, set survive: {model: quorum-group}.")
+		w.writeLinef("")
 	}
 	if b.profile.SupportsTLS() {
 		b.writeTLS(w)
 	}
-	w.writeComment(2, b.locality.reason)
-	w.writeLinef("  locality:\n    zone: %s", b.locality.mode)
+	if b.locality.mode != zoneModePodLabel {
+		w.writeComment(2, b.locality.reason)
+		w.writeLinef("  locality:\n    zone: %s", b.locality.mode)
+	}
 }
 
 func (b *proposalBuilder) writeTLS(w *yamlWriter) {
@@ -235,18 +239,23 @@ func (b *proposalBuilder) writeTLS(w *yamlWriter) {
 		w.writeLinef("  tls:\n    mode: disabled")
 		return
 	}
-	if b.choices.Issuer == "" {
-		w.writeComment(2, "quorate issues the TLS certificates for the replicas and their clients. Choose tls.mode before the first "+
-			"apply, "+
-			"because it is hard or impossible to change later.")
+	const chooseFirst = "Choose tls.mode before the first apply, because it is hard or impossible to change later."
+	switch issuer := b.choices.Issuer; {
+	case issuer != "":
+		w.writeComment(2, "cert-manager issues the TLS certificates for the replicas and their clients.", chooseFirst)
+		w.writeLinef("  tls:\n    mode: cert-manager")
+		w.writeComment(4, IssuerAdvice)
+		w.writeLinef("    issuer: {name: %s, kind: %s}", strings.Trim(yamlFlowSequence([]string{issuer}), "[]"), b.choices.IssuerKind)
+		w.writeComment(4, "quorate distributes renewed certificates only after all replicas trust the issuing CA. You must run `quorate "+
+			"certs renew` every week. To generate a CronJob for that, run `quorate certs schedule`.")
+		w.writeLinef("    handOn: %s", regions.CertDistributionEnabled)
+	case b.profile.BringsManifests:
+		w.writeComment(2, "By default, quorate issues the TLS certificates for the replicas and their clients.", chooseFirst)
+		w.writeLinef("")
+	default:
+		w.writeComment(2, "quorate issues the TLS certificates for the replicas and their clients.", chooseFirst)
 		w.writeLinef("  tls:\n    mode: builtin")
-		return
 	}
-	w.writeComment(2, "cert-manager issues the TLS certificates for the replicas and their clients. Choose tls.mode before the first "+
-		"apply, "+
-		"because it is hard or impossible to change later.")
-	w.writeLinef("  tls:\n    mode: cert-manager\n    issuer: {name: %s, kind: ClusterIssuer}", yamlScalar(b.choices.Issuer))
-	w.writeSettings(4, "spec.tls", b.settings)
 }
 
 func (b *proposalBuilder) writeClusters(w *yamlWriter) {
@@ -261,8 +270,11 @@ func (b *proposalBuilder) writeClusters(w *yamlWriter) {
 			class, why = storageClassChooser{b}.chooseClusterClass(f)
 		}
 		w.writeComment(8, slices.Concat(f.remarks, why)...)
-		w.writeLinef("        - name: %s\n          context: %s\n          replicas: %d", yamlScalar(f.Cluster), yamlScalar(f.Context),
-			f.Replicas)
+		w.writeLinef("        - name: %s", yamlScalar(f.Cluster))
+		if f.Context != f.Cluster {
+			w.writeLinef("          context: %s", yamlScalar(f.Context))
+		}
+		w.writeLinef("          replicas: %d", f.Replicas)
 		b.writeReplicaIDBase(w, i)
 		if len(f.Zones) > 0 {
 			w.writeLinef("          zones: %s", yamlFlowSequence(f.Zones))

@@ -56,13 +56,12 @@ func TestRequiredLayoutSetsReplicas(t *testing.T) {
 	assert.Equal(t, len(p.Problems.Errors()), 1, "%v", p.Problems)
 }
 
-func TestPostgresGetsLatestRevisionAndSizedParameters(t *testing.T) {
+func TestPostgresGetsSizedParameters(t *testing.T) {
 	p := Propose(newTestChoices(func(c *Choices) { c.Profile, c.PreferProfileReplicas, c.Size = "postgres", true, "200Gi" }),
 		[]Facts{newClusterFacts("a1", "a"), newClusterFacts("b1", "b"), newClusterFacts("c1", "c")}, nil)
 	topology, problems := regions.Parse(p.Text, "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
-	assert.Equal(t, topology.Spec.ProfileRevision, 2)
-	assert.Equal(t, topology.Spec.Resources.Limits["memory"], "16Gi")
+	assert.Equal(t, topology.Spec.Resources.Requests["memory"], "16Gi")
 	assert.DeepEqual(t, topology.Spec.Parameters, map[string]string{
 		"shared_buffers": "4096MB", "effective_cache_size": "12288MB", "maintenance_work_mem": "819MB", "max_wal_size": "8192MB",
 		"min_wal_size": "2048MB",

@@ -101,9 +101,9 @@ func (b *proposalBuilder) explainQoS() string {
 		return s.Limits["cpu"] == "" || s.Limits["memory"] == "" || !maps.Equal(s.Requests, s.Limits)
 	})
 	if len(burstable) == 0 {
-		return "Requests equal limits, so the pod's QoS class is Guaranteed."
+		return "The limits default to the requests, so the pod's QoS class is Guaranteed."
 	}
 	names := lists.Map(burstable, func(s hooks.Sidecar) string { return s.Name })
-	return "The database's requests equal its limits. The pod's QoS class is Burstable, because sidecar " + strings.Join(names, ", ") +
+	return "The limits default to the requests. The pod's QoS class is Burstable, because sidecar " + strings.Join(names, ", ") +
 		" can use more than it requests."
 }

@@ -11,7 +11,7 @@ import (
 // preApplyTasks returns the remaining tasks that validation does not report.
 func (b *proposalBuilder) preApplyTasks() []string {
 	return slices.Concat(b.imageAndDNSTasks(), b.podCIDRTasks(), b.overlapTasks(), b.routingTasks(), b.apiServerTasks(), b.zoneTasks(),
-		b.nodeTasks(), b.podSecurityTasks(), storageClassChooser{b}.storageTasks())
+		b.nodeTasks(), b.podSecurityTasks(), storageClassChooser{b}.storageTasks(), b.webhookTasks())
 }
 
 func (b *proposalBuilder) imageAndDNSTasks() []string {

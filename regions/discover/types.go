@@ -95,12 +95,14 @@ type Choices struct {
 	Zone      string // the DNS zone
 	// Authorities lists the DNS servers (host:port) that already serve the zone.
 	Authorities []string
-	// Registry hosts the DNS server images, such as registry.example.com/team. If it is set, a DNS server runs in every cluster.
+	// Registry hosts quorate's images, such as registry.example.com/team. If it is set, a DNS server and the eviction
+	// webhook run in every cluster.
 	Registry string
 	// Release is quorate's version, used as its image tag.
 	Release string
-	// Issuer is the cert-manager ClusterIssuer for replica certificates. If it is empty, quorate issues them.
-	Issuer   string
+	// Issuer and IssuerKind name the cert-manager issuer of the replicas' certificates. If they are empty, quorate issues them.
+	Issuer, IssuerKind string
+
 	Size     string // volume size per replica, as a Kubernetes quantity
 	Class    string // StorageClass; chosen automatically if empty
 	Replicas int    // per cluster

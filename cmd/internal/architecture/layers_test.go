@@ -55,9 +55,8 @@ func layerRules() []layerRule {
 			"internal/profiles", "internal/hooks", "regions/addresses", "internal/survival", "internal/lifecycle",
 		}},
 		{"regions/edit", layerPure, []string{"regions"}},
-		{"internal/recommended", layerPure, []string{"regions"}},
 		{"regions/discover", layerPure, []string{
-			"regions", "internal/profiles", "internal/hooks", "internal/recommended", "regions/addresses",
+			"regions", "internal/profiles", "internal/hooks", "regions/addresses",
 		}},
 		{"regions/certificates", layerPure, []string{"regions", "internal/profiles"}},
 		{"regions/kube", layerAdapter, []string{

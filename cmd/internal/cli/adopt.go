@@ -121,8 +121,9 @@ func (a adoptCmd) acceptOlderVersionFiles(dir string, files map[string][]byte) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(dir, name)
 		existing, err := os.ReadFile(path)
-		earlier := adopt.StripJSONPatchTestOps(files[name])
-		if err == nil && (adopt.EqualExceptCommentText(existing, earlier) || adopt.LacksOnlyScaleInProtection(existing, earlier)) {
+		current := adopt.StripScaleInProtection(existing)
+		if err == nil && (adopt.EqualExceptCommentText(current, files[name]) ||
+			adopt.EqualExceptCommentText(current, adopt.StripJSONPatchTestOps(files[name]))) {
 			files[name] = existing
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,8 +14,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 )
 
-// adopt writes scale-in protection, and still accepts a directory that an earlier version wrote without it.
-func TestAdoptWritesScaleInProtection(t *testing.T) {
+// Scale-in protection is the default, so adopt omits it. It still accepts a directory that an earlier version wrote with it.
+func TestAdoptOmitsScaleInProtection(t *testing.T) {
 	t.Parallel()
 	server := startAPIServer(t, readOnlyAPIServer{emptyAPIServer{"par1", "paris", "v1.35.0"}, &atomic.Int32{}})
 	kubeconfig, dir := writeKubeconfig(t, map[string]string{"par1": server}), t.TempDir()
@@ -34,12 +33,13 @@ func TestAdoptWritesScaleInProtection(t *testing.T) {
 		assert.Equal(t, code, want, "%s", &output)
 	}
 	adopt(0)
-	path, field := filepath.Join(dir, "topology.yaml"), regexp.MustCompile("  #.*\n  scaleInProtection: enabled\n")
+	path := filepath.Join(dir, "topology.yaml")
 	text, err := os.ReadFile(path)
 	assert.NilError(t, err)
-	assert.Assert(t, field.Match(text))
+	assert.Assert(t, !bytes.Contains(text, []byte("scaleInProtection")))
 
-	released := field.ReplaceAll(text, nil)
+	released := bytes.Replace(text, []byte("\n  dns:"), []byte("\n  # Removing replicas…\n  scaleInProtection: enabled\n  dns:"), 1)
+	assert.Assert(t, len(released) > len(text))
 	assert.NilError(t, os.WriteFile(path, released, 0o600))
 	adopt(0)
 	text, err = os.ReadFile(path)

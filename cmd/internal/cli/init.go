@@ -46,11 +46,12 @@ func initCommand(a *app) *cobra.Command {
 			"init reads each cluster's platform, region, availability zones, nodes and StorageClasses, and writes a topology " +
 			"file with a comment explaining each choice. Unreachable clusters and duplicate contexts are commented out, with the " +
 			"reason. init changes nothing in the clusters and never overwrites a file.\n\n" +
-			"With --registry, the topology runs a DNS server in every cluster. init then also detects each cluster's pod address " +
-			"ranges, picks a free IP address for the DNS server, and lists the two images to push to your registry.\n\n" +
+			"With --registry, the topology runs a DNS server and the eviction webhook in every cluster. init then also detects each " +
+			"cluster's pod address ranges, picks a free IP address for the DNS server, and lists the two images to push to your " +
+			"registry.\n\n" +
 			"In a terminal, init prompts for the profile, name, DNS zone, image and registry. Otherwise, pass them as flags. For values " +
 			"that a cluster does not show, init lists the flags to add.\n\n" +
-			"With --example, init needs no kubeconfig and never prompts. It writes a topology with the recommended settings for three " +
+			"With --example, init needs no kubeconfig and never prompts. It writes a topology for three " +
 			"placeholder clusters (use1, usw1 and euw1), which `quorate rehearse` can simulate. Other flags replace the example's " +
 			"values. For profile generic, it also writes placeholder manifests, unless the --base directory has files. A profile " +
 			"directory needs your own manifests in --base, and the name of their StatefulSet in --name.",
@@ -80,19 +81,21 @@ func initCommand(a *app) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.contexts, "context", nil, "kubeconfig `context` to include (repeatable; default: all)")
-	flags.StringVar(&f.Profile, "profile", profiles.Default, "database `profile`: "+strings.Join(regions.ProfileNames(), ", ")+
-		", or a directory relative to the topology file. If unset, init prompts, or uses the database that the image is named after")
+	flags.StringVar(&f.Profile, "profile", "", "database `profile`: "+strings.Join(regions.ProfileNames(), ", ")+
+		", or a directory relative to the topology file. Required without a terminal")
 	flags.StringVar(&example, "example", "", "write an example for this `profile` without reading any cluster (same values as --profile)")
 	flags.StringVar(&f.Name, "name", "", "`name` of the deployment")
 	flags.StringVar(&f.Namespace, "namespace", "", "`namespace` in each cluster (default: the deployment name)")
 	flags.StringVar(&f.Zone, "dns-zone", "", "DNS `zone` for the replicas' names")
 	flags.StringArrayVar(&f.Authorities, "dns-authority", nil, "`host:port` of an existing authoritative DNS server for the zone "+
 		"(repeatable)")
-	flags.StringVar(&f.Registry, "registry", "", "run a DNS server in every cluster, with images that you push to this `registry`, such "+
-		"as registry.example.com/team")
+	flags.StringVar(&f.Registry, "registry", "", "run a DNS server and the eviction webhook in every cluster, with images that you "+
+		"push to this `registry`, such as registry.example.com/team")
 	flags.StringVar(&f.Image, "image", "", "database container `image`, with a tag or digest")
-	flags.StringVar(&f.Issuer, "issuer", "", "`name` of the cert-manager ClusterIssuer to use in every cluster (default: quorate issues "+
-		"the certificates)")
+	flags.StringVar(&f.Issuer, "issuer", "", "`name` of the cert-manager issuer to use in every cluster (default: quorate issues the "+
+		"certificates)")
+	flags.StringVar(&f.IssuerKind, "issuer-kind", "", "`kind` of --issuer, and required with it: Issuer (recommended) or ClusterIssuer, "+
+		"which admits anyone who can request a certificate from it")
 	flags.StringVar(&f.Base, "base", "./base", "kustomize `directory` with your own manifests, for a profile that has none")
 	flags.StringArrayVar(&f.replicas, "replicas", nil, "`number` of replicas in each cluster, or CONTEXT=N for one cluster (repeatable; "+
 		"default: 3 in each cluster, unless the profile recommends a total that fits the regions)")
@@ -161,6 +164,14 @@ func (a initCmd) generateTopology(ctx context.Context, f initOptions) error {
 			"--output-file"))
 	}
 	f.OpenProfile = session.ProfileOpener(f.output, a.session.AlsoRead)
+	if err := f.checkIssuerKind(); err != nil {
+		return failure.InvalidInput(err)
+	}
+	if !f.profileSet {
+		if err := a.promptForProfile(ctx, &f); err != nil {
+			return err
+		}
+	}
 	profile, err := f.readProfile()
 	if err != nil {
 		return err
@@ -168,24 +179,25 @@ func (a initCmd) generateTopology(ctx context.Context, f initOptions) error {
 	if f.example {
 		return a.generateExample(ctx, f, profile)
 	}
-	return a.generateFromClusters(ctx, f)
+	return a.generateFromClusters(ctx, f, profile)
+}
+
+func (f initOptions) checkIssuerKind() error {
+	switch {
+	case f.Issuer == "" && f.IssuerKind != "":
+		return errors.New("--issuer-kind requires --issuer")
+	case f.Issuer != "" && f.IssuerKind != "Issuer" && f.IssuerKind != "ClusterIssuer":
+		return fmt.Errorf("--issuer requires --issuer-kind Issuer or --issuer-kind ClusterIssuer. %s", discover.IssuerAdvice)
+	}
+	return nil
 }
 
 // completeChoices checks the flags, and prompts for the values that they do not set.
-func (a initCmd) completeChoices(ctx context.Context, f *initOptions, contexts []string) error {
+func (a initCmd) completeChoices(ctx context.Context, f *initOptions, profile profiles.Facts, contexts []string) error {
 	if err := f.checkReplicaContexts(contexts); err != nil {
 		return err
 	}
 	if err := f.parseClusterFlags(contexts); err != nil {
-		return err
-	}
-	if !f.profileSet {
-		if err := a.chooseProfile(ctx, f); err != nil {
-			return err
-		}
-	}
-	profile, err := f.readProfile()
-	if err != nil {
 		return err
 	}
 	if err := a.promptForMissingValues(ctx, &f.Choices, profile); err != nil {
@@ -194,12 +206,12 @@ func (a initCmd) completeChoices(ctx context.Context, f *initOptions, contexts [
 	return a.resolveRegistry(ctx, f)
 }
 
-func (a initCmd) generateFromClusters(ctx context.Context, f initOptions) error {
+func (a initCmd) generateFromClusters(ctx context.Context, f initOptions, profile profiles.Facts) error {
 	contexts, err := a.session.ResolveContexts(f.contexts)
 	if err != nil {
 		return err
 	}
-	if err := a.completeChoices(ctx, &f, contexts); err != nil {
+	if err := a.completeChoices(ctx, &f, profile, contexts); err != nil {
 		return err
 	}
 	facts, unreachable, err := a.session.DiscoverClusters(ctx, contexts, f.Registry != "")

@@ -26,7 +26,7 @@ func TestEveryProfileHasARunnableExample(t *testing.T) {
 			assert.NilError(t, json.Unmarshal([]byte(term.runWithInput(ExitOK, "", "validate", "--output", "json")), &result))
 			for _, p := range result.Problems {
 				needsUser := p.Code == "no-archive" // quorate cannot choose a bucket
-				assert.Check(t, needsUser || p.Severity == regions.SeverityNote && p.Code != regions.CodeRecommendedSettings, "%v", p)
+				assert.Check(t, needsUser || p.Severity == regions.SeverityNote, "%v", p)
 			}
 		})
 	}

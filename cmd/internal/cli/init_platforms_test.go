@@ -183,7 +183,7 @@ func TestInitOnOpenShift(t *testing.T) {
 
 	mixed := runInit(t, start(func(i int) bool { return i > 0 }), ExitOK, "--pod-cidr", "c0=10.1.0.0/16")
 	assert.Equal(t, mixed.topology.Spec.PodSecurity, "")
-	assert.Check(t, is.Contains(mixed.tasks(), "nonroot-v2 -n bank -z bank -z quorate-dns-bank-pod -z default"))
+	assert.Check(t, is.Contains(mixed.tasks(), "nonroot-v2 -n bank -z bank -z quorate-dns-bank-pod -z quorate-drain-bank -z default"))
 }
 
 // fillPlaceholders gives each of the three clusters its own values.
@@ -310,18 +310,20 @@ func TestInitRemindsOfEveryImageToCopy(t *testing.T) {
 	assert.Check(t, is.Contains(result.tasks(), result.topology.Spec.Endpoints.Image))
 }
 
-func TestInitWithoutProfileFlag(t *testing.T) {
+func TestInitRequiresProfileAndIssuerKind(t *testing.T) {
 	t.Parallel()
 	kubeconfig := startEmptyClusters(t, "v1.37.2")
-	for image, want := range map[string]string{
-		"example.com/postgres-patroni:17.12": "postgres", "example.com/etcd:v3.6.16": "etcd",
-		"cockroachdb/cockroach:v25.4.1": "cockroachdb", "example.com/db:1": "cockroachdb",
+	for _, flags := range []string{
+		"--image example.com/db:1", "--image cockroachdb/cockroach:v25.4.1", "--image example.com/etcd:v3.6.16",
+		"--issuer ca", "--issuer ca --issuer-kind issuer", "--issuer-kind Issuer",
 	} {
-		result := runInit(t, kubeconfig, ExitOK, "--registry=", "--image", image)
-		assert.Check(t, is.Equal(result.topology.Spec.Profile, want), image)
-		assert.Check(t, is.Equal(result.Profile, want), image)
+		assert.Check(t, runInit(t, kubeconfig, ExitInvalid, strings.Fields("--registry= "+flags)...).topology == nil, flags)
 	}
-	assert.Check(t, runInit(t, kubeconfig, ExitInvalid, "--registry=", "--image", "example.com/patroni-etcd:1").topology == nil)
+	for _, kind := range []string{"Issuer", "ClusterIssuer"} {
+		tls := runInit(t, kubeconfig, ExitOK, "--registry=", "--issuer", "ca", "--issuer-kind", kind).topology.Spec.TLS
+		assert.Equal(t, tls.Issuer.Kind, kind)
+		assert.Equal(t, tls.HandOn, regions.CertDistributionEnabled)
+	}
 
 	explicit := runInit(t, kubeconfig, ExitOK, "--registry=", "--profile", "cockroachdb", "--image", "postgres:17")
 	assert.Check(t, slices.ContainsFunc(explicit.Problems, func(p regions.Problem) bool { return p.Code == "image-of-other-database" }))
@@ -334,7 +336,7 @@ func TestInitPromptsForProfile(t *testing.T) {
 		{"", "\npostgress\npostgres\nexample.com/db:17\n", "postgres"}, // there is no default
 		{"--image example.com/etcd:v3.6.16", "\n", "etcd"},
 		{"--image example.com/etcd:v3.6.16", "cockroachdb\n", "cockroachdb"},
-		{"--image example.com/db:1", "\x04", "cockroachdb"}, // a script is not prompted
+		{"--image example.com/db:1", "\netcd\n", "etcd"},
 	} {
 		term := newTerminalFixture(t, "v1.37.2")
 		term.assertContains(term.runWithInput(ExitOK, test.typed, strings.Fields(flags+test.flags)...), " "+test.want+"\n")

@@ -88,7 +88,7 @@ func (a initCmd) resolveRegistry(ctx context.Context, f *initOptions) error {
 }
 
 func (a initCmd) promptForRegistry(ctx context.Context, answer *string) error {
-	const what = "Image registry for the in-cluster DNS servers"
+	const what = "Image registry for the in-cluster DNS servers and the eviction webhook"
 	for {
 		fmt.Fprintf(a.err, "%s, such as registry.example.com/team [none]: ", what)
 		text, err := a.readAnswerLine(ctx)
@@ -153,7 +153,7 @@ func describeInvalidAnswer(field, value string) string {
 	values := map[string]string{"metadata.name": `"db"`, "spec.dns.zone": `"db.internal"`, "spec.image": `"a:1"`}
 	values[field] = string(quoted)
 	text := fmt.Sprintf("{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: %s}, spec: {profile: %s, image: %s, "+
-		"dns: {zone: %s}}}", values["metadata.name"], profiles.Default, values["spec.image"], values["spec.dns.zone"])
+		"dns: {zone: %s}}}", values["metadata.name"], regions.ProfileNames()[0], values["spec.image"], values["spec.dns.zone"])
 	_, problems := regions.Parse([]byte(text), "topology.yaml")
 	for _, p := range problems.Errors() {
 		if p.Path == field {

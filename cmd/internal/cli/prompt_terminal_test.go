@@ -126,8 +126,8 @@ func TestScaleEditsFileOnlyAfterApproval(t *testing.T) {
 	if _, after, _ := strings.Cut(shown, "'yes'"); strings.Count(after, "topology.yaml") < 2 {
 		t.Errorf("expected a note about the file when it is written and again when the run fails:\n%s", shown)
 	}
-	want := strings.Replace(before, "- name: use1\r\n          context: use1\r\n          replicas: 3",
-		"- name: use1\r\n          context: use1\r\n          replicas: 5", 1)
+	want := strings.Replace(before, "- name: use1\r\n          replicas: 3",
+		"- name: use1\r\n          replicas: 5", 1)
 	if got := term.readFile("topology.yaml"); want == before || got != want {
 		t.Errorf("expected only the replica count to change:\n%s", got)
 	}

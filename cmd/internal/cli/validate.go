@@ -22,7 +22,7 @@ func validateCommand(a *app) *cobra.Command {
 		Short: "Validate a topology file without contacting any cluster",
 		Long: "Validate a topology file and build the overlays of all clusters, without contacting any cluster.\n\n" +
 			"All problems are reported at once, each with its line number and a suggested fix. The exit code is 10 if there are errors. " +
-			"Warnings, such as a missing DNS server, and notes, such as missing recommended settings, do not change the exit code.",
+			"Warnings, such as a missing DNS server, and notes do not change the exit code.",
 		Example: "  quorate validate topology.yaml\n" +
 			"  quorate validate --output json",
 		Args: atMostOneArg("at most one topology file"),

@@ -47,13 +47,9 @@ func TestReadmeTopologyPlans(t *testing.T) {
 	}
 	t.Log(d.expectExit(2, "plan", "--detailed-exitcode").stdout)
 
-	topology, err := os.ReadFile(d.topologyPath())
-	assert.NilError(t, err)
-	topology = append(topology, "  evictionWebhook: {image: \"registry.example.com/quorate:v1.0.0\"}\n"...)
-	assert.NilError(t, os.WriteFile(d.topologyPath(), topology, 0o600))
-	d.expectExit(2, "plan", "--detailed-exitcode")
-
 	if regions.RejectsPreStopSleep(d.sandbox.version) {
+		topology, err := os.ReadFile(d.topologyPath())
+		assert.NilError(t, err)
 		const field = "minKubernetesVersion: v1.29"
 		assert.NilError(t, os.WriteFile(d.topologyPath(), []byte(strings.Replace(string(topology), field, "", 1)), 0o600))
 		assert.Check(t, strings.Contains(d.expectExit(12, "plan").stdout, field), "the refusal names the field")

@@ -77,7 +77,7 @@ func TestPlatforms(t *testing.T) {
 	}
 }
 
-// generateTopology runs init, follows its remedy if the row has one, and enables the webhook.
+// generateTopology runs init, and follows its remedy if the row has one.
 func (d *platformDeployment) generateTopology(profile, image string) {
 	d.t.Helper()
 	name := d.settings.Name
@@ -105,8 +105,7 @@ func (d *platformDeployment) generateTopology(profile, image string) {
 	d.expectExit(0, args...)
 	d.useLoopbackAPIServers()
 	d.editSpec(map[string]any{
-		"evictionWebhook.image": "quorate.test/quorate:dev",
-		"rollout.soak":          "100ms", "rollout.canary.soak": "100ms", "rollout.gateInterval": "400ms", "rollout.timeout": "3m",
+		"rollout.soak": "100ms", "rollout.canary.soak": "100ms", "rollout.gateInterval": "400ms", "rollout.timeout": "3m",
 	})
 	d.editSpec(d.platform.spec)
 }

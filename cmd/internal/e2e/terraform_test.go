@@ -68,7 +68,7 @@ func newTerraformSandboxExample(t *testing.T) *terraformWorkspace {
 	h := &sandboxHandle{name: fmt.Sprintf("e2e-terraform-%d", os.Getpid()), kubeconfig: filepath.Join(dir, "kubeconfig")}
 	t.Cleanup(func() { h.mustRunSandboxCLI(t, "down", "--name", h.name) })
 	d := &testDeployment{t: t, sandbox: h, dir: dir, settings: topologySettings{
-		Name: "bank", Image: "v25.4.0", Replicas: replicasPerCluster(1),
+		Name: "bank", Image: "v25.4.18", Replicas: replicasPerCluster(1),
 	}}
 	d.checkNoKeyLeaksOnCleanup() // includes Terraform's state
 	tf := &terraformWorkspace{tool, d, dir}

@@ -87,7 +87,7 @@ func newGuideRunner(t *testing.T, h *sandboxHandle) *guides.Runner {
 	h.registerDeploymentName(t, "bank")
 	r := guides.NewRunner(t, guides.Sandbox{
 		Quorate: testEnv.quorate, Kubeconfig: h.kubeconfig, Clients: h.clients, Database: "CockroachDB", Pause: "200ms",
-		Replacements: []string{"s/patroni:17.12/patroni:17.13/", "s/v25.4.2/v25.4.3/"},
+		Replacements: []string{"s/patroni:17.12/patroni:17.13/", "s/v25.4.18/v25.4.19/"},
 	})
 	manifests, err := os.ReadFile("testdata/adopt/one-cluster.yaml")
 	assert.NilError(t, err)

@@ -6,7 +6,6 @@ import (
 
 	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/internal/manifest"
-	"quorate.dev/quorate/internal/recommended"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -27,15 +26,15 @@ func (d *Deployment) EvictionNotes() regions.Problems {
 	return d.topologyFile.withLineNumbers(manifest.CheckEvictions(d.Topology, d.Desired))
 }
 
-// Advice returns a warning if a valid topology has no DNS server, and a note if it lacks recommended settings. Only `quorate validate`
-// prints them: a plan knows whether its clusters need a DNS server, and would repeat the note on every run.
+// Advice returns a warning if a valid topology has no DNS server. Only `quorate validate` prints it: a plan knows whether its clusters need
+// one.
 func (d TopologyFile) Advice() regions.Problems {
-	var problems regions.Problems
-	if refusal, missing := planner.MissingDNSServerRefusal(d.Topology); missing {
-		problems = append(problems, regions.Problem{
-			Severity: regions.SeverityWarning, Code: regions.CodeNoDNSServer, Path: "spec.dns", Hint: refusal.Hint,
-			Message: "no DNS server is configured for the replicas' names, so plans will be refused except in a sandbox",
-		})
+	refusal, missing := planner.MissingDNSServerRefusal(d.Topology)
+	if !missing {
+		return nil
 	}
-	return d.withLineNumbers(append(problems, recommended.Check(d.Topology)...))
+	return d.withLineNumbers(regions.Problems{{
+		Severity: regions.SeverityWarning, Code: regions.CodeNoDNSServer, Path: "spec.dns", Hint: refusal.Hint,
+		Message: "no DNS server is configured for the replicas' names, so plans will be refused except in a sandbox",
+	}})
 }

@@ -135,7 +135,7 @@ printf '\n$ quorate dns records | grep "usw1.*IN  A"\n'
 quorate dns records 2>/dev/null | grep 'usw1.*IN  A'
 
 say "Upgrade: one replica at a time across all clusters, starting with the canary"
-run sed -i.before 's/v25.4.0/v25.4.1/' topology.yaml
+run sed -i.before 's/v25.4.17/v25.4.18/' topology.yaml
 told quorate apply --auto-approve
 
 say "Check health and fault tolerance"
@@ -158,7 +158,7 @@ Stop and restart a control plane. To watch, repeat the cd and export in a third 
 
 Make a change. quorate shows the fault tolerance during each step and prompts for confirmation:
   quorate scale us-east1=4                         scale up by one replica
-  sed -i.good s/v25.4.1/broken/ topology.yaml      set an image tag that does not exist
+  sed -i.good s/v25.4.18/broken/ topology.yaml     set an image tag that does not exist
   quorate apply                                    the rollout stops after the canary fails
   quorate rollback                                 roll the canary back to the previous image
   mv topology.yaml.good topology.yaml
@@ -168,7 +168,8 @@ Explore the clusters. The API servers are real, so kubectl works too:
 
 Create your own deployment (see $root/docs/guides/first-deployment.md):
   mkdir ~/shop && cd ~/shop
-  quorate init --name shop --dns-zone shop.db.internal --image cockroachdb/cockroach:v25.4.1 --registry registry.example.com
+  quorate init --profile cockroachdb --name shop --dns-zone shop.db.internal --registry registry.example.com \\
+    --image cockroachdb/cockroach:v25.4.18
 
 Stop the sandbox and delete its files:
   make -C $root demo-down

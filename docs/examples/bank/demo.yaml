@@ -6,20 +6,19 @@ metadata:
   name: bank
 spec:
   profile: cockroachdb
-  image: cockroachdb/cockroach:v25.4.0
+  image: cockroachdb/cockroach:v25.4.17
   storage: {size: 10Gi, className: fast-ssd}
   resources:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {cpu: 250m, memory: 512Mi}
   survive: {failure: region, whileUpdating: zone, voters: 5}
   podSecurity: restricted
-  scaleInProtection: enabled
   evictionWebhook: {image: "quorate:demo"}
   dns:
     zone: bank.db.example.com
     ttl: 10s
     publish:
-      - serve: {inCluster: {image: "quorate:demo", forwarder: "coredns/coredns:1.15.0", forwarderLimits: enabled}}
+      - serve: {inCluster: {image: "quorate:demo", forwarder: "coredns/coredns:1.15.0"}}
   rollout:
     order: [us-west1, us-east1, europe-west1]
     maxUnavailable: 1                     # across all clusters

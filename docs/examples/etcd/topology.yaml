@@ -9,7 +9,6 @@ metadata:
 spec:
   profile: etcd
   image: quorate.test/etcd:v3.6.16        # built by the sandbox; in production, use your registry
-  membership: dynamic                     # allows scaling; members with empty volumes never bootstrap a second cluster
   storage: {size: 10Gi, className: fast-ssd}   # fits twice etcd's dataQuota (default 2Gi) plus the WAL
   resources:
     requests: {cpu: 300m, memory: 256Mi}

@@ -4,8 +4,6 @@ kind: Topology
 metadata: {name: shop}
 spec:
   profile: postgres
-  profileRevision: 2
-  failoverTimeout: 20s
   image: quorate.test/postgres-patroni:17
   sidecars:
     etcd: {image: quorate.test/etcd:v3.6.16}
@@ -14,14 +12,13 @@ spec:
   resources: {requests: {cpu: 300m, memory: 256Mi}, limits: {memory: 1Gi}}
   parameters:
     max_connections: 50
-  scaleInProtection: enabled
   locality: {zone: none}
   dns:
     zone: shop.db.example.com
     ttl: 5s
     publish:
       - serve:
-          inCluster: {image: quorate.test/quorate:demo, forwarder: quorate.test/coredns:v1.15.0, forwarderLimits: enabled}
+          inCluster: {image: quorate.test/quorate:demo, forwarder: quorate.test/coredns:v1.15.0}
   preferredLeaderRegions: [eu-central]
   rollout: {soak: 1s, gateInterval: 1s, timeout: 5m} # shortened for the demo
   regions:

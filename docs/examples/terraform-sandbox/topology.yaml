@@ -5,14 +5,13 @@ metadata:
   name: bank
 spec:
   profile: cockroachdb
-  image: cockroachdb/cockroach:v25.4.0
+  image: cockroachdb/cockroach:v25.4.18
   storage: {size: 1Gi, className: standard}
   resources:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {cpu: 250m, memory: 512Mi}
   patches:
     - path: patch.yaml
-  scaleInProtection: enabled
   survive: {failure: region, voters: 3, whileUpdating: none}   # a restart leaves two of three voters, the minimum for quorum
   dns:
     zone: bank.db.example.com

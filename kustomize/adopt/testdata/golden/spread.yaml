@@ -15,8 +15,6 @@ spec:
   locality: {zone: none} # availability zone awareness is configured in the base
   # The strongest survival goal that the new layout meets. quorate status reports when data placement satisfies it.
   survive: {failure: region, voters: 3}
-  # Removing replicas or clusters needs --allow-removal CLUSTER, in case this file is outdated.
-  scaleInProtection: enabled
   # Replicas address each other as <pod>.<cluster>.<zone>, so every cluster must resolve this DNS zone: see `quorate dns stub`.
   dns:
     zone: bank.example.com

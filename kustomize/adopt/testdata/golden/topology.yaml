@@ -11,8 +11,6 @@ spec:
   # The strongest survival goal that this layout meets in steady state. It is not read from the database: check that
   # the database's replication settings (such as zone configurations) also meet it.
   survive: {model: quorum-group, failure: node, voters: 4}
-  # Removing replicas or clusters needs --allow-removal CLUSTER, in case this file is outdated.
-  scaleInProtection: enabled
   # Replicas keep their current host names. Each also gets the name <pod>.<cluster>.<zone> in this DNS zone, which clients can use.
   # After restarting a replica, quorate checks that this name resolves before it restarts the next replica.
   dns:
