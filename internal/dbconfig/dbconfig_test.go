@@ -102,3 +102,11 @@ func TestAClusterWithoutMembersDoesNotSizeThem(t *testing.T) {
 	}}}
 	assert.Equal(t, DesiredOf(topology).StorageBytes, int64(8<<30))
 }
+
+func TestMemoryLimitDefaultsToTheRequest(t *testing.T) {
+	topology := &regions.Topology{Spec: regions.Spec{
+		Resources: regions.Resources{Requests: map[string]string{"memory": "2Ki"}},
+		Regions:   []regions.Region{{Name: "r", Clusters: []regions.Cluster{{Name: "a", Replicas: 1}}}},
+	}}
+	assert.Equal(t, DesiredOf(topology).MemoryLimitBytes, int64(2048))
+}
