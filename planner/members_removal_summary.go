@@ -126,13 +126,3 @@ func (ps *planState) withRecordedGoal(layout regions.Layout) regions.Layout {
 	}
 	return layout
 }
-
-// lastAppliedTopology returns the topology of the latest successful run, or else of the latest run. It is nil if none is recorded.
-func (ps *planState) lastAppliedTopology() *regions.Topology {
-	latest, found := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters()).LatestTopology(ps.clusterStates, ps.Now)
-	if !found {
-		return nil
-	}
-	recorded, _ := regions.Parse([]byte(latest.Text), "")
-	return recorded
-}

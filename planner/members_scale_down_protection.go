@@ -9,7 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const codeRemovalNotAllowed = "removal-not-allowed"
+// CodeRemovalNotAllowed refuses a removal that needs --allow-removal.
+const CodeRemovalNotAllowed = "removal-not-allowed"
 
 // isScaleInProtected reports whether scale-in protection applies to this run. It is off only if the topology disables it and a majority
 // of the clusters have not stored it, so one edit cannot both disable it and remove replicas.
@@ -107,7 +108,7 @@ func (ps *planState) removalNotAllowedRefusal(removal *Removal, missing, needed 
 		hint = "if the topology file is outdated or incomplete, fix it; " + hint
 	}
 	return Refusal{
-		Code: codeRemovalNotAllowed, Cluster: missing[0], Hint: hint,
+		Code: CodeRemovalNotAllowed, Cluster: missing[0], Hint: hint,
 		Message: fmt.Sprintf("scale-in protection is %s, and this plan removes %s", state, removal.describeClusters(missing)),
 	}
 }

@@ -17,11 +17,6 @@ func removeClusters(ps *planState, b *planBuilder) {
 	if len(ps.removedClusters) == 0 || !checkClusterRemoval(ps, b) {
 		return
 	}
-	if p := b.plan.Promise; p.AtRest.Survives[regions.FailureRegion] && p.Failure != regions.FailureRegion &&
-		!regions.DeclaredLayout(ps.Topology).FaultTolerance(nil).Survives[regions.FailureRegion] {
-		b.addNote("the database tolerates the loss of a region now, but will not after this plan. To make quorate refuse such plans, set " +
-			"`survive.failure: region`")
-	}
 	forceRemoveMembers(ps, b)
 	if ps.removedClustersHaveReplicas() {
 		scaleDownAt(scaleDownFirst)(ps, b)

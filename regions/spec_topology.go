@@ -23,6 +23,8 @@ type Topology struct {
 	ProfileSource *ProfileSource `yaml:"-" json:"-"`
 	// Installed has the omitted settings that keep the values of the running deployment. It is nil after Parse.
 	Installed InstalledValues `yaml:"-" json:"-"`
+	// Omitted reports which fields of spec.survive Parse has computed from the layout.
+	Omitted struct{ Failure, Voters bool } `yaml:"-" json:"-"`
 }
 
 // Metadata identifies the deployment. With a single-pool profile, the StatefulSet has the same name, which limits the name to 52
@@ -207,7 +209,8 @@ type PatchTarget struct {
 // layout that does not meet it is invalid. The goal in WhileUpdating applies during a run, except in a region outage, an evacuation
 // or a drill.
 type Survive struct {
-	// the largest failure domain whose loss the database must tolerate in steady state. Default: the largest that the layout tolerates.
+	// the largest failure domain whose loss the database must tolerate in steady state. Default: the largest that the layout tolerates,
+	// and a plan that lowers the fault tolerance of the installed layout is refused.
 	Failure Failure `yaml:"failure,omitempty" json:"failure,omitempty"`
 	// the number of voting replicas for each piece of data (the replication factor). Default: the number that the survival goal
 	// requires.

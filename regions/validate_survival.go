@@ -205,30 +205,32 @@ func (c survivalValidator) reportQuorumLossOnUpdate(l Layout, down int) {
 // survive.voters to match.
 func (c survivalValidator) setDefaultGoalAndVoters(total int) {
 	s := &c.t.Spec.Survive
-	voters := func(f Failure) int {
-		if c.isSet("spec.survive.voters") {
-			return s.Voters
+	c.t.Omitted.Failure, c.t.Omitted.Voters = s.Failure == "", !c.isSet("spec.survive.voters")
+	if !c.t.Omitted.Failure {
+		if c.t.Omitted.Voters {
+			s.Voters = c.t.defaultVoterCount(s.Failure, total)
 		}
-		return c.t.defaultVoterCount(f, total)
-	}
-	if s.Failure != "" {
-		s.Voters = voters(s.Failure)
 		return
 	}
-	s.Failure = FailureNone
-	for _, f := range []Failure{FailureRegion, FailureZone, FailureNode} {
-		layout := DeclaredLayout(c.t).Baseline()
-		layout.Promise, layout.Voters = f, voters(f)
-		if total >= layout.Voters && layout.FaultTolerance(nil).Survives[f] {
-			s.Failure = f
+	layout := c.t.LayoutUnderDefaultGoal(DeclaredLayout(c.t).Members)
+	s.Failure, s.Voters = layout.Promise, layout.Voters
+	c.notef("spec.survive.failure", codeSurvivalGoalDefaulted, "",
+		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, pluralize(s.Voters, "voter"))
+}
+
+// LayoutUnderDefaultGoal returns the layout of these members with the goal and the voters that they get if survive.failure is omitted.
+func (t *Topology) LayoutUnderDefaultGoal(members []Member) Layout {
+	l := t.emptyLayout()
+	l.Members = members
+	for _, l.Promise = range []Failure{FailureRegion, FailureZone, FailureNode, FailureNone} {
+		if t.Omitted.Voters {
+			l.Voters = t.defaultVoterCount(l.Promise, len(members))
+		}
+		if len(members) >= l.Voters && l.Baseline().FaultTolerance(nil).Survives[l.Promise] {
 			break
 		}
 	}
-	s.Voters = voters(s.Failure)
-	c.notef("spec.survive.failure", codeSurvivalGoalDefaulted, "set the field explicitly, so that a later layout change cannot silently "+
-		"lower "+
-		"the survival goal",
-		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, pluralize(s.Voters, "voter"))
+	return l
 }
 
 // SurvivalHintPrefix returns the start of the hint that names the smallest change for a survival goal.
