@@ -64,7 +64,7 @@ func syncCases() map[string]syncCase {
 			c.addLeftoverPVCs("euw1", 3)
 		}, "sync-creates-statefulset", ""},
 		"removed cluster": {func(c *memberFixture) {
-			c.setLayoutRemovingClusters("us: use1*3; west: usw1*3")
+			c.setLayoutRemovingClusters("us: use1*3; west: usw1*3", "survive: {failure: zone}")
 		}, "sync-removes-cluster", ""},
 		"synced replicas": {func(c *memberFixture) {
 			c.setPoolState("use1/bank", "managers=kustomize-controller,quorate-rollout")

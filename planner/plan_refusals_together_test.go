@@ -34,7 +34,7 @@ func TestIndependentRefusalsAreListedTogether(t *testing.T) {
 			s := newVolumeFixture(t, "cockroachdb")
 			s.want.Size = "20Gi"
 			s.setPoolState("use1/bank", "managers=kustomize-controller,quorate-rollout")
-			s.setLayout("us: use1*2; west: usw1*1; eu: euw1*1")
+			s.setLayout("us: use1*2; west: usw1*1; eu: euw1*1", "survive: {failure: zone}")
 			return planner.Build(expectingSync(s.plannerInput()))
 		}, []string{"gitops-not-suspended", "sync-creates-statefulset", "sync-manages-replicas"}},
 	} {

@@ -195,7 +195,10 @@ func TestVolumeExpansionSteps(t *testing.T) {
 				"euw1/partition/bank-0 euw1/rest/bank " + recreate,
 		},
 		"with one more replica": {
-			func(s *volumeFixture) { s.want.Size = "20Gi"; s.setLayout("us: use1*2; west: usw1*1; eu: euw1*1") },
+			func(s *volumeFixture) {
+				s.want.Size = "20Gi"
+				s.setLayout("us: use1*2; west: usw1*1; eu: euw1*1", "survive: {failure: zone}")
+			},
 			expand + " " + recreate + " use1/scale/bank-1",
 		},
 		"new volumes only": {func(s *volumeFixture) {

@@ -9,9 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CodeLowersFaultTolerance refuses a plan that needs an explicit survive.failure.
-const CodeLowersFaultTolerance = "lowers-fault-tolerance"
-
 // refuseLowerFaultTolerance refuses a layout that tolerates less than the installed one, unless the topology sets survive.failure. The
 // default goal is computed from the new layout, so it would accept any edit.
 func refuseLowerFaultTolerance(ps *planState, b *planBuilder) {
@@ -30,7 +27,7 @@ func refuseLowerFaultTolerance(ps *planState, b *planBuilder) {
 		return
 	}
 	b.addRefusal(Refusal{
-		Code: CodeLowersFaultTolerance,
+		Code: "lowers-fault-tolerance",
 		Message: fmt.Sprintf("the installed layout tolerates the loss of one %s, and survive.failure is not set. After this plan, the "+
 			"database %s", before, after),
 		Hint: fmt.Sprintf("check the regions and replica counts in the topology. To accept the lower fault tolerance, set "+

@@ -135,6 +135,7 @@ func assertCanonicalRoundTrip(t rapid.TB, topology *Topology) {
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatalf("%v\n%s", errs, text)
 	}
+	again.Omitted = topology.Omitted // the canonical form spells out the computed goal
 	if !reflect.DeepEqual(topology, again) {
 		t.Fatalf("%+v\nis read again as\n%+v\n%s", topology, again, text)
 	}

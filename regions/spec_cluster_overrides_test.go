@@ -45,6 +45,7 @@ func TestClusterOverridesTakePrecedence(t *testing.T) {
 	canonical, err := CanonicalYAML(top)
 	assert.NilError(t, err)
 	again, _ := Parse(canonical, "")
+	again.Omitted = top.Omitted // the canonical form spells out the computed goal
 	assert.DeepEqual(t, again, top)
 	for _, text := range [][]byte{topologyWithOverrides(""), canonical} {
 		assert.NilError(t, mustCompileSchema(t).Validate(yamlToJSONValue(t, text)))

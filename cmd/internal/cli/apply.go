@@ -71,7 +71,6 @@ func applyCommand(a *app) *cobra.Command {
 		},
 	}
 	addChangeFlags(cmd, &approval)
-	addRepairOutageFlag(cmd)
 	approval.noTerminalHint = "review the output of `quorate plan`, then re-run the command with --auto-approve. Alternatively, save " +
 		"the plan with " +
 		"`quorate plan -o FILE` and run `quorate apply FILE`"

@@ -29,7 +29,7 @@ func (e stalePlanError) Error() string {
 
 // checkOverrides checks that the command line repeats the override flags of a saved plan, and copies the plan's values into the session.
 // It accepts and ignores --reapply if the plan was saved without it.
-func (a applyCmd) checkOverrides(file string, saved planner.Baseline) error {
+func (a *app) checkOverrides(file string, saved planner.Baseline) error {
 	if len(a.planOptions.Without) > 0 {
 		return failure.WithHint(failure.InvalidInput(errors.New("--exclude-region cannot be used with a saved plan. To apply a saved "+
 			"plan, "+
@@ -63,7 +63,7 @@ func (a applyCmd) checkOverrides(file string, saved planner.Baseline) error {
 			"(nothing "+
 			"was changed). Override flags must be repeated at apply time, so that a tampered plan file cannot set them", file,
 			strings.Join(missing, " "))),
-			"to confirm the overrides, run: "+a.applySavedPlanHint(file, all))
+			"to confirm the overrides, run: "+strings.Replace(a.applySavedPlanHint(file, all), "quorate apply", a.session.Command, 1))
 	}
 	given.Again, given.Rebuilt = saved.Again, saved.Rebuilt
 	return nil

@@ -54,7 +54,6 @@ func planCommand(a *app) *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("assume-sync", "offline")
 	addBackupCommandFlag(cmd)
 	addAssumeSafeFlag(cmd)
-	addRepairOutageFlag(cmd)
 	addReportFlag(cmd)
 	cmd.Flags().StringVarP(&o.outFile, "out", "o", "", "save the plan to this `file` (mode 0600), to run with quorate apply FILE")
 	return cmd

@@ -36,7 +36,7 @@ func (w plannerFlags) plannerInput() planner.Input {
 
 func sortedUnique(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
-// addPlanFlags adds the flags shared by plan and apply.
+// addPlanFlags adds the override flags shared by plan, apply and rehearse.
 func addPlanFlags(cmd *cobra.Command, a *app) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&a.planOptions.ForceManagers, "force-manager", nil, "overwrite conflicting fields owned by the field manager "+
@@ -66,6 +66,7 @@ func addPlanFlags(cmd *cobra.Command, a *app) {
 	addGitOpsSuspendedFlag(cmd, a)
 	addSkipDataVolumeChecksFlag(cmd, a)
 	addAllowVotingChangeFlag(cmd, a)
+	addRepairOutageFlag(cmd)
 }
 
 // addAllowVotingChangeFlag is for commands that apply a topology.

@@ -38,7 +38,7 @@ func TestRehearseSavedClusterRemoval(t *testing.T) {
 				assert.NilError(t, err)
 				return file, d.OfflinePlanInput()
 			}
-			_, before := load(remaining + removed)
+			previous, before := load(remaining + removed)
 			topology, wanted := load(remaining)
 			sim := fleet.New(before.Topology, fleet.Assumptions{Start: simulationStartTime(), Restart: time.Second})
 			assert.NilError(t, installInitialState(t.Context(), sim, before, "before"))
@@ -53,13 +53,22 @@ func TestRehearseSavedClusterRemoval(t *testing.T) {
 			saved, err := planner.EncodeSaved(planner.Save(plan, in))
 			assert.NilError(t, err)
 
-			var out bytes.Buffer
-			p := &process{
-				in: strings.NewReader(""), out: &out, err: &out, env: func(string) string { return "" }, now: time.Now, random: rand.Reader,
+			rehearse := func(want int, args ...string) {
+				t.Helper()
+				var out bytes.Buffer
+				p := &process{
+					in: strings.NewReader(""), out: &out, err: &out, env: func(string) string { return "" }, now: time.Now,
+					random: rand.Reader,
+				}
+				code := p.runCommandLine(t.Context(), append([]string{"rehearse", "-f", topology, "--output", "json"}, args...))
+				assert.Equal(t, code, want, out.String())
 			}
-			code := p.runCommandLine(t.Context(), []string{"rehearse", "-f", topology, "--output", "json", writeTempFile(t, "plan",
-				string(saved))})
-			assert.Equal(t, code, ExitOK, out.String())
+			file := writeTempFile(t, "plan", string(saved))
+			rehearse(ExitUnsafe, file)
+			rehearse(ExitOK, file, "--allow-removal=nic1")
+			if test.lost {
+				rehearse(ExitOK, "--from", previous, "--allow-removal=nic1", "--exclude-region=nice")
+			}
 		})
 	}
 }

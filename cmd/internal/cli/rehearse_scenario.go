@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ type rehearsalScenario struct {
 	recovery    *recoveryScenario // nil unless a restore or recovery is simulated
 	restartTime time.Duration
 	clusterUIDs map[string]string // from a saved plan
+	unreachable []string          // the clusters of --exclude-region
 }
 
 // newSimulation returns a new simulator in the initial state, with the planner input and the plan to run.
@@ -37,6 +39,7 @@ func (s rehearsalScenario) newSimulation(ctx context.Context) (*fleet.Simulator,
 			return nil, s.desired, nil, err
 		}
 	}
+	fleet.LoseClusters(ctx, sim, s.unreachable)
 	if s.recovery != nil {
 		in, plan := s.recovery.planAfterDisaster(ctx, sim, s.desired)
 		return sim, in, plan, nil
@@ -53,11 +56,24 @@ func (s rehearsalScenario) newSimulation(ctx context.Context) (*fleet.Simulator,
 	}
 	in := sim.Observe(s.desired)
 	if s.saved != nil {
-		return sim, in, s.saved, nil
+		return sim, in, s.savedPlanOrRefusal(in), nil
 	}
 	plan := clearSimulatedClusterInfo(planner.Build(in))
 	noteMissingDNSServer(plan, in.Topology)
 	return sim, in, plan, nil
+}
+
+// savedPlanOrRefusal returns the saved plan, or a refused plan if its removal lacks --allow-removal. No other refusal is evaluated again,
+// because the simulator only approximates the state from which the plan was built.
+func (s rehearsalScenario) savedPlanOrRefusal(in planner.Input) *planner.Plan {
+	if s.saved.Removal == nil {
+		return s.saved
+	}
+	fresh := planner.Build(in)
+	if slices.ContainsFunc(fresh.Refusals, func(r planner.Refusal) bool { return r.Code == planner.CodeRemovalNotAllowed }) {
+		return clearSimulatedClusterInfo(fresh)
+	}
+	return s.saved
 }
 
 // assumptions returns the notes on how the simulator models a database whose commands it does not implement.
@@ -86,10 +102,10 @@ func (a rehearseCmd) loadScenario(ctx context.Context, o rehearseOptions, planFi
 			"Simulate the same change "+
 			"with fewer replicas per cluster", d.File, n, maxSimulatedReplicas))
 	}
-	s := rehearsalScenario{desired: d.OfflinePlanInput(), restartTime: o.restartTime}
-	s.desired.PromptsForRemoval = true // a rehearsal needs no --allow-removal
-	s.desired.SkipDataVolumeChecks = a.planOptions.SkipDataVolumeChecks
-	s.desired.AllowVotingChange = a.planOptions.AllowVotingChange
+	if err := cmp.Or(a.validatePlanOptions(false), a.session.ValidateRebuiltFlag(d)); err != nil {
+		return rehearsalScenario{}, err
+	}
+	s := rehearsalScenario{desired: d.OfflinePlanInputWith(a.session.PlanOptions), restartTime: o.restartTime}
 	switch {
 	case o.recovery.isSet():
 		err = a.startFromDisaster(ctx, &s, d, o.recovery)
@@ -102,7 +118,17 @@ func (a rehearseCmd) loadScenario(ctx context.Context, o rehearseOptions, planFi
 	case o.from != "":
 		err = a.startFromTopologyFile(ctx, &s, o.from)
 	}
-	return s, err
+	if err != nil {
+		return s, err
+	}
+	for _, region := range a.planOptions.Without {
+		clusters := planner.ClustersInRegions(s.topologyWithAllReplicas(), []string{region})
+		if len(clusters) == 0 {
+			return s, failure.InvalidInput(fmt.Errorf("--exclude-region %s: no such region in the topology", region))
+		}
+		s.unreachable = append(s.unreachable, clusters...)
+	}
+	return s, nil
 }
 
 // startFromTopologyFile sets the initial state from the --from topology.
@@ -152,6 +178,9 @@ func (a rehearseCmd) startFromSavedPlan(s *rehearsalScenario, d *session.Deploym
 			"Select the "+
 			"matching topology file with -f", file, saved.Deployment, name))
 	}
+	if err := a.checkOverrides(file, saved.Basis); err != nil {
+		return err
+	}
 	if drift := saved.OfflineDrift(s.desired); len(drift) > 0 {
 		return a.reportStalePlan(file, drift)
 	}
@@ -163,9 +192,9 @@ func (a rehearseCmd) startFromSavedPlan(s *rehearsalScenario, d *session.Deploym
 	if before, installed := fleet.InputBeforePlan(saved, all); installed {
 		s.initial = &before
 	}
-	s.desired.NewDisks, s.desired.RestartToGrow = saved.Basis.NewDisks, saved.Basis.RestartToGrow // for re-runs after an injected failure
-	s.desired.Without, s.desired.SkipDataVolumeChecks = saved.Without, saved.Basis.SkipDataVolumeChecks
-	s.desired.AllowVotingChange = saved.Basis.AllowVotingChange
+	s.desired.Without = saved.Without // for re-runs after an injected failure
+	// The simulator has no rebuilt or tombstoned clusters, and no terminating PVCs.
+	s.desired.Rebuilt, s.desired.CleanUp, s.desired.DropTombstones, s.desired.LoseDisk = nil, nil, nil, regions.ReplicaID{}
 	s.saved, s.initialFile, s.clusterUIDs = saved.Plan, file, fleet.ClusterUIDs(saved)
 	noteMissingDNSServer(s.saved, s.desired.Topology)
 	return nil

@@ -33,7 +33,7 @@ spec:
 {{- if .Repository}}
   image: {{.Repository}}{{.Image}}
 {{- end}}
-  survive: {model: {{.Model}}}
+  survive: {failure: none, model: {{.Model}}}
   dns: {zone: {{.Name}}.db.example.com, ttl: 5s, publish: [{serve: {listen: "127.0.0.1:5300"}}]}
   rollout: {order: [us-west1, us-east1, europe-west1], soak: 100ms, canary: {replicas: 1, soak: 200ms}, timeout: 60s}
   regions:

@@ -135,7 +135,7 @@ func (g *genericDeployment) checkRollingUpdate() {
 func (g *genericDeployment) checkScaleDownRefused() {
 	g.t.Helper()
 	g.writeTopology(func(s *topologySettings) { s.Replicas["use1"]-- })
-	if r := g.expectExit(12, "apply", "--auto-approve"); !strings.Contains(r.stdout, "scale-in") {
+	if r := g.expectExit(12, "apply", "--auto-approve", "--allow-removal=use1"); !strings.Contains(r.stdout, "scale-in") {
 		g.t.Errorf("the refusal is not reported:\n%s%s", r.stdout, r.stderr)
 	}
 	g.writeTopology(func(s *topologySettings) { s.Replicas["use1"]++ })

@@ -99,7 +99,7 @@ type RunOptions struct {
 // createClusterClients creates a client for every cluster without contacting any.
 func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 	d = d.withRemovedClusters(nil) // removed clusters are discovered during observation
-	if err := s.validateRebuiltFlag(d); err != nil {
+	if err := s.ValidateRebuiltFlag(d); err != nil {
 		return nil, err
 	}
 	contexts := map[string]string{}

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// validateRebuiltFlag rejects --rebuilt for clusters that are not in the topology.
-func (s *Session) validateRebuiltFlag(d *Deployment) error {
+// ValidateRebuiltFlag rejects --rebuilt for clusters that are not in the topology.
+func (s *Session) ValidateRebuiltFlag(d *Deployment) error {
 	names := d.ClusterNames()
 	for _, name := range slices.Sorted(maps.Keys(s.PlanOptions.Rebuilt)) {
 		if !slices.Contains(names, name) {

@@ -29,7 +29,7 @@ func TestPlanAndRunSummariesListChanges(t *testing.T) {
 		assert.NilError(t, os.WriteFile(file, []byte(text), 0o600))
 		d, err := (&session.Session{File: file}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
-		return d.OfflinePlanInput()
+		return d.OfflinePlanInputWith(planner.Input{AllowRemoval: []string{"e1"}})
 	}
 	in := edited("", "")
 	simulator := fleet.New(in.Topology, fleet.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC), Restart: 30 * time.Second})

@@ -78,7 +78,7 @@ func (s *expansionScenario) checkApplyFailsWithoutStubDomains() {
 // checkRehearsalAndPlan checks that the rehearsal succeeds, and that the plan restarts each original member once.
 func (s *expansionScenario) checkRehearsalAndPlan() {
 	s.t.Helper()
-	s.mustRunAndLog("rehearse", "--from", filepath.Join(s.dir, "topology.yaml"))
+	s.mustRunAndLog("rehearse", "--from", filepath.Join(s.dir, "topology.yaml"), allowRemovalFlag)
 	var restarted []string
 	plan, err := planner.Decode([]byte(s.expectExit(0, "plan", "--output", "json", allowRemovalFlag).Stdout))
 	assert.NilError(s.t, err)
