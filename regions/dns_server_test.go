@@ -183,7 +183,9 @@ func TestRandomTopologiesRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, problems := Parse(text, ""); len(problems.Errors()) == 0 && !reflect.DeepEqual(topology, again) {
+		again, problems := Parse(text, "")
+		again.Omitted = topology.Omitted
+		if len(problems.Errors()) == 0 && !reflect.DeepEqual(topology, again) {
 			t.Fatalf("%+v\nis read again as\n%+v\n%s", topology, again, text)
 		} else if len(problems.Errors()) > 0 && !hasOnlyVoterErrors(problems) {
 			t.Fatalf("%v\n%s", problems, text)

@@ -38,7 +38,7 @@ func desiredInputWithReplicas(t *testing.T, database string, replicas [3]int) pl
 	assert.NilError(t, os.WriteFile(file, []byte(text), 0o600))
 	d, err := (&session.Session{File: file}).LoadDeployment(t.Context())
 	assert.NilError(t, err)
-	return d.OfflinePlanInput()
+	return d.OfflinePlanInputWith(planner.Input{AllowRemoval: []string{"e1", "w1"}})
 }
 
 // This covers the plan, the history entry and the health events of each membership change.

@@ -28,7 +28,7 @@ func loadCustomBaseInput(t *testing.T, name string) planner.Input {
 	assert.NilError(t, err)
 	topology, problems := regions.Parse(text, name)
 	assert.Assert(t, len(problems.Errors()) == 0, problems)
-	in := planner.Input{Topology: topology, Desired: map[string][]map[string]any{}}
+	in := planner.Input{Topology: topology, Desired: map[string][]map[string]any{}, AllowRemoval: regions.ClusterNames(topology)}
 	in.Profile, err = kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
 	r, err := kustomize.Render(topology, in.Profile, os.DirFS(filepath.Join(dir, name)))
