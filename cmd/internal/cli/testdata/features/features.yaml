@@ -39,8 +39,7 @@ exempt:
   network.loadBalancer.preset=none: *preset
   regions.clusters.loadBalancer.preset: *preset
   regions.clusters.patches.target: it has the same type and code as patches.target
-  scaleInProtection=disabled: &default it is the default
-  survive.model=none: *default
+  survive.model=none: it is the default
   survive.whileUpdating=region: it needs more than three regions, and selects the same code as the other goals
 
 # The codes with which validation may refuse a feature that a deployment does not support.
@@ -76,7 +75,8 @@ features:
   restricted: {only: *builtin, spec: {podSecurity: restricted}}
   openshift: {spec: {podSecurity: openshift}}
   minKubernetesVersion: {spec: {minKubernetesVersion: v1.29}}
-  scaleInProtection: {spec: {scaleInProtection: enabled}}
+  noScaleInProtection: {spec: {scaleInProtection: disabled}}
+  scaleInProtection: {after: noScaleInProtection, spec: {scaleInProtection: enabled}}
   evictionWebhook:
     only: &databases [postgres, etcd, cockroachdb, own-etcd, own-cockroachdb]
     spec: {evictionWebhook: &webhook {image: example.com/quorate:v1.0.0}}
@@ -123,7 +123,8 @@ features:
   publicAddresses: {only: *builtin, after: loadBalancerSettings, spec: {network: {addresses: {public: allowed}}}}
   hostNetwork: {spec: {network: {mode: hostNetwork}, clusters: {nodeCIDRs: ["10.10{n}.0.0/16"]}}}
 
-  dnsServer: {spec: {dns: {ttl: 30s, publish: [{serve: {inCluster: {forwarderLimits: enabled, priorityClassName: dns}}}]}}}
+  dnsServer: {spec: {dns: {ttl: 30s, publish: [{serve: {inCluster: {forwarderLimits: disabled, priorityClassName: dns}}}]}}}
+  forwarderLimits: {after: dnsServer, spec: {dns: {publish: [{serve: {inCluster: {forwarderLimits: enabled}}}]}}}
   stubDomain: {spec: {dns: {publish: [{serve: {inCluster: {podDNS: stubDomain}}}]}}}
   standaloneDNS: {spec: {dns: {authorities: ["192.0.2.53:53"], publish: [{serve: {listen: "192.0.2.53:53"}}]}}}
   rfc2136:
@@ -165,9 +166,12 @@ features:
   optionalCertificates: {only: [etcd], after: tlsDisabled, spec: {tls: {mode: builtin, certificates: optional}}}
   requiredCertificates: {only: [etcd], after: optionalCertificates, spec: {tls: {certificates: required}}}
 
-  dataChecks: {only: [etcd], spec: {dataChecks: enabled}}
+  noDataChecks: {only: [etcd], spec: {dataChecks: disabled}}
+  dataChecks: {only: [etcd], after: noDataChecks, spec: {dataChecks: enabled}}
   dataQuota: {only: [etcd], spec: {dataQuota: 8Gi}}
   membership: {only: [postgres, etcd], spec: {membership: dynamic}}
+  staticMembership: {only: [etcd, own-etcd], spec: {membership: static}}
+  dynamicMembership: {only: [etcd], after: staticMembership, spec: {membership: dynamic}}
 
   profileRevision: {only: [postgres], spec: {profileRevision: 2}}
   sidecar: {only: [postgres], spec: {sidecars: {etcd: {storage: {size: 20Gi}, resources: &small {requests: {cpu: 1}, limits: {cpu: 1}}}}}}
@@ -180,7 +184,7 @@ features:
       databases: [{name: shop, owner: shop, extensions: [pgcrypto]}]
       roles: [{name: shop}, {name: report, memberOf: [shop], connectionLimit: 5, database: shop}]
   passwordSecret: {only: [postgres], after: accounts, spec: {roles: [{passwordSecret: shop-password}]}}
-  failoverTimeout: {only: [postgres], spec: {failoverTimeout: 20s}}
+  failoverTimeout: {only: [postgres], spec: {failoverTimeout: 30s}}
   synchronousStandbys: {only: [postgres], spec: {synchronousStandbys: 2}}
   logicalReplication: {only: [postgres], spec: {logicalReplication: enabled}}
   archive:
