@@ -128,7 +128,8 @@ func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cl
 		Component:  regions.DNSServerComponent,
 		PodAccount: regions.DNSServerPodAccount(t.Metadata.Name), PriorityClass: config.PriorityClassName, APIPorts: apiServerPorts(t),
 		Image: config.Image, Forwarder: config.Forwarder, Limited: t.HasForwarderLimits(),
-		Sheds:       t.HasForwarderLimits() && (VersionOf(config.Forwarder) == "" || imageVersionAtLeast(shedPluginSince, config.Forwarder)),
+		Sheds: t.HasForwarderLimits() &&
+			(VersionOf(config.Forwarder) == "" || imageVersionAtLeast(shedPluginSince, config.Forwarder)),
 		DNSServers:  c.DNSServers,
 		ClientCIDRs: slices.Concat(c.PodCIDRs, c.NodeCIDRs), Services: services,
 		Port: regions.DNSServerPort, DNSPort: forwarderDNSPort, HealthPort: dnsServerHealthPort,

@@ -312,7 +312,7 @@ func TestForwarderLimits(t *testing.T) {
 
 func TestDefaultForwarderLimitsNameNoMissingPlugin(t *testing.T) {
 	top := mustParseTopology(t, "inside")
-	top.InClusterDNSServer().Forwarder = "example.com/coredns:v1.12.1"
+	top.InClusterDNSServer().Forwarder = "example.com/forwarder:v1.12.1"
 	r := mustRender(t, top)
 	corefile := string(r.Files[r.Overlays[0].NameServerDir()+"/Corefile"])
 	if strings.Contains(corefile, "shed") || strings.Count(corefile, "max_concurrent 1000") != 2 {

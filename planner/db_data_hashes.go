@@ -35,8 +35,8 @@ func (ps *planState) describeDivergedData() string {
 		return ""
 	}
 	groups := lists.Map(slices.Sorted(maps.Keys(byHash)), func(hash string) string { return hash + " in " + joinIDs(byHash[hash]) })
-	return "the members' data differs (hash " + strings.Join(groups, "; ") + "), so data checks would stop all writes. Take a backup, and " +
-		"run `quorate replace` for each member that differs from the majority"
+	return "the members' data differs (hash " + strings.Join(groups, "; ") + "), so data checks would stop all writes. " +
+		"Take a backup, and run `quorate replace` for each member that differs from the majority"
 }
 
 func refuseDataChecksOnDivergedData(ps *planState, b *planBuilder) {

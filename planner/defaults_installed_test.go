@@ -28,7 +28,8 @@ dns: {zone: kv.example.com}, tls: {mode: cert-manager, issuer: ISSUER}, regions:
 	}
 	for i, kind := range liveKinds {
 		o := planner.Observation{Cluster: regions.ClusterNames(topology)[i], Objects: []regions.ObjectState{{
-			Ref: regions.ObjectRef{Kind: "Certificate", Name: "member"}, Live: certificate(kind), After: certificate(topology.Issuer().Kind),
+			Ref: regions.ObjectRef{Kind: "Certificate", Name: "member"}, Live: certificate(kind),
+			After: certificate(topology.Issuer().Kind),
 		}}}
 		o.State.Cluster, o.State.Record.Exists = o.Cluster, true
 		in.Observed = append(in.Observed, o)

@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 	"testing"
@@ -22,6 +23,15 @@ func TestSavedPlanListsOverrideFlags(t *testing.T) {
 	assert.DeepEqual(t, all.OverrideFlags(), []string{
 		"--again", "--expect-nodes", "--force-manager 'a; reboot'", "--force-manager helm", "--leave-claims", "--lose-disk use1/bank-2",
 		"--new-ca", "--rebuilt euw1", "--rebuilt use1",
+	})
+}
+
+func TestSavedPlanStoresInstalledValues(t *testing.T) {
+	t.Parallel()
+	var basis planner.Baseline
+	assert.NilError(t, json.Unmarshal([]byte(`{"installed":{"membership":"static","dataChecks":"disabled"}}`), &basis))
+	assert.DeepEqual(t, basis.Installed, regions.InstalledValues{
+		regions.SettingMembership: regions.MembershipStatic, regions.SettingDataChecks: regions.DataChecksDisabled,
 	})
 }
 

@@ -117,9 +117,12 @@ func restartForFixes(ps *planState, b *planBuilder) {
 func restartPodStepID(id regions.ReplicaID) string { return id.Cluster + "/restart-pod/" + id.Pod() }
 
 func (ps *planState) restartPodStep(r replica) Step {
-	step := ps.restartStep(r)
-	step.ID, step.Kind = restartPodStepID(r.id()), KindRestartPod
-	step.Why, step.Payload.Condition = ps.describeMissingFix(r), ConditionReady
+	id := r.id()
+	step := Step{
+		ID: restartPodStepID(id), Kind: KindRestartPod, Cluster: id.Cluster, Region: r.pool.cluster.region,
+		Summary: "Restart " + id.String(), Why: ps.describeMissingFix(r), Disrupts: []regions.ReplicaID{id},
+		Payload: Payload{Targets: []regions.ReplicaID{id}, Condition: ConditionReady},
+	}
 	if ps.Profile.Hooks.Handover.CanTransfer() {
 		step.Why += "; transfers leadership first if it is the leader"
 	}

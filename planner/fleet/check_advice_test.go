@@ -232,6 +232,10 @@ func (f *testSimulator) followAdviceAfterFailedQuery(k commandCase, s hazardScen
 				f.mustRun(f.prepareSwitchover(k.target, note[2], "advised"))
 			}
 		}
+		if c.plan.DefaultsDeferredBy() != "" && attempt == 0 { // nothing overrides that
+			f.clearQueryFaults()
+			continue
+		}
 		if advice == "" || strings.HasPrefix(advice, "deferred") && !strings.Contains(advice, "re-run the command with --assume-safe") {
 			break
 		}

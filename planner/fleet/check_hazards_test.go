@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -161,6 +162,8 @@ func (s hazardScene) failQuery(kind evidence.Kind) bool {
 		hooks = append(hooks, s.versionHook())
 	case evidence.DataSizes:
 		hooks = append(hooks, p.Hooks.Space.Show)
+	case evidence.Hashes:
+		hooks = append(hooks, p.Members.Recovery.Hashes.At(0))
 	case evidence.DiskUsage:
 		hooks = append(hooks, p.Hooks.Stores.Show)
 	case evidence.RemovalDryRun:
@@ -321,6 +324,21 @@ func hazardsByCheck() map[string]hazard {
 				s.editOutput(s.work.Profile.Hooks.Space.Show, `"dbSize":\d+`, `"dbSize":104857600`)
 			},
 			impossible: func(s hazardScene) string { return unless(s.needs(evidence.DataSizes), "the quota is not lowered") },
+		},
+		"data-hashes": {
+			introduce: func(s hazardScene) {
+				s.sim.mutateLocked(func() {
+					calls := 0
+					s.sim.queries.exec = func(_ []string, result *rollout.ExecResult) error {
+						calls++
+						result.Stdout = strings.ReplaceAll(result.Stdout, `"hash":`, `"hash":`+strconv.Itoa(calls))
+						return nil
+					}
+				})
+			},
+			impossible: func(s hazardScene) string {
+				return unless(s.work.Topology.Spec.DataChecks != "" && s.needs(evidence.Hashes), "data checks are not enabled explicitly")
+			},
 		},
 		"user-secrets": {
 			introduce: func(s hazardScene) {

@@ -47,6 +47,12 @@ func checkedOperations() []commandCase {
 			f.mustApply(etcdWithDataQuota("128Mi"), "install")
 		}},
 		commandCase{
+			name: "data-checks", setup: installWithPreviousDefaults,
+			target: minimalEtcd().withEdit(func(t *regions.Topology) {
+				t.Spec.Membership, t.Spec.DataChecks = regions.MembershipStatic, regions.DataChecksEnabled
+			}),
+		},
+		commandCase{
 			name: "release", target: old, setup: func(f *testSimulator) { f.mustApply(old, "install") },
 			newRun: func(f *testSimulator, id string) *preparedRun {
 				return f.preparePartitionRelease(old, id, false, "east")
@@ -309,6 +315,9 @@ func (s hazardScene) assertFreshPlanIsStopped(trial checkTrial, h hazard) {
 	if len(fresh.DisksAtRisk) > 0 && len(fresh.Held)+len(fresh.Refusals) == 0 &&
 		!slices.ContainsFunc(fresh.Steps, planner.Step.Disruptive) {
 		return // a terminating PVC is not expanded, so no restart is needed
+	}
+	if trial.check == "backup" && fresh.DefaultsDeferredBy() != "" {
+		return // a missing backup defers the restart for a changed default
 	}
 	isOptional := func(step planner.Step) bool { return step.Kind == planner.KindSwitchover && !step.Payload.Asked }
 	if protected := s.protectedSteps(); len(protected) == 1 && isOptional(protected[0]) && !slices.ContainsFunc(fresh.Steps, isOptional) {

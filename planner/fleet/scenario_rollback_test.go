@@ -59,6 +59,7 @@ func TestRecordedTopologyRoundTrips(t *testing.T) {
 	for _, w := range []testTopology{cockroachTopology(imageV1), etcdTopology(etcdImageV1)} {
 		topology := w.buildTopology(t)
 		again, problems := regions.Parse([]byte(marshalTopology(t, topology)), "")
+		again.Omitted = topology.Omitted // the recorded form spells out the computed values
 		if len(problems.Errors()) > 0 || !reflect.DeepEqual(again, topology) {
 			t.Errorf("%v\n%+v\n%+v", problems, again, topology)
 		}

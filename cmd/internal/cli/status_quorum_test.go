@@ -117,6 +117,7 @@ kind: Topology
 metadata: {name: db}
 spec:
   profile: etcd
+  membership: static
   image: gcr.io/etcd-development/etcd:v3.7.3
   storage: {size: 10Gi, className: fast}
   tls: {mode: disabled}

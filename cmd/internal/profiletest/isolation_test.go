@@ -101,32 +101,32 @@ func TestOnlySecretsThatThePodsUseAreCopied(t *testing.T) {
 func TestObjectsHaveNoEffectOutsideTheNamespace(t *testing.T) {
 	t.Parallel()
 	test := mustPrepare(t, userBaseFiles(`
-{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: dropped}}
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: foreign}}
 ---
-{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: dropped}, roleRef: {kind: ClusterRole, name: dropped}}
+{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: foreign}, roleRef: {kind: ClusterRole, name: foreign}}
 ---
-{apiVersion: v1, kind: PersistentVolume, metadata: {name: dropped}}
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: foreign}}
 ---
-{apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {name: dropped}}
+{apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {name: foreign}}
 ---
-{apiVersion: example.com/v1, kind: Service, metadata: {name: dropped}}
+{apiVersion: example.com/v1, kind: Service, metadata: {name: foreign}}
 ---
-{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: dropped}, spec: {podSelector: {}, egress: [{}]}}
+{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: foreign}, spec: {podSelector: {}, egress: [{}]}}
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: public, annotations: {external-dns.alpha.kubernetes.io/hostname: dropped.example.com}, finalizers: [dropped]}
+metadata: {name: public, annotations: {external-dns.alpha.kubernetes.io/hostname: foreign.example.com}, finalizers: [foreign]}
 spec: {type: LoadBalancer, clusterIP: 10.96.0.80, externalIPs: [192.0.2.1], ports: [{port: 7000, nodePort: 30700}]}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: extra}
-spec: {volumeName: dropped, dataSource: {kind: VolumeSnapshot, name: dropped}, resources: {requests: {storage: 1Ti}}}
-`, "{priorityClassName: dropped, serviceAccountName: dropped, containers: [{name: db, ports: [{containerPort: 7000, hostPort: 7000}], "+
+spec: {volumeName: foreign, dataSource: {kind: VolumeSnapshot, name: foreign}, resources: {requests: {storage: 1Ti}}}
+`, "{priorityClassName: foreign, serviceAccountName: foreign, containers: [{name: db, ports: [{containerPort: 7000, hostPort: 7000}], "+
 		"resources: {limits: {cpu: '8', memory: 256Mi}}}]}"), Options{})
 	assert.Equal(t, refusalCodes(test), "")
 	objects := test.preview.Desired["c1"]
-	assert.Assert(t, !strings.Contains(toJSON(t, objects), "dropped"), toJSON(t, objects))
+	assert.Assert(t, !strings.Contains(toJSON(t, objects), "foreign"), toJSON(t, objects))
 	for _, ref := range lists.Map(objects, planner.RefOf) {
 		assert.Check(t, ref.Namespace == scratchName || ref.Kind == "Namespace" && ref.Name == scratchName, ref)
 	}

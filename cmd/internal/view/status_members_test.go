@@ -95,7 +95,7 @@ func memberStatusCases() map[string]statusCase {
 	return map[string]statusCase{
 		"disk-lost":         {condition.NeedsReplacement, func(s *statusFixture) { surviveZone(s); s.addLostPVC() }},
 		"disk-lost-exposed": {condition.SurvivalGoalNotMet, (*statusFixture).addLostPVC},
-		"disk-lost-static":  {condition.NeedsReplacement, func(s *statusFixture) { s.useEtcd(""); s.addLostPVC() }},
+		"disk-lost-static":  {condition.NeedsReplacement, func(s *statusFixture) { s.useEtcd("static"); s.addLostPVC() }},
 		"node-gone": {condition.NeedsReplacement, func(s *statusFixture) {
 			surviveZone(s)
 			s.addLostPVC()

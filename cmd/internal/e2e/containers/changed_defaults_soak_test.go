@@ -115,7 +115,8 @@ func TestChangedDefaultsOfEtcd(t *testing.T) {
 
 	c.beginPhase("a member is evicted, and stays down")
 	node := d.mustKubectl("us1", "-n", d.settings.Name, "get", "pod", d.firstPodName(), "-o", "jsonpath={.spec.nodeName}")
-	d.mustKubectl("us1", "drain", node, "--timeout=3m", "--pod-selector", "app.kubernetes.io/name=etcd,app.kubernetes.io/component=database")
+	d.mustKubectl("us1", "drain", node, "--timeout=3m", "--pod-selector",
+		"app.kubernetes.io/name=etcd,app.kubernetes.io/component=database")
 	d.waitForState("degraded")
 	d.mustKubectl("us1", "uncordon", node)
 	d.waitForState("well")
