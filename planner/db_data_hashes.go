@@ -36,7 +36,8 @@ func (ps *planState) describeDivergedData() string {
 	}
 	groups := lists.Map(slices.Sorted(maps.Keys(byHash)), func(hash string) string { return hash + " in " + joinIDs(byHash[hash]) })
 	return "the members' data differs (hash " + strings.Join(groups, "; ") + "), so data checks would stop all writes. " +
-		"Take a backup, and run `quorate replace` for each member that differs from the majority"
+		"Take a backup. If the membership is static, apply " + dynamicMembershipSetting + ". Then run `quorate replace` for each member " +
+		"that differs from the majority"
 }
 
 func refuseDataChecksOnDivergedData(ps *planState, b *planBuilder) {

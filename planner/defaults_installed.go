@@ -47,8 +47,8 @@ func objectDefaults(t *regions.Topology) []objectDefault {
 	}, {
 		ChangedDefault{
 			Setting: regions.SettingDeletionProtection, Before: "disabled", After: "enabled",
-			Why:  "Argo CD and Flux otherwise delete the namespace, and with it the volumes, when their own object is deleted",
-			Keep: "set the annotations of the Namespace and the StatefulSets with a patch",
+			Why:  "deleting an Argo CD Application or a Flux Kustomization otherwise deletes the namespace and its PVCs",
+			Keep: "override the annotations " + regions.ArgoCDSyncOptions + " and " + regions.FluxPrune + " with a patch",
 		},
 		true, "StatefulSet", regions.FluxPrune,
 	}}
@@ -191,7 +191,7 @@ func refuseOmittedIssuerKind(ps *planState, b *planBuilder) {
 	}
 	b.addRefusal(Refusal{
 		Code:    "issuer-kind-required",
-		Message: "spec.tls.issuer has no kind. The database admits every client with a certificate from that issuer",
+		Message: "a first installation requires spec.tls.issuer.kind, because any certificate from that issuer can connect to the database",
 		Hint: "set `kind: Issuer` for an issuer that only this deployment uses. Set `kind: ClusterIssuer` only if nobody else can " +
 			"request a certificate from it",
 	})

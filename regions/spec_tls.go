@@ -31,7 +31,8 @@ type TLS struct {
 type Issuer struct {
 	Name string `yaml:"name" json:"name"` // the issuer's name
 	// Kind is Issuer, ClusterIssuer, or an external kind. A first installation requires it. Prefer a dedicated Issuer, because a shared
-	// ClusterIssuer admits whoever can request a certificate from it. If it is omitted, a running deployment keeps its installed kind.
+	// ClusterIssuer admits whoever can request a certificate from it. If it is omitted, apply keeps the installed kind, but
+	// render writes ClusterIssuer.
 	Kind string `yaml:"kind,omitempty" json:"kind,omitempty"`
 	// Group is the issuer's API group. Default: cert-manager.io.
 	Group string `yaml:"group,omitempty" json:"group,omitempty"`

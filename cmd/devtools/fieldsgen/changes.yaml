@@ -143,7 +143,7 @@ spec.regions[].clusters[].podCIDRs: {to: [10.1.0.0/16, 10.9.0.0/16], later: free
 spec.regions[].clusters[].nodeCIDRs: {to: [10.101.0.0/20], later: free}
 spec.regions[].clusters[].loadBalancer: {to: {preset: azure}, with: *lb, later: free, but: unless it changes the class}
 spec.regions[].clusters[].apiServer: {to: "https://10.0.1.10:6443", later: free}
-spec.regions[].clusters[].image: {to: "registry.example.com/cockroach:v25.4.0", later: restarts}
+spec.regions[].clusters[].image: {to: "registry.example.com/cockroach:v25.4.18", later: restarts}
 spec.regions[].clusters[].storage: {to: {size: 200Gi}, later: free, but: but a smaller size or a different StorageClass requires new volumes}
 spec.regions[].clusters[].resources: {to: {requests: {cpu: "8"}}, later: restarts}
 spec.regions[].clusters[].components: {to: [./components/metrics], later: restarts, but: if it changes a pod template}

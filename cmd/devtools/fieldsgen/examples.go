@@ -43,7 +43,7 @@ func fallbackExamples() map[string]any {
 		"spec.databases[].extensions":              []string{"citext"},
 		"spec.tls.services":                        "[db, db-client]",
 		"spec.tls.issuer.group":                    "awspca.cert-manager.io",
-		"spec.tls.issuer.kind":                     "ClusterIssuer",
+		"spec.tls.issuer.kind":                     "Issuer",
 		"spec.tls.issuer.name":                     "company-ca",
 	}
 }

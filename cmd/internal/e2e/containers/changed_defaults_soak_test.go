@@ -106,7 +106,7 @@ func TestChangedDefaultsOfEtcd(t *testing.T) {
 			d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(roles))
 		}
 	}
-	d.withRoles("read-only").waitForState("well")
+	d.withRoles("read-only").waitForState("unseen") // it may not query the database
 	d.withRoles("apply").mustRunAndLog("certs", "renew", "--auto-approve")
 	assert.DeepEqual(t, lists.Map(d.mustPlan().Defaults, func(c planner.ChangedDefault) string { return c.Setting }), []string{
 		"membership", "dataChecks", "dns.publish[].serve.inCluster.forwarderLimits", "evictionWebhook.failurePolicy",
