@@ -127,8 +127,8 @@ func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cl
 		Credentials: regions.CredentialsSecretName(t.Metadata.Name), CredentialsDir: regions.CredentialsDir, StateDir: dnsServerStateDir,
 		Component:  regions.DNSServerComponent,
 		PodAccount: regions.DNSServerPodAccount(t.Metadata.Name), PriorityClass: config.PriorityClassName, APIPorts: apiServerPorts(t),
-		Image: config.Image, Forwarder: config.Forwarder, Limited: t.HasForwarderLimits(),
-		Sheds: t.HasForwarderLimits() &&
+		Image: config.Image, Forwarder: config.Forwarder, Limited: t.HasForwarderLimits(c.Name),
+		Sheds: t.HasForwarderLimits(c.Name) &&
 			(VersionOf(config.Forwarder) == "" || imageVersionAtLeast(shedPluginSince, config.Forwarder)),
 		DNSServers:  c.DNSServers,
 		ClientCIDRs: slices.Concat(c.PodCIDRs, c.NodeCIDRs), Services: services,

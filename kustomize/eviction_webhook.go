@@ -46,7 +46,7 @@ func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topol
 		Object: regions.EvictionWebhookName(name), Global: drains.QualifiedName(name, c.Namespace), Probe: drains.ProbeName(name),
 		Record: regions.StateConfigMapName(name), Status: drains.StatusName(name), Credentials: drains.SecretName(name),
 		CredentialsDir: regions.CredentialsDir, Image: config.Image,
-		FailurePolicy: cmp.Or(config.FailurePolicy, t.Installed[regions.SettingFailurePolicy], "Fail"),
+		FailurePolicy: cmp.Or(config.FailurePolicy, t.InstalledIn(c.Name, regions.SettingFailurePolicy), "Fail"),
 		OpenShift:     t.Spec.PodSecurity == regions.PodSecurityOpenShift, LoadBalancers: t.MayHaveLoadBalancers(),
 		OwnProfile: t.ProfileSource != nil, SleepsWithCommand: regions.RejectsPreStopSleep(t.Spec.MinKubernetesVersion),
 	}

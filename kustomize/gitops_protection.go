@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -17,13 +18,13 @@ import (
 const protectedKinds = "Namespace|StatefulSet"
 
 // addDeletionProtection adds each annotation of [regions.DeletionProtection] to the objects on which no earlier layer has set it.
-func (r Rendering) addDeletionProtection() error {
+func (r Rendering) addDeletionProtection(t *regions.Topology) error {
 	var entries []patchEntry
 	for _, key := range []string{regions.ArgoCDSyncOptions, regions.FluxPrune} {
 		target := regions.PatchTarget{Kind: protectedKinds, AnnotationSelector: "!" + key}
 		entries = append(entries, annotationPatch(target, key, regions.DeletionProtection()[key]))
 	}
-	for _, o := range r.Overlays {
+	for _, o := range r.protectedOverlays(t) {
 		if err := r.appendPatches(o, entries...); err != nil {
 			return err
 		}
@@ -31,20 +32,24 @@ func (r Rendering) addDeletionProtection() error {
 	return nil
 }
 
+func (r Rendering) protectedOverlays(t *regions.Topology) []Overlay {
+	return lists.Filter(r.Overlays, func(o Overlay) bool { return t.InstalledIn(o.Cluster, regions.SettingDeletionProtection) == "" })
+}
+
 // MaySetSyncOptions reports whether a base, component or patch mentions Argo CD's sync options, so that [Rendering.CompleteSyncOptions]
 // is needed.
-func (r Rendering) MaySetSyncOptions() bool {
+func (r Rendering) MaySetSyncOptions(t *regions.Topology) bool {
 	mentions := 0
 	for _, data := range r.Files {
 		mentions += bytes.Count(data, []byte("sync-options"))
 	}
-	return mentions > 2*len(r.Overlays) // the selector and the path of addDeletionProtection
+	return mentions > 2*len(r.protectedOverlays(t)) // the selector and the path of addDeletionProtection
 }
 
 // CompleteSyncOptions adds Delete=false and Prune=false to the user's own sync options, unless they set that option. built has each
 // cluster's objects as built before this call.
-func (r Rendering) CompleteSyncOptions(built map[string][]map[string]any) error {
-	for _, o := range r.Overlays {
+func (r Rendering) CompleteSyncOptions(t *regions.Topology, built map[string][]map[string]any) error {
+	for _, o := range r.protectedOverlays(t) {
 		for _, object := range built[o.Cluster] {
 			kind, _ := object["kind"].(string)
 			options, _ := nestedField(object, "metadata", "annotations", regions.ArgoCDSyncOptions).(string)

@@ -70,10 +70,7 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 		return Rendering{}, fmt.Errorf("cannot render deployment %s: %w", t.Metadata.Name, err)
 	}
 	renderBootstrapFiles(r.Files, t, p)
-	if t.KeepsInstalled(regions.SettingDeletionProtection) {
-		return r, nil
-	}
-	return r, r.addDeletionProtection()
+	return r, r.addDeletionProtection(t)
 }
 
 // renderBase writes the profile's shared base.

@@ -44,20 +44,54 @@ func (ps *planState) rollsOut(marker string) bool {
 
 // podDefaultsObstacle returns why no member may restart for a pending default now, or "".
 func (ps *planState) podDefaultsObstacle() string {
-	pending := ps.pendingPodDefaults()
-	if len(pending) == 0 {
+	if len(ps.pendingPodDefaults()) == 0 {
 		return ""
 	}
-	obstacle := ps.upgradeRestartObstacle()
-	if slices.ContainsFunc(pending, func(d profiles.PodDefault) bool { return d.Setting == regions.SettingDataChecks }) {
-		return cmp.Or(obstacle, ps.describeDivergedData(), regions.SafeLine(ps.describeFailedQuery(evidence.Hashes)))
-	}
-	return obstacle
+	return cmp.Or(ps.upgradeRestartObstacle(), ps.dataChecksObstacle())
 }
 
-// deferUpdatesForDefaults covers live pod templates that have the defaults already, after a GitOps sync or an interrupted run.
+func (ps *planState) dataChecksObstacle() string {
+	isDataChecks := func(d profiles.PodDefault) bool { return d.Setting == regions.SettingDataChecks }
+	problem := cmp.Or(ps.describeDivergedData(), regions.SafeLine(ps.describeFailedQuery(evidence.Hashes)))
+	if problem == "" || !slices.ContainsFunc(ps.pendingPodDefaults(), isDataChecks) {
+		return ""
+	}
+	return problem + ". If other restarts must not wait for that, set `dataChecks: disabled`"
+}
+
+// deferUpdatesForDefaults covers live pod templates that have the defaults already, after a GitOps sync or an interrupted run. If they also
+// have a change of the user's, which may be what repairs the database, only data checks that could stop all writes defer it.
 func deferUpdatesForDefaults(ps *planState, b *planBuilder) {
-	b.updatesDeferredBy = ps.podDefaultsObstacle()
+	b.updatesDeferredBy = ps.dataChecksObstacle()
+	if LacksPodDefaults(ps.Input) || ps.changesOnlyDefaults() {
+		b.updatesDeferredBy = ps.podDefaultsObstacle()
+	}
+}
+
+// changesOnlyDefaults reports whether the last run with other pod templates differs from the topology by nothing but the defaults.
+func (ps *planState) changesOnlyDefaults() bool {
+	if len(ps.pendingPodDefaults()) == 0 {
+		return false
+	}
+	current := RollbackDigest(ps.Topology, ps.Desired)
+	runs, _ := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters()).RecordedRuns(ps.clusterStates, ps.Now)
+	at := slices.IndexFunc(runs, func(r regions.KnownRun) bool { return r.Sets != "" && r.Sets != current })
+	return at < 0 || slices.Contains(ps.EarlierDigests, runs[at].Sets)
+}
+
+// deferRepairsForDefaults reports whether the plan leaves the members that are down as they are, because their update would only introduce
+// a default.
+func deferRepairsForDefaults(ps *planState, b *planBuilder) bool {
+	isDeferred := b.updatesDeferredBy != "" && ps.changesOnlyDefaults()
+	if !isDeferred && !ps.leavesDefaultsPending() || ps.unverifiedRun() != "" || ps.changesReplicasBesidesTemplates() {
+		return false
+	}
+	for _, r := range ps.outdatedReplicas().stuck {
+		if b.pinned[r.pool] = true; !ps.KeepsDefaults {
+			b.deferStepUntil(updateStep(r.replica, ""), b.updatesDeferredBy, upgradeRestartCondition)
+		}
+	}
+	return true
 }
 
 // leavesDefaultsPending reports whether another command finds such templates, and does not change them itself.
@@ -71,7 +105,7 @@ func listChangedDefaults(ps *planState, b *planBuilder) {
 	if !isApplyOfTopology(b.plan, Step{}) || ps.KeepsDefaults || ps.GoesBack || !ps.stage.IsInstalled() {
 		return
 	}
-	all := ps.changedPodDefaults()
+	all := ps.changedPodDefaults(cmp.Or(ps.DefaultsDeferredBy, b.updatesDeferredBy))
 	if slices.ContainsFunc(all, func(d ChangedDefault) bool { return ps.Topology.KeepsInstalled(d.Setting) }) {
 		b.deferStepUntil(Step{ID: "defaults", Summary: "Restart the members with the changed defaults"}, ps.DefaultsDeferredBy,
 			upgradeRestartCondition)
@@ -111,12 +145,12 @@ func (ps *planState) changedFailoverTimeout(settings []SettingChange) (out []Cha
 	return out
 }
 
-func (ps *planState) changedPodDefaults() (out []ChangedDefault) {
+func (ps *planState) changedPodDefaults(obstacle string) (out []ChangedDefault) {
 	after := map[string]string{
 		regions.SettingMembership: regions.MembershipDynamic, regions.SettingDataChecks: regions.DataChecksEnabled,
 		regions.SettingProfileRevision: "2",
 	}
-	pending, obstacle := ps.pendingPodDefaults(), cmp.Or(ps.DefaultsDeferredBy, ps.podDefaultsObstacle())
+	pending := ps.pendingPodDefaults()
 	for _, d := range ps.Topology.PodDefaults() {
 		if ps.Topology.KeepsInstalled(d.Setting) || slices.Contains(pending, d) {
 			out = append(out, ChangedDefault{

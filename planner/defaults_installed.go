@@ -73,9 +73,13 @@ func (c *markerCount) add(object map[string]any, marker string) {
 
 func (c markerCount) isLackedByAll() bool { return c.with == 0 && c.without > 0 }
 
-// countInLiveObjects ignores the objects that lack the marker in the overlay too, for example because of a patch.
-func (in Input) countInLiveObjects(kind, marker string) (count markerCount) {
-	for _, o := range in.availableObservations() {
+func (in Input) countInLiveObjects(kind, marker string) markerCount {
+	return countInObjects(kind, marker, in.availableObservations()...)
+}
+
+// countInObjects ignores the objects that lack the marker in the overlay too, for example because of a patch.
+func countInObjects(kind, marker string, observed ...Observation) (count markerCount) {
+	for _, o := range observed {
 		for _, object := range o.Objects {
 			if object.Ref.Kind == kind && object.Live != nil && hasMarker(object.After, marker) {
 				count.add(object.Live, marker)
@@ -124,11 +128,25 @@ func InstalledValues(in Input, isDeferred bool) regions.InstalledValues {
 		return live.isLackedByAll() && (in.KeepsDefaults || isDeferred)
 	})
 	for _, d := range objectDefaults(in.Topology) {
-		if (in.KeepsDefaults || in.GoesBack) && d.isOmitted && in.countInLiveObjects(d.kind, d.marker).isLackedByAll() {
-			values[d.Setting] = d.Before
+		if (in.KeepsDefaults || in.GoesBack) && d.isOmitted {
+			maps.Copy(values, in.installedObjectValues(d))
 		}
 	}
 	maps.Copy(values, InstalledIssuerKind(in))
+	return values
+}
+
+// installedObjectValues names the clusters if an apply has skipped some.
+func (in Input) installedObjectValues(d objectDefault) regions.InstalledValues {
+	if in.countInLiveObjects(d.kind, d.marker).isLackedByAll() {
+		return regions.InstalledValues{d.Setting: d.Before}
+	}
+	values := regions.InstalledValues{}
+	for _, o := range in.availableObservations() {
+		if countInObjects(d.kind, d.marker, o).isLackedByAll() {
+			values[o.Cluster+"/"+d.Setting] = d.Before
+		}
+	}
 	return values
 }
 
@@ -139,6 +157,13 @@ func LacksPodDefaults(in Input) bool {
 		return in.countInLiveObjects("StatefulSet", d.Marker).isLackedByAll()
 	}
 	return !in.GoesBack && !in.KeepsDefaults && !in.ExpectsSync && slices.ContainsFunc(in.Topology.PodDefaults(), isLacked)
+}
+
+// LacksDefaults reports whether a live object or a member lacks a default.
+func LacksDefaults(in Input) bool {
+	in.KeepsDefaults = true
+	return len(InstalledValues(in, false)) > 0 ||
+		slices.ContainsFunc(in.Topology.PodDefaults(), func(d profiles.PodDefault) bool { return in.countInMembers(d.Marker).without > 0 })
 }
 
 // EarlierValues returns the values with which an earlier run may have rendered the topology's StatefulSets: while the restart for the

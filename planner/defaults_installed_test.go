@@ -56,3 +56,19 @@ func TestRunningDeploymentKeepsItsIssuerKind(t *testing.T) {
 	assert.Equal(t, kindOf(certManagerInput(t, "{name: ca}", "ClusterIssuer", "ClusterIssuer", "Issuer")), "ClusterIssuer")
 	assert.Equal(t, kindOf(certManagerInput(t, "{name: ca, kind: ClusterIssuer}", "Issuer", "Issuer", "Issuer")), "ClusterIssuer")
 }
+
+// An apply has skipped cluster c. Other commands must change neither that cluster nor the others.
+func TestInstalledValuesOfASkippedCluster(t *testing.T) {
+	t.Parallel()
+	in := certManagerInput(t, "{name: ca, kind: Issuer}", "Issuer", "Issuer", "Issuer")
+	protected := map[string]any{"metadata": map[string]any{"annotations": map[string]any{regions.FluxPrune: "disabled"}}}
+	for i, live := range []map[string]any{protected, protected, {"metadata": map[string]any{}}} {
+		in.Observed[i].Objects = []regions.ObjectState{{Ref: regions.ObjectRef{Kind: "StatefulSet"}, Live: live, After: protected}}
+	}
+	in.KeepsDefaults = true
+	rendering, err := kustomize.Render(in.Topology.WithInstalled(planner.InstalledValues(in, false)), in.Profile, nil)
+	assert.NilError(t, err)
+	for _, o := range rendering.Overlays {
+		assert.Equal(t, strings.Contains(string(rendering.Files[o.Dir+"/kustomization.yaml"]), "sync-options"), o.Cluster != "c", o.Cluster)
+	}
+}

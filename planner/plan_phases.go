@@ -93,7 +93,7 @@ func repairPhase() []planningPass {
 		markRegionsRestored, // the replicas of a restored region then count as missing
 		expandPVCs,          // a full volume may be why a replica is down
 		applyConfiguration,  // so may the stored configuration
-		checkConnectivityBeforeRepair, repairReplicas, disarmQuotaAlarmBeforeUpdate,
+		checkConnectivityBeforeRepair, deferUpdatesForDefaults, repairReplicas, disarmQuotaAlarmBeforeUpdate,
 		scaleDownAt(scaleDownAfterRepair), updatePeerListsAfterScaleDown, disableBootstrap,
 	}
 }
@@ -104,7 +104,7 @@ func updatePhase() []planningPass {
 		verifyRepairedLoadBalancers, checkRepositoryBeforeUpdate, changeLoadBalancers,
 		checkNow(checkUserSecrets), reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
 		configureInterruptedInstallation, raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization,
-		noteStaticMembership, restartForConfiguration, updateReadyReadReplicas, deferUpdatesForDefaults, updateReplicas,
+		noteStaticMembership, restartForConfiguration, updateReadyReadReplicas, updateReplicas,
 		refusePartialHostnameChange, pinPartitions, restartForFixes, disarmQuotaAlarmAfterUpdate, distributeCertificatesAfterRestart,
 	}
 }

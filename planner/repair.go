@@ -16,6 +16,9 @@ func repairReplicas(ps *planState, b *planBuilder) {
 	if deferUntilReplaced(ps, b); unverified == "" && !ps.planChangesReplicas() && len(b.blocked) == 0 {
 		return
 	}
+	if isDeferred := deferRepairsForDefaults(ps, b); isDeferred {
+		return
+	}
 	due, restarted := ps.outdatedReplicas(), startMissingWithoutQuorum(ps, b)
 	due.stuck = b.repairableReplicas(due)
 	crashing := repairStuckReplicas(ps, b, due.stuck)
@@ -87,17 +90,21 @@ func (ps *planState) unverifiedRun() string {
 
 // planChangesReplicas reports whether this plan takes a replica down or cuts it off, starts one, or completes an update.
 func (ps *planState) planChangesReplicas() bool {
-	return len(ps.replicasToRemount()) > 0 || ps.changesLoadBalancers() || ps.awaitsReplicasForConfiguration() ||
-		len(ps.outdatedReadReplicas(true))+len(ps.membersRestartingForFixes()) > 0 ||
+	return ps.changesReplicasBesidesTemplates() || len(ps.outdatedReadReplicas(true)) > 0 ||
 		slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
 			// An earlier update may have reached every replica, but stopped before verifying that.
 			unsettled := p.live != nil && !p.staysReleased && p.live.Replicas > 0 && p.live.CurrentRevision != p.targetRevision
-			// A StatefulSet that adopts orphaned pods also starts the missing ordinals between them.
-			unsettled = unsettled || FindStatefulSet(p.cluster.state, p.name) == nil &&
-				len(p.cluster.state.OrphanedPods(p.name)) < p.liveReplicas()
-			return unsettled || len(p.joins)+len(p.cancellations) > 0 || !p.cluster.isUnavailable() && (len(p.outdatedOrdinals()) > 0 ||
-				p.want > p.liveReplicas())
+			return unsettled || !p.cluster.isUnavailable() && len(p.outdatedOrdinals()) > 0
 		})
+}
+
+func (ps *planState) changesReplicasBesidesTemplates() bool {
+	return len(ps.replicasToRemount())+len(ps.membersRestartingForFixes()) > 0 || ps.changesLoadBalancers() ||
+		ps.awaitsReplicasForConfiguration() || slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+		// A StatefulSet that adopts orphaned pods also starts the missing ordinals between them.
+		adopts := FindStatefulSet(p.cluster.state, p.name) == nil && len(p.cluster.state.OrphanedPods(p.name)) < p.liveReplicas()
+		return adopts || len(p.joins)+len(p.cancellations) > 0 || !p.cluster.isUnavailable() && p.want > p.liveReplicas()
+	})
 }
 
 // awaitsReplicasForConfiguration is false if the changes need no restart and an upgrade restart is deferred. They may only be new defaults,

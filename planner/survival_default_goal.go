@@ -18,10 +18,16 @@ func refuseLowerFaultTolerance(ps *planState, b *planBuilder) {
 	}
 	declared := regions.DeclaredLayout(file)
 	latest, applied := ps.recordedTopologies()
-	if latest != nil && latest.Spec.Locality == file.Spec.Locality && slices.Equal(ps.votingIDs(latest), ps.votingIDs(file)) {
+	setsVoters := !file.Omitted.Voters && file.Spec.Survive.Model == regions.ModelRanges
+	if latest != nil && slices.Equal(ps.declaredVoters(latest), ps.declaredVoters(file)) &&
+		(!setsVoters || latest.Spec.Survive.Voters == file.Spec.Survive.Voters) {
 		return // the layout is unchanged, or an earlier run has begun this change
 	}
-	before := file.LayoutUnderDefaultGoal(ps.installedMembers(applied, declared)).FaultTolerance(nil).LargestTolerated()
+	installed := *file
+	if setsVoters && applied != nil {
+		installed.Spec.Survive.Voters = applied.Spec.Survive.Voters
+	}
+	before := installed.LayoutUnderDefaultGoal(ps.installedMembers(applied, declared)).FaultTolerance(nil).LargestTolerated()
 	after := declared.FaultTolerance(nil)
 	if after.LargestTolerated().Covers(before) {
 		return
@@ -41,12 +47,11 @@ func (ps *planState) countsAsLost(cluster string) bool {
 	return s == nil || s.beingRemoved && s.isUnavailable()
 }
 
-// votingIDs returns a topology's voting replicas outside the lost clusters, sorted.
-func (ps *planState) votingIDs(t *regions.Topology) []regions.ReplicaID {
-	ids := lists.Map(t.VotingReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID })
-	ids = slices.DeleteFunc(ids, func(id regions.ReplicaID) bool { return ps.countsAsLost(id.Cluster) })
-	slices.SortFunc(ids, regions.ReplicaID.Compare)
-	return ids
+// declaredVoters returns a topology's voting replicas outside the lost clusters, with their regions and zones, sorted.
+func (ps *planState) declaredVoters(t *regions.Topology) []regions.Member {
+	members := slices.DeleteFunc(regions.DeclaredLayout(t).Members, func(m regions.Member) bool { return ps.countsAsLost(m.ID.Cluster) })
+	slices.SortFunc(members, func(a, b regions.Member) int { return a.ID.Compare(b.ID) })
+	return members
 }
 
 // installedMembers returns the members of the last applied topology, because the live ones may be halfway through a change. If the run

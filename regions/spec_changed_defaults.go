@@ -22,7 +22,8 @@ const (
 	SettingDeletionProtection = "GitOps deletion protection"
 )
 
-// InstalledValues has, by setting, the value that a running deployment has instead of the default.
+// InstalledValues has, by setting, the value that a running deployment has instead of the default. The key is CLUSTER/SETTING if only some
+// clusters have that value.
 type InstalledValues map[string]string
 
 // WithInstalled returns a copy of the topology in which these omitted settings keep their installed values.
@@ -34,6 +35,11 @@ func (t *Topology) WithInstalled(values InstalledValues) *Topology {
 
 // KeepsInstalled reports whether an omitted setting keeps its installed value.
 func (t *Topology) KeepsInstalled(setting string) bool { return t.Installed[setting] != "" }
+
+// InstalledIn returns the value that an omitted setting keeps in one cluster, or "" if it has the default.
+func (t *Topology) InstalledIn(cluster, setting string) string {
+	return cmp.Or(t.Installed[setting], t.Installed[cluster+"/"+setting])
+}
 
 // PodDefaults returns the settings that the topology omits, and that the profile's manifests therefore enable in the pod template.
 func (t *Topology) PodDefaults() []profiles.PodDefault {
@@ -67,10 +73,10 @@ func (t *Topology) HasDataChecks() bool {
 	return t.Spec.DataChecks == DataChecksEnabled || t.usesPodDefault(SettingDataChecks)
 }
 
-// HasForwarderLimits reports whether the forwarder of the in-cluster DNS server limits its concurrent queries.
-func (t *Topology) HasForwarderLimits() bool {
+// HasForwarderLimits reports whether the forwarder of a cluster's DNS server limits its concurrent queries.
+func (t *Topology) HasForwarderLimits(cluster string) bool {
 	server := t.InClusterDNSServer()
-	return server != nil && server.ForwarderLimits != ForwarderLimitsDisabled && !t.KeepsInstalled(SettingForwarderLimits)
+	return server != nil && server.ForwarderLimits != ForwarderLimitsDisabled && t.InstalledIn(cluster, SettingForwarderLimits) == ""
 }
 
 // Issuer returns the cert-manager issuer, or the zero value if there is none.

@@ -34,6 +34,8 @@ func installWithPreviousDefaults(f *testSimulator) {
 func (f *testSimulator) prepareWithInstalledValues(w testTopology, id string, keeps bool) *preparedRun {
 	in := f.observeInput(w, id)
 	in.KeepsDefaults = keeps
+	earlier := f.observeInput(w.withEdit(func(t *regions.Topology) { t.Installed = previousEtcdDefaults() }), id)
+	in.EarlierDigests = []string{planner.RollbackDigest(earlier.Topology, earlier.Desired)}
 	in, plan := PlanWithEvidence(context.Background(), f.Simulator, in, planner.Build)
 	values := planner.InstalledValues(in, plan.DefaultsDeferredBy() != "")
 	if len(values) == 0 {
@@ -133,6 +135,29 @@ func TestAppliedTemplatesDoNotSkipTheHashes(t *testing.T) {
 			regions.InstalledValues{regions.SettingMembership: "static"})
 		f.mutateLocked(func() { f.dataVolumeOf(replicaIn("east", 0)).data.keys = "diverged " })
 		f.assertDefaultsDeferred(f.prepareWithInstalledValues(minimalEtcd(), "again", false))
+	})
+}
+
+// syncNewDefaults leaves the live pod templates with the defaults and the pods without, as a GitOps sync does.
+func syncNewDefaults(f *testSimulator) {
+	installWithPreviousDefaults(f)
+	f.crashBeforeStep(f.prepareWithInstalledValues(minimalEtcd(), "killed", false), "west/partition/bank-0")
+	for _, cluster := range f.clusterNames() {
+		f.editStateConfigMap(cluster, func(r *regions.StateConfigMap) { r.Database.Unverified = "" })
+	}
+}
+
+func TestMemberThatIsDownAfterSyncKeepsItsTemplate(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		syncNewDefaults(f)
+		f.hangReplicas("east/bank-0")
+		time.Sleep(5 * time.Minute)
+		assert.Assert(t, f.prepareWithInstalledValues(minimalEtcd(), "renew", true).plan.Empty())
+		f.assertDefaultsDeferred(f.prepareWithInstalledValues(minimalEtcd(), "deferred", false))
+
+		own := f.prepareWithInstalledValues(minimalEtcd().withEdit(func(t *regions.Topology) { t.Spec.Image = etcdImageV2 }), "own", false)
+		assert.Assert(t, own.plan.DefaultsDeferredBy() == "" && len(own.plan.Held) == 0, "the user's own change waits: %v", own.plan.Held)
 	})
 }
 

@@ -70,6 +70,17 @@ func TestOmittedGoalKeepsFaultTolerance(t *testing.T) {
 		"a scale-down":       isRefused(five, five.resized(2, 1, 1), regions.FailureZone),
 		"a cluster removal":  isRefused(nine, nine.withoutLostClusters("north"), regions.FailureZone),
 		"from zones to none": isRefused(lopsided, lopsided.resized(1, 1, 1).withoutLostClusters("north"), regions.FailureNone),
+		"a cluster that moves to another region": func(f *testSimulator) {
+			f.mustApply(three.withoutGoal(), "install")
+			f.assertRefused(f.prepareApply(three.withEdit(func(t *regions.Topology) {
+				all := t.Spec.Regions
+				all[1].Clusters, t.Spec.Regions, t.Spec.Rollout.Order = append(all[1].Clusters, all[0].Clusters...), all[1:], nil
+			}).withoutGoal(), "merged"), codeLowersTolerance)
+		},
+		"fewer voters": func(f *testSimulator) {
+			f.mustApply(nine.withoutGoal(), "install")
+			f.assertRefused(f.prepareApply(nine.withSurvive(regions.Survive{Voters: 1}), "one"), codeLowersTolerance)
+		},
 		"an explicit goal that is deleted in the same edit": func(f *testSimulator) {
 			f.mustApply(three, "install")
 			f.assertLowersTolerance(lopsided, regions.FailureZone)

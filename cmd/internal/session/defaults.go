@@ -49,9 +49,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 // chooseInstalledValues also returns why an apply defers the defaults that need a restart.
 func (w *Clusters) chooseInstalledValues(ctx context.Context, observed []planner.Observation) (regions.InstalledValues, string) {
 	in, deferredBy := w.PlanInput(observed), ""
-	keeping := in
-	keeping.KeepsDefaults, w.PartialInput.EarlierDigests = true, nil
-	if len(planner.InstalledValues(keeping, false)) > 0 {
+	if w.PartialInput.EarlierDigests = nil; planner.LacksDefaults(in) {
 		w.PartialInput.EarlierDigests = w.earlierDigests()
 	}
 	switch {

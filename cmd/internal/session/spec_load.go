@@ -177,7 +177,7 @@ func (s *Session) renderOverlays(parsed TopologyFile) (*Deployment, error) {
 
 // completeRendering adds the patches that depend on the built objects. An overlay that does not build is left for buildOverlays to report.
 func completeRendering(r kustomize.Rendering, t *regions.Topology, p kustomize.Profile) error {
-	if !t.HasIdentity() && !r.MaySetSyncOptions() {
+	if !t.HasIdentity() && !r.MaySetSyncOptions(t) {
 		return nil
 	}
 	objects := map[string][]map[string]any{}
@@ -187,10 +187,7 @@ func completeRendering(r kustomize.Rendering, t *regions.Topology, p kustomize.P
 	if err := r.AddIdentity(t, p, objects); err != nil {
 		return failure.WithHint(failure.InvalidInput(err), hintFixOverlays)
 	}
-	if t.KeepsInstalled(regions.SettingDeletionProtection) {
-		return nil
-	}
-	return r.CompleteSyncOptions(objects)
+	return r.CompleteSyncOptions(t, objects)
 }
 
 func (d TopologyFile) replicaSourceLines() map[string]string {

@@ -117,7 +117,7 @@ func TestChangedDefaultsOfEtcd(t *testing.T) {
 	node := d.mustKubectl("us1", "-n", d.settings.Name, "get", "pod", d.firstPodName(), "-o", "jsonpath={.spec.nodeName}")
 	d.mustKubectl("us1", "drain", node, "--timeout=3m", "--pod-selector",
 		"app.kubernetes.io/name=etcd,app.kubernetes.io/component=database")
-	d.waitForState("degraded")
+	d.waitForState("exposed")
 	d.mustKubectl("us1", "uncordon", node)
 	d.waitForState("well")
 	d.withMemberDown("us1", d.expectDefaultsDeferred)
@@ -135,7 +135,7 @@ labelSelector: {matchLabels: {app.kubernetes.io/component: database}}}]}}}}`
 	node := inNamespace("get", "pod", d.firstPodName(), "-o", "jsonpath={.spec.nodeName}")
 	inNamespace("apply", "-f", d.writeScratchFile("---\n"+strings.Replace(blocker, "NODE", node, 1)))
 	inNamespace("delete", "pod", d.firstPodName())
-	d.waitForState("degraded")
+	d.waitForState("exposed")
 	run()
 	inNamespace("delete", "pod", "blocker")
 	d.waitForState("well")
@@ -145,7 +145,7 @@ func TestChangedDefaultsAfterLostVolume(t *testing.T) {
 	d, _, c := installMinimalEtcd(t, "emptied", "")
 	c.beginPhase("a disk is lost")
 	d.deletePVCAndPod("us1", d.firstPodName())
-	d.waitForState("degraded")
+	d.waitForState("exposed")
 	d.expectDefaultsDeferred()
 	replace := []string{"replace", "us1/" + d.firstPodName(), "--auto-approve"}
 	assert.DeepEqual(t, d.refusalCodes(replace...), []string{"static-members"})
@@ -169,7 +169,7 @@ func TestChangedDefaultsAfterSync(t *testing.T) {
 			filepath.Join(out, "overlays", cluster))
 	}
 	d.mustKubectl("us1", "-n", d.settings.Name, "delete", "pod", d.firstPodName())
-	d.waitForState("well")
+	d.waitForState("outdated")
 	d.expectOnlyTheseTerminated(before, "us1/"+d.firstPodName())
 	d.expectNewDefaults(c)
 }
