@@ -246,6 +246,18 @@ func (s *SavedPlan) takesOwnershipOf(current ObjectChange) bool {
 	})
 }
 
+// withChangesByKey adds a change for each key of a map that is added or removed as a whole. A later diff has those instead, once the map
+// has another key, such as the annotation of the lock.
+func withChangesByKey(fields []FieldChange) []FieldChange {
+	all := slices.Clone(fields)
+	for _, f := range fields {
+		before, _ := f.Before.(map[string]any)
+		after, _ := f.After.(map[string]any)
+		diffMaps(f.Path, before, after, &all)
+	}
+	return all
+}
+
 func describeFieldDrift(saved *ObjectChange, current FieldChange) string {
 	path := regions.SafeValue(current.Path)
 	before, after := formatValuePair(current.Before, current.After)
@@ -253,7 +265,7 @@ func describeFieldDrift(saved *ObjectChange, current FieldChange) string {
 		return fmt.Sprintf("was created after the plan was saved. Field %s is %s and would become %s", path, before, after)
 	}
 	if saved != nil {
-		for _, f := range saved.Fields {
+		for _, f := range withChangesByKey(saved.Fields) {
 			switch {
 			case f.Path != current.Path:
 			case !sameFieldValue(f.Path, f.After, current.After):
