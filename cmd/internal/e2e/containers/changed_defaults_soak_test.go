@@ -137,7 +137,7 @@ labelSelector: {matchLabels: {app.kubernetes.io/component: database}}}]}}}}`
 	inNamespace("delete", "pod", d.firstPodName())
 	d.waitForState("exposed")
 	run()
-	inNamespace("delete", "pod", "blocker")
+	inNamespace("delete", "pod", "blocker", d.firstPodName()) // the scheduler would retry the pending pod only after five minutes
 	d.waitForState("well")
 }
 

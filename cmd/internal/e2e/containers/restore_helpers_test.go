@@ -29,6 +29,7 @@ const (
 // statusDocument is the part of `quorate status --output json` that the tests read.
 type statusDocument struct {
 	State      string
+	Sentence   string
 	Leadership view.LeadershipStatus
 	LastBackup *view.BackupStatus `json:"last_backup"`
 	Restore    struct {
@@ -52,9 +53,8 @@ func (d *etcdDeployment) readStatus() (status statusDocument) {
 func (d *etcdDeployment) waitForState(want string) {
 	d.t.Helper()
 	eventually(d.t, "the state is "+want, func() string {
-		if got := d.readStatus().State; got != want {
-			d.t.Logf("the state is %s, want %s", got, want)
-			return "it is " + got
+		if got := d.readStatus(); got.State != want {
+			return "it is " + got.State + ": " + got.Sentence
 		}
 		return ""
 	})
