@@ -107,10 +107,11 @@ func (r replacement) refuseStaticMembership(b *planBuilder) {
 // down, and no healthy replica restarts while this one is down, so only OnDelete lets a lower ordinal go first.
 func (r replacement) updateTemplateHint() string {
 	sts, s := FindStatefulSet(r.clusterState(), r.pool.name), r.pool.cluster
-	// apply does not update a pod whose member was removed
+	// apply does not update a pod whose member was removed, or whose PVC is lost or terminating
 	removed := r.databaseMembers() != nil && len(r.databaseMembers().ForReplica(r.id())) == 0
+	isUpdatable := (r.pool.isReady(r.ordinal) || r.ordinal >= sts.Replicas-1 && !removed) && !r.isVolumeAtRisk(r.id())
 	_, listed := r.Profile.Members.InitialMembers(NewestTemplate(*sts))
-	if listed || r.pool.isReady(r.ordinal) || r.ordinal >= sts.Replicas-1 && !removed {
+	if listed || isUpdatable {
 		return "run `quorate apply` first to remove the static member list from the pod template"
 	}
 	return fmt.Sprintf("switch the StatefulSet to updateStrategy OnDelete, so that the replica's next pod uses the latest template: "+

@@ -18,6 +18,7 @@ type statefulSetSpec struct {
 	generation          int64
 	replicas, partition int
 	onDelete            bool // the strategy OnDelete, which has no partition
+	onDeleteByUser      bool
 	template            map[string]any
 }
 
@@ -54,7 +55,8 @@ func (s *fakeStatefulSet) observedState() regions.StatefulSetState {
 		managers = []string{planner.RolloutManager}
 	}
 	partition := s.spec.partition
-	if s.spec.onDelete {
+	isRepairing := s.spec.onDelete && !s.spec.onDeleteByUser
+	if isRepairing {
 		partition = s.spec.replicas // as regions/kube reports it during a repair
 	} else if !s.partitionReleased {
 		partitionManagers = managers
@@ -63,7 +65,7 @@ func (s *fakeStatefulSet) observedState() regions.StatefulSetState {
 		Name: s.setName, Service: s.serviceName(), UID: s.uid, ResourceVersion: strconv.Itoa(s.version),
 		Generation: s.spec.generation, ObservedGeneration: s.observedGeneration,
 		Replicas: s.spec.replicas, Partition: partition, Parallel: !s.isOrderedReady(),
-		OnDelete: s.spec.onDelete, Repairing: s.spec.onDelete,
+		OnDelete: s.spec.onDelete, Repairing: isRepairing,
 		CurrentRevision: s.currentRevision, UpdateRevision: s.updateRevision,
 		AvailableReplicas: s.availableReplicas, ReadyReplicas: s.readyReplicas, MinReadySeconds: s.sim.opts.minReady,
 		Revisions: slices.Clone(s.revisions), ReplicasManagers: managers, PartitionManagers: partitionManagers,

@@ -188,3 +188,38 @@ func TestLostVolumeOfStaticEtcdDoesNotDeadlock(t *testing.T) {
 		f.assertNewDefaultsReached(dynamic, 1)
 	})
 }
+
+// apply updates no pod whose PVC is lost or terminating, so `replace` must not send the user back to it.
+func TestLostPVCOfStaticEtcdDoesNotDeadlock(t *testing.T) {
+	t.Parallel()
+	east, dynamic := replicaIn("east", 0), withDynamicMembership(minimalEtcd())
+	for _, lose := range []func(*testSimulator){
+		func(f *testSimulator) { f.loseVolume(east) },
+		func(f *testSimulator) {
+			f.mutateLocked(func() { f.clusters["east"].deletePVCManually(east, regions.ReclaimRetain) })
+		},
+	} {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			installWithPreviousDefaults(f)
+			lose(f)
+			time.Sleep(5 * time.Minute)
+			advice := f.runForAdvice(f.prepareWithInstalledValues(dynamic, "apply", false))
+			assert.Assert(t, strings.Contains(advice, "quorate replace "+east.String()), advice)
+			patch := func(c *preparedRun, strategy string, partition int) {
+				advice := f.runForAdvice(c)
+				assert.Assert(t, strings.Contains(advice, `"type":"`+strategy), advice)
+				f.mutateLocked(func() {
+					f.clusters["east"].statefulSets["bank"].updateSpec(func(s *statefulSetSpec) {
+						s.partition, s.onDelete, s.onDeleteByUser = partition, partition == 0, partition == 0
+					})
+				})
+				time.Sleep(time.Minute)
+			}
+			patch(f.prepareReplace(dynamic, east, "refused"), "OnDelete", 0)
+			f.mustReplaceEach(dynamic, "replace", east)
+			patch(f.prepareWithInstalledValues(dynamic, "refused", false), "RollingUpdate", 1)
+			f.mustRun(f.prepareWithInstalledValues(dynamic, "rest", false))
+			f.assertConverged(dynamic)
+		})
+	}
+}
