@@ -27,7 +27,7 @@ func (ps *planState) isScaleInProtected() bool {
 }
 
 // isScaleInProtectionNew reports whether the default protects a deployment that was last applied without protection: the topology omits
-// the field, and no cluster has stored it. No step is planned for this. The next run that applies an overlay stores it.
+// the field, and no cluster has stored it. The next run that applies an overlay, or restarts for a default, stores it.
 func (ps *planState) isScaleInProtectionNew() bool {
 	protected, total := ps.countScaleInRecords(isProtected)
 	return ps.Topology.Spec.ScaleInProtection == "" && !ps.GoesBack && protected == 0 && total > 0
@@ -124,6 +124,9 @@ func recordScaleInState(ps *planState, b *planBuilder) {
 		return // the plan stops early, and an approved removal is still to be resumed
 	}
 	final := regions.ScaleInUpdate{Protection: ps.declaredProtection()}
+	if ps.isScaleInProtectionNew() && ps.restartsForSyncedDefaults(b.plan) {
+		final.Protection = regions.ScaleInProtectionEnabled
+	}
 	var first regions.ScaleInUpdate
 	summary := "Clear the approval of an earlier removal"
 	if removal := b.plan.Removal; removal != nil && ps.isScaleInProtected() {
@@ -149,6 +152,12 @@ func recordScaleInState(ps *planState, b *planBuilder) {
 	if needsFirst {
 		b.insertBarrier(0, recordScaleInStep("scale-in/approval", summary, first))
 	}
+}
+
+// restartsForSyncedDefaults reports whether an apply only has to restart the members, because a GitOps controller has applied the overlays.
+func (ps *planState) restartsForSyncedDefaults(p *Plan) bool {
+	return len(ps.pendingPodDefaults()) > 0 && !ps.KeepsDefaults && slices.ContainsFunc(p.Steps, Step.Disruptive) &&
+		!p.HasStep(func(t Traits) bool { return t.Overlay })
 }
 
 // indexAfterRemovalsAndApplies returns the first index at which the removal is finished and every cluster has a state ConfigMap.
