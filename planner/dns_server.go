@@ -22,6 +22,9 @@ func startDNSServers(ps *planState, b *planBuilder) {
 	if !awaitDNSServers(ps, b, before) && len(credentials) > 0 {
 		b.chainTail = credentials
 	}
+	if b.updatesScripts() && !slices.Contains(b.chainTail, scriptsStepID) { // that step runs beside these
+		b.chainTail = append(slices.Clip(b.chainTail), scriptsStepID)
+	}
 }
 
 // awaitDNSServers reports whether it has added any step.

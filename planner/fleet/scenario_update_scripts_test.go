@@ -119,7 +119,19 @@ func TestScriptsAreUpdatedOneClusterAtATime(t *testing.T) {
 			f.assertScripts("old", "old", "old")
 			f.assertConverged(old)
 		},
-		"so does a replica that becomes unhealthy": func(f *testSimulator) {
+		"later steps wait for the scripts, also if the DNS servers change": func(f *testSimulator) {
+			withDNS := cockroachWithInClusterDNS(imageV1).edit
+			f.installWithLeader(old.withEdit(withDNS))
+			f.onSelfTest(func(cluster, mounted string) bool { return mounted != "new" || cluster != "east" })
+			c := f.prepareApply(withCure(next).withEdit(withDNS).withEdit(func(t *regions.Topology) {
+				t.InClusterDNSServer().Image += "1"
+			}), "upgrade")
+			first := c.plan.Steps[slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Needs, "east/authority") })]
+			assert.Check(f.t, slices.Contains(first.Needs, "scripts"), first.Needs)
+			f.assertScriptsFailIn(c, "east")
+			f.assertNoRestartsExcept()
+		},
+		"a replica that becomes unhealthy stops the run": func(f *testSimulator) {
 			f.installWithLeader(old)
 			f.sickenWhile(hasNewScript, map[regions.ReplicaID]sickness{north0: lagging})
 			f.assertScriptsFailIn(f.prepareApply(next, "upgrade"), "north")
