@@ -31,6 +31,7 @@ const (
 	effectCleansUp                                 // cleans up a tombstoned cluster, or drops its tombstone
 	effectMovesLeader                              // transfers leadership, and does nothing else
 	effectImports                                  // begins an import or its cutover
+	effectAwaitsReplicas                           // waits for replicas to be ready or healthy
 	everyPlan                                      // matches every step, and a plan without steps
 )
 
@@ -61,6 +62,7 @@ func effectsOf(s Step, t Traits) effects {
 		{effectBeginsRecovery, p.Phase == regions.RestoreSwitching},
 		{effectMovesLeader, t.MovesLeader},
 		{effectCleansUp, p.isCleanUp()},
+		{effectAwaitsReplicas, t.Gate || t.Whole && !t.BringsBack},
 		{effectImports, p.Import != nil && !p.Import.Continues},
 	} {
 		if e.has {

@@ -153,6 +153,14 @@ func safetyChecks() []safetyCheck {
 		},
 		{name: checkGitOpsSuspended, effects: effectRecreatesStatefulSet | effectRemovesPartition, evaluate: refuseReconciledStatefulSets},
 		{
+			name: checkLostNode, effects: effectTakesDown | effectStartsPods | effectRemovesMember | effectAwaitsReplicas, beforeStep: true,
+			evaluate: refuseLostNodes, exemptions: []exemption{
+				{func(p *Plan, _ Step) bool { return isRequest[evictionRequest](p) }, "an eviction waits for no pod"},
+				{func(_ *Plan, s Step) bool { return s.Traits().Calm }, "a region may be evacuated because it has lost nodes"},
+				{func(p *Plan, s Step) bool { return isFailback(p, s) || s.Traits().BringsBack }, "it only brings replicas back"},
+			},
+		},
+		{
 			name: checkQuorum, effects: effectTakesDown, beforeStep: true, evidence: quorumEvidence, evaluate: refuseQuorumLoss,
 			waitsOn: []string{codeBreaksGoal, codeOutage}, exemptions: []exemption{destroy, recovery, cleanUp},
 		},

@@ -17,7 +17,7 @@ import (
 func harmlessSteps() map[string]string {
 	reasons := map[string]string{}
 	for reason, kinds := range map[string][]Kind{
-		"it only reads or waits":              {KindVerifyDNS, KindCheckConnectivity, KindWait, KindHealthCheck, KindSoak, HookConfigured},
+		"it only reads or waits":              {KindVerifyDNS, KindCheckConnectivity, KindSoak, HookConfigured},
 		"it only sets up the webhook":         {HookWebhook},
 		"it only reads the proxies":           {HookProxies},
 		"no plan contains it":                 {KindDNS, KindApprove, KindHook},

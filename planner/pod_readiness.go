@@ -29,6 +29,9 @@ func describeReadinessBlocker(state regions.ClusterState, id regions.ReplicaID, 
 	if sts.ObservedGeneration < sts.Generation || sts.ObservedGeneration == 0 {
 		return fmt.Sprintf("%s: the StatefulSet controller has not processed generation %d yet", id, sts.Generation)
 	}
+	if node := regions.FindLostNode(state, id); node != nil {
+		return id.String() + ": " + node.String()
+	}
 	r := replicas.Of(state, id)
 	if r.Process == replicas.Absent {
 		return fmt.Sprintf("%s: pod does not exist yet%s%s", id, describeOrderedReadyWait(state, *sts, id), describeCreateFailure(*sts,

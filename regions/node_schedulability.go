@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // NodeState is the observed state of a node.
@@ -15,6 +16,9 @@ type NodeState struct {
 	Ready    bool
 	Cordoned bool
 	Leaving  bool // the node is being deleted
+	// Unreachable is set if its kubelet has stopped reporting, and OutOfService if it has the taint node.kubernetes.io/out-of-service.
+	Unreachable, OutOfService bool
+	NotReadySince             time.Time // zero if it is ready, or the time is unknown
 }
 
 // IsSchedulable reports whether new pods can be scheduled on the node, now or once it is ready.

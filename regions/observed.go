@@ -227,6 +227,10 @@ type PVCState struct {
 	Reclaim string
 	// NodeGone is the node that the PV is pinned to, if that node no longer exists. It is only read for replicas that are not running.
 	NodeGone string
+	// OnlyNode is that node if it exists, and Movable is set if the PV is pinned to none. They are only read for replicas without a pod on
+	// a ready node.
+	OnlyNode string
+	Movable  bool
 	// Event is the reason and message of the latest Event that explains why the PVC is pending, if there is one and it can be read.
 	Event string
 	// Created is by the API server's clock.

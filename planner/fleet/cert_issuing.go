@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"crypto/rand"
+	"net"
 	"slices"
 	"strings"
 
@@ -158,6 +159,7 @@ func (c *fakeCluster) certificatesForPeers() []certificates.Requirement {
 	wanted := certificates.RequiredForCluster(t, c.clusterSpec(), c.sim.profileCertificates())
 	for i := range wanted {
 		wanted[i].Names = lists.Difference(wanted[i].Names, clientNames)
+		wanted[i].Addresses = lists.Filter(wanted[i].Addresses, net.IP.IsLoopback)
 	}
 	return wanted
 }

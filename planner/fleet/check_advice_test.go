@@ -38,6 +38,8 @@ func obstacles() []obstacle {
 			highest := replicaIn("east", w.replicas["east"]-1)
 			f.mutateLocked(func() { f.clusters["east"].deletePVCManually(highest, regions.ReclaimRetain) })
 		}},
+		{"lost node", func(f *testSimulator, _ testTopology) { f.loseNode(replicaIn("north", 0), false) }},
+		{"lost node with a local volume", func(f *testSimulator, _ testTopology) { f.loseNode(replicaIn("north", 0), true) }},
 		{"unfinished replacement", func(f *testSimulator, w testTopology) {
 			killed := f.prepareReplace(w, replicaIn("north", 0), "killed")
 			f.runAndCrashWhen(killed, func() bool { return len(f.clusters["north"].stateConfigMap.Moves) > 0 })
@@ -107,6 +109,9 @@ func (f *testSimulator) followAdvice(w testTopology, c *preparedRun, prepare fun
 				f.assumeSafe = append(f.assumeSafe, named[1])
 			}
 		}
+		if isTainted := f.followLostNodeAdvice(advice); isTainted && !strings.Contains(advice, "so then run") {
+			advice = ""
+		}
 		if pvc := regexp.MustCompile(`^refused: [^(]*kubectl --context (\w+) -n bank delete pvc \w+-bank-(\d)`).FindStringSubmatch(
 			advice); pvc != nil {
 			f.mutateLocked(func() {
@@ -144,7 +149,7 @@ func (f *testSimulator) runForAdvice(c *preparedRun) string {
 	}
 	err := f.runWithPatience(c)
 	if stopped, ok := errors.AsType[*rollout.StoppedError](err); ok {
-		return "stopped: " + stopped.Report() + strings.Join(c.plan.Notes, "\n")
+		return "stopped: " + stopped.Report() + "\n" + stopped.Next + "\n" + strings.Join(c.plan.Notes, "\n")
 	}
 	if err != nil {
 		return "failed: " + err.Error()
@@ -169,6 +174,8 @@ func (f *testSimulator) runAdvisedCommand(w testTopology, command string, depth 
 			return f.prepareRestore(w, words[2], id)
 		case words[0] == "replace":
 			return f.prepareReplace(w, mustValue(regions.ParseReplicaID(words[1])), id)
+		case words[0] == "restart":
+			return f.prepareRestart(w, words[1], id)
 		case len(words) > 1:
 			return f.prepareDiscardVolume(w, mustValue(regions.ParseReplicaID(words[2])), id)
 		}

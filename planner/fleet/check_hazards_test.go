@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"regexp"
@@ -324,6 +325,26 @@ func hazardsByCheck() map[string]hazard {
 				s.editOutput(s.work.Profile.Hooks.Space.Show, `"dbSize":\d+`, `"dbSize":104857600`)
 			},
 			impossible: func(s hazardScene) string { return unless(s.needs(evidence.DataSizes), "the quota is not lowered") },
+		},
+		"lost-node": {
+			introduce: func(s hazardScene) {
+				id := s.disruptedHealthyReplicas()[0]
+				s.editState(func(state *regions.ClusterState) {
+					state.Pods, state.Nodes = slices.Clone(state.Pods), slices.Clone(state.Nodes)
+					for i, pod := range state.Pods {
+						if pod.ID == id {
+							state.Pods[i].Ready = false
+							at := slices.IndexFunc(state.Nodes, func(n regions.NodeState) bool { return n.Name == pod.Node })
+							state.Nodes[at].Ready = false
+						}
+					}
+				})
+			},
+			impossible: func(s hazardScene) string {
+				first := slices.IndexFunc(s.protectedSteps(), func(step planner.Step) bool { return !step.Traits().Gate })
+				return cmp.Or(withoutDisruption(s), unless(len(s.plan.Down) == 0 && first >= 0 && s.protectedSteps()[first].Disruptive() &&
+					!s.work.Topology.IsReadPool(s.disruptedHealthyReplicas()[0].Pool), "the plan first starts other replicas"))
+			},
 		},
 		"data-hashes": {
 			introduce: func(s hazardScene) {

@@ -53,6 +53,7 @@ type fakeCluster struct {
 	webhook               fakeWebhook
 	apiUnreachable        bool
 	lostNodes             map[regions.ReplicaID][]func() // by replica: the actions that are deferred until the node is back
+	outOfService          map[int]bool                   // the nodes that have that taint
 	cordoned              map[int]time.Time              // node → when it was cordoned
 	drillFault            *injectedFault                 // nil if no drill is running
 	failedRequests        int

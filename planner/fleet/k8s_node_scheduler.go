@@ -31,14 +31,20 @@ func (c *fakeCluster) nodeCount() int {
 }
 
 func (c *fakeCluster) nodeStates() []regions.NodeState {
-	lost := map[int]bool{}
+	lostSince := map[int]time.Time{}
 	for _, p := range c.pods {
-		lost[p.node] = lost[p.node] || p.isOnLostNode()
+		if p.isOnLostNode() {
+			lostSince[p.node] = p.unreadySince
+		}
 	}
 	out := make([]regions.NodeState, c.nodeCount())
 	for i := range out {
 		_, cordoned := c.cordoned[i]
-		out[i] = regions.NodeState{Name: nodeName(c, i), Zone: c.nodeZone(i), Region: c.region, Ready: !lost[i], Cordoned: cordoned}
+		since, isLost := lostSince[i]
+		out[i] = regions.NodeState{
+			Name: nodeName(c, i), Zone: c.nodeZone(i), Region: c.region, Ready: !isLost && !c.outOfService[i], Cordoned: cordoned,
+			Unreachable: isLost || c.outOfService[i], OutOfService: c.outOfService[i], NotReadySince: since,
+		}
 	}
 	return out
 }
@@ -94,6 +100,12 @@ func (p *fakePod) assignNode() {
 func (p *fakePod) nodeFilterReason(node int) string {
 	if p.nodeZone(node) != p.nodeZone(p.originalNode()) {
 		return "where its volume cannot be mounted"
+	}
+	if disk := p.sim.dataVolumeOf(p.id); disk != nil && disk.onlyNode != "" && disk.onlyNode != nodeName(p.fakeCluster, node) {
+		return "where its volume cannot be mounted"
+	}
+	if p.outOfService[node] {
+		return regions.FilterNotReady
 	}
 	for _, other := range p.pods {
 		switch {

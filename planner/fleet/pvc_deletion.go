@@ -62,6 +62,7 @@ func (c *fakeCluster) pvcStates() []regions.PVCState {
 		pvc, pv := c.pvcs[name], c.pvcs[name].volume
 		state := regions.PVCState{
 			Name: name, UID: pvc.uid, Phase: "Bound", Volume: pv.name, NodeGone: pv.lostNode,
+			OnlyNode: pv.onlyNode, Movable: pv.onlyNode+pv.lostNode == "",
 			Size: pvc.size, Capacity: pvc.capacity, Class: pvc.class, Resize: pvc.resize, Created: pvc.created,
 		}
 		if pvc.pending {

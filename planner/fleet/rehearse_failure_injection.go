@@ -51,7 +51,7 @@ func (c *fakeCluster) failNode(id regions.ReplicaID) {
 	}
 	c.lostNodes[id] = []func(){}
 	if p := c.pods[id.Pod()]; p != nil {
-		p.ready = false
+		p.ready, p.unreadySince = false, c.sim.now()
 		c.sim.databaseOf(id).onReplicaDown(id)
 	}
 	c.recordChange()

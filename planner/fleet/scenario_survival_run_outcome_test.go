@@ -118,7 +118,8 @@ func TestRunThatEndsWithoutQuorumFails(t *testing.T) {
 
 				restore := f.prepareRestore(w, "r-east", "restore")
 				assert.Assert(t, len(restore.plan.Refusals) == 0, "%+v", restore.plan.Refusals)
-				_ = restore.executePlan() // it may wait in vain for the failed node
+				_ = restore.executePlan() // it stops at the wait for the failed node
+				time.Sleep(time.Minute)
 				assert.Assert(t, f.prepareApply(w, "next").plan.Promise.Now.HasQuorum())
 			})
 		})

@@ -126,7 +126,8 @@ func TestScriptsAreUpdatedOneClusterAtATime(t *testing.T) {
 			c := f.prepareApply(withCure(next).withEdit(withDNS).withEdit(func(t *regions.Topology) {
 				t.InClusterDNSServer().Image += "1"
 			}), "upgrade")
-			first := c.plan.Steps[slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Needs, "east/authority") })]
+			followsDNS := func(s planner.Step) bool { return slices.Contains(s.Needs, "east/authority") }
+			first := c.plan.Steps[slices.IndexFunc(c.plan.Steps, followsDNS)]
 			assert.Check(f.t, slices.Contains(first.Needs, "scripts"), first.Needs)
 			f.assertScriptsFailIn(c, "east")
 			f.assertNoRestartsExcept()

@@ -101,7 +101,7 @@ func (x *planExecution) restartHint(v clusterSnapshot, cause error) string {
 	}
 	for _, id := range replicasInRolloutOrder(x.Topology, v) {
 		touched := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Disrupts, id) })
-		if v.replica(id).Process == replicas.Unready && !touched {
+		if v.replica(id).Process == replicas.Unready && !touched && regions.FindLostNode(v.states[id.Cluster], id) == nil {
 			return fmt.Sprintf("find out why the step timed out (see the cluster status above), then re-run the command to continue "+
 				"from that step. If pod %s is hung, first restart it with `quorate restart %s`", id, id)
 		}

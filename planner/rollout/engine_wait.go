@@ -84,6 +84,7 @@ func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
 	heartbeat, pollTicker := newIntervalTicker(cmp.Or(w.run.Heartbeat, defaultHeartbeat), w.run.Now()), newIntervalTicker(spec.pollInterval,
 		w.run.Now())
 	messages := waitMessageThrottle{emit: func(text string) { w.emitWaitEvent(spec, text, began) }, now: w.run.Now, began: began}
+	lostNodes := lostNodeDetector{run: w.run, step: w.step}
 	var before []string
 	for {
 		if err := w.run.lock.checkNotLost(); err != nil {
@@ -105,6 +106,9 @@ func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
 			return ErrStopped
 		}
 		if err := w.stopWaitingForUnreachableCluster(limited, spec); err != nil {
+			return err
+		}
+		if err := lostNodes.check(limited, v, missing); err != nil {
 			return err
 		}
 		before = missing

@@ -31,6 +31,7 @@ func TestPartialReadsAreListed(t *testing.T) {
 		"step_wait.go":               "a pause takes effect while the step waits for a cluster",
 		"guard_checks.go":            "lost clusters are expected to be unreachable",
 		"guard_sts_deleted.go":       "it only finds reasons to stop the run",
+		"node_lost.go":               "it only finds reasons to stop the run",
 		"step_drill.go":              "it only finds reasons to stop the run",
 		"members_peer_address.go":    "the next update corrects the addresses in the other clusters first",
 		"drill_network_partition.go": "the injected failure may cut off a cluster",

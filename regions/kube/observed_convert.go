@@ -67,11 +67,18 @@ func sortClusterState(state *regions.ClusterState) {
 func toNodeStates(nodes []corev1.Node) []regions.NodeState {
 	var states []regions.NodeState
 	for _, node := range nodes {
-		states = append(states, regions.NodeState{
+		state := regions.NodeState{
 			Name: node.Name, Zone: node.Labels[corev1.LabelTopologyZone],
 			Region: node.Labels[corev1.LabelTopologyRegion], Ready: isNodeReady(&node),
 			Cordoned: node.Spec.Unschedulable, Leaving: node.DeletionTimestamp != nil,
-		})
+			OutOfService: slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService }),
+		}
+		for _, c := range node.Status.Conditions {
+			if c.Type == corev1.NodeReady && !state.Ready {
+				state.Unreachable, state.NotReadySince = c.Status == corev1.ConditionUnknown, c.LastTransitionTime.Time
+			}
+		}
+		states = append(states, state)
 	}
 	slices.SortFunc(states, func(a, b regions.NodeState) int { return cmp.Compare(a.Name, b.Name) })
 	return states

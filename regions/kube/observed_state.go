@@ -133,6 +133,7 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 		return regions.ClusterState{Cluster: o.name, Region: scope.Region}, err
 	}
 	state := buildClusterState(o.name, scope, info, objects)
+	state.MarkPodsOnUnreachableNodes()                                                         // not in a watch, whose nodes can be outdated
 	if apierrors.IsForbidden(memberListErr) && state.RunsWithoutMemberList(scope.Deployment) { // its roles need no access to the list
 		memberList, memberListErr = nil, nil
 	}
@@ -155,14 +156,14 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	return state, nil
 }
 
-// addDiagnostics adds details that need further requests only in some states: schedulability, reclaim policies, missing nodes, and the
+// addDiagnostics adds details that need further requests only in some states: schedulability, reclaim policies, the PVs' nodes, and the
 // Events of pods and PVCs.
 func (o stateObserver) addDiagnostics(ctx context.Context, s Scope, ci clusterInfo, l workloadObjects, state *regions.ClusterState) error {
 	state.APIServer = redactedAPIServerURL(o.config)
 	if o.skipDiagnostics {
 		return nil
 	}
-	var missingNodes map[string]string
+	var placements map[string]pvPlacement
 	// Take a copy, because the other tasks modify state concurrently.
 	before := regions.ClusterState{
 		Cluster: state.Cluster, StatefulSets: state.StatefulSets, Pods: slices.Clone(state.Pods), Claims: slices.Clone(state.Claims),
@@ -170,10 +171,11 @@ func (o stateObserver) addDiagnostics(ctx context.Context, s Scope, ci clusterIn
 	err := runConcurrently(
 		func() error { return o.addSchedulability(ctx, s, ci, l, state) },
 		func() error { return o.addReclaimPolicies(ctx, state.Claims) },
-		func() (err error) { missingNodes, err = o.findStrandedPVCs(ctx, ci, before); return err },
+		func() (err error) { placements, err = o.findPVPlacements(ctx, ci, before); return err },
 	)
 	for i := range state.Claims {
-		state.Claims[i].NodeGone = missingNodes[state.Claims[i].Name]
+		c, p := &state.Claims[i], placements[state.Claims[i].Name]
+		c.NodeGone, c.OnlyNode, c.Movable = p.nodeGone, p.onlyNode, p.movable
 	}
 	if err == nil {
 		addEvents(state, o.workloads.listSelectedEvents(ctx, s.Namespace, neededEvents(state)))

@@ -84,6 +84,10 @@ func TestMissingNodeOfPV(t *testing.T) {
 		"no node affinity":              {&corev1.PersistentVolume{}, ""},
 		"not read":                      {nil, ""},
 	} {
-		assert.Check(t, missingNodeOfPV(test.volume, nodes) == test.want, name)
+		assert.Check(t, placementOfPV(test.volume, nodes).nodeGone == test.want, name)
 	}
+	assert.Equal(t, placementOfPV(newPVWithNodeAffinity(corev1.LabelHostname, "a"), nodes), pvPlacement{onlyNode: "a.example"})
+	assert.Equal(t, placementOfPV(newPVWithNodeAffinity(corev1.LabelTopologyZone, "z"), nodes), pvPlacement{movable: true})
+	assert.Equal(t, placementOfPV(newPVWithNodeAffinity("example.com/rack", "r"), nodes), pvPlacement{})
+	assert.Equal(t, placementOfPV(nil, nodes), pvPlacement{})
 }

@@ -39,6 +39,7 @@ type Facts struct {
 	Down           []DownReplica      // excludes evacuated replicas
 	Missing        []ReplicaShortfall // clusters with fewer replicas than the topology specifies
 	Outdated       int                // replicas that run an outdated pod template
+	MaxUnavailable int                // replicas that a rolling restart takes down at once
 
 	NeedReplacement []ReplacementCandidate // in topology order
 	MemberList      *MemberListProblem     // nil if all member lists are correct
@@ -86,6 +87,8 @@ type DownReplica struct {
 	DiagnosticCommand string
 	// Next is the replica's own advice, if it reports a cause.
 	Next string
+	// LostNodeHint is the next step if the replica's node is lost.
+	LostNodeHint string
 }
 
 // ReplicaShortfall is a cluster with fewer replicas than the topology specifies.

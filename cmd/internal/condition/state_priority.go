@@ -103,6 +103,7 @@ func statesByPriority() []stateRule {
 		) {
 			return f.CertificateError, ""
 		}},
+		{ReplicasDown, SeverityWarning, Facts.isDegradedRegardlessOfRun, describeReplicasDown},
 		{"", SeverityWarning, func(f Facts) bool { return f.ActiveRun != nil }, describeActiveRun}, // the code is the run's operation
 		{NeedsReplacement, SeverityCritical, Facts.canReplaceReplica, describeNeedsReplacement},
 		{TombstoneReachable, SeverityWarning, func(f Facts) bool { return len(f.Tombstones.Reachable) > 0 }, describeReachableTombstones},
@@ -198,6 +199,20 @@ func (f Facts) firstMatchingState() stateRule {
 // hasActiveRun reports whether a run with one of these operations is in progress.
 func (f Facts) hasActiveRun(operations ...Operation) bool {
 	return f.ActiveRun != nil && slices.Contains(operations, f.ActiveRun.Operation)
+}
+
+// isDegradedRegardlessOfRun reports whether a replica is down for a reason that a run, which may be in progress or incomplete, must not
+// hide: its node is lost, it was down before the run, or the run takes fewer replicas down.
+func (f Facts) isDegradedRegardlessOfRun() bool {
+	switch {
+	case f.lostNodeHint() != "":
+		return f.ActiveRun != nil || !f.canReplaceReplica() && f.MemberList == nil // those states are critical
+	case !f.hasActiveRun(Updating, Restarting, RenewingCertificates, ChangingVolumes, ScalingUp, ScalingDown, Applying):
+		return false
+	}
+	wasDownBefore := func(d DownReplica) bool { return !d.Since.IsZero() && d.Since.Before(f.ActiveRun.StartedAt) }
+	return f.Initialised && (slices.ContainsFunc(f.Down, wasDownBefore) || len(f.Down) > f.MaxUnavailable && !f.hasActiveRun(ScalingUp) ||
+		len(f.Down) > 0 && len(f.NeedReplacement) > 0)
 }
 
 // violatesSurvivalGoal reports whether the fault tolerance is below the current survival goal. During a run the whileUpdating goal

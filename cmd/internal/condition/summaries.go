@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,7 +73,11 @@ func describeUnreachableClusters(f Facts) (summary, next string) {
 }
 
 func describeReplicasDown(f Facts) (summary, next string) {
-	return f.formatDownReplicas() + "; the database " + f.formatFaultTolerance(), f.recoveryHint()
+	summary = f.formatDownReplicas() + "; the database " + f.formatFaultTolerance()
+	if f.ActiveRun != nil {
+		summary += "; " + f.ActiveRun.formatTitle() + " in progress"
+	}
+	return summary, f.recoveryHint()
 }
 
 func describeEvacuatedRegion(f Facts) (summary, next string) {
@@ -221,6 +226,10 @@ func (f Facts) formatMissingReplicas() string {
 // recoveryHint returns the next step for replicas that are down.
 func (f Facts) recoveryHint() string {
 	switch {
+	case f.lostNodeHint() != "" && f.RestoreCommands != "" && f.ActiveRun == nil:
+		return f.restoreRegionHint() + ". Then, " + f.lostNodeHint()
+	case f.lostNodeHint() != "":
+		return f.lostNodeHint()
 	case f.ActiveRun != nil:
 		return "" // the run waits until it can continue
 	case f.RestoreCommands != "":
@@ -239,6 +248,10 @@ func (f Facts) recoveryHint() string {
 		return "fix the cause, then " + f.IncompleteRun.resumeHint()
 	}
 	return f.downReplicaHint()
+}
+
+func (f Facts) lostNodeHint() string {
+	return cmp.Or(lists.Map(f.Down, func(d DownReplica) string { return d.LostNodeHint })...)
 }
 
 func (f Facts) downReplicaHint() string {

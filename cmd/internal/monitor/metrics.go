@@ -170,6 +170,13 @@ func (m *metricSet) addReplicaCounts(t *regions.Topology, c view.ClusterStatus) 
 	for _, pool := range c.Pools {
 		ready += len(lists.Filter(pool.Members, func(r view.ReplicaStatus) bool { return r.Ready }))
 	}
+	for _, r := range lists.FlatMap(c.Pools, func(p view.PoolStatus) []view.ReplicaStatus { return p.Members }) {
+		if r.LostNode.MayRunPods() {
+			m.add("quorate_replica_node_lost_timestamp_seconds", "Unix time since which the replica's node is unreachable or not ready. "+
+				"Absent while the node is ready.", unixSeconds(r.LostNode.Since),
+				slices.Concat(labels, []string{"replica", r.ID.Pod(), "node_name", r.LostNode.Name})...)
+		}
+	}
 	m.add("quorate_cluster_evacuated", "1 if the cluster's region is evacuated.", oneIf(c.Evacuation != nil && c.Evacuation.Doubt == ""),
 		labels...)
 	m.add("quorate_cluster_replicas_desired", "Number of replicas that the topology specifies for the cluster.", float64(desired),

@@ -138,7 +138,13 @@ spec:
 
 func newStalledSnapshot(t *testing.T) Snapshot {
 	t.Helper()
-	s, cause := newSnapshot(t, unchanged), diagnosis.Finding{Replica: regions.ReplicaID{Cluster: "a", Pool: "db"}, Code: "stalled"}
+	loseNode := func(o *planner.Observation) {
+		if o.Cluster == "c" {
+			o.State.Pods[0].Node, o.State.Pods[0].Ready = "n1", false
+			o.State.Nodes = []regions.NodeState{{Name: "n1", Unreachable: true, NotReadySince: time.Unix(600, 0)}}
+		}
+	}
+	s, cause := newSnapshot(t, loseNode), diagnosis.Finding{Replica: regions.ReplicaID{Cluster: "a", Pool: "db"}, Code: "stalled"}
 	s.Status.AddDiagnosis(diagnosis.Reports{{Writable: new(false), Cause: &cause}})
 	return s
 }
@@ -187,6 +193,7 @@ func TestAllMetrics(t *testing.T) {
 	golden.Assert(t, text, "metrics.golden")
 	text += formatMetrics(t, newStalledSnapshot(t))
 	assert.Assert(t, strings.Contains(text, `quorate_not_writable_info{deployment="db",cluster="a",replica="db-0",code="stalled"`))
+	assert.Assert(t, cmp.Regexp(`node_lost_timestamp_seconds\{.*cluster="c".*replica="db-0",node_name="n1".*\} 600`, text))
 	// The samples omit no metric.
 	assert.DeepEqual(t, metricNamesIn(text), metricNamesIn(readFile(t, "metrics.go")+readFile(t, "metrics_drains.go")+
 		readFile(t, "metrics_restore_drills.go")))

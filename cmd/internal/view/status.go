@@ -204,6 +204,8 @@ type ReplicaStatus struct {
 	DNSName      string            `json:"name"`
 	DNSState     string            `json:"name_state"` // right | wrong | unknown
 	DNSAnswer    []string          `json:"answer,omitempty"`
+	// LostNode is set if the replica is down because of its node.
+	LostNode *regions.LostNode `json:"lost_node,omitempty"`
 	// LoadBalancer is omitted if the replica neither has nor needs one.
 	LoadBalancer *LoadBalancerStatus `json:"load_balancer,omitempty"`
 	// MemberState is set if the pod is ready, but the replica does not serve. Ready is then false.
@@ -339,7 +341,7 @@ func (s *Status) newReplicaStatus(state regions.ClusterState, sts *regions.State
 	out := ReplicaStatus{ID: id, DNSName: strings.TrimSuffix(dns.ReplicaName(s.topology, id), "."), DNSState: dnsStateUnknown}
 	out.Problem = strings.TrimPrefix(planner.ReadinessBlockerVerbatim(state, id, planner.ConditionReady), id.String()+": ")
 	out.Ready, out.MembershipChange = out.Problem == "", membersSection{s}.membershipChangeOf(id)
-	out.LoadBalancer = newLoadBalancerStatus(s.topology, state, id)
+	out.LoadBalancer, out.LostNode = newLoadBalancerStatus(s.topology, state, id), regions.FindLostNode(state, id)
 	if out.MembershipChange == "" { // during a membership change, a run deletes the PVC but retains the PV
 		out.VolumeAtRisk = strings.TrimPrefix(planner.VolumeAtRiskReason(state, id), id.String()+": ")
 	}

@@ -159,7 +159,18 @@ func activeRunStatusCases() map[string]statusCase {
 		return func(s *statusFixture) { s.recordRun(command, "", changes...) }
 	}
 	return map[string]statusCase{
-		"updating": {condition.Code(condition.Updating), func(s *statusFixture) { update(s); s.markNotReady("usw1", 1) }},
+		"updating": {condition.Code(condition.Updating), func(s *statusFixture) {
+			update(s)
+			s.markNotReady("usw1", 1)
+			s.observationOf("usw1").State.Pods[1].DownSince = s.minutesAgo(1)
+		}},
+		"updating-down-before": {condition.ReplicasDown, func(s *statusFixture) { update(s); s.markNotReady("usw1", 1) }},
+		"updating-lost-node": {condition.ReplicasDown, func(s *statusFixture) {
+			update(s)
+			state := &s.observationOf("usw1").State
+			state.Pods[1].Node, state.Pods[1].Ready = "n1", false
+			state.Nodes = []regions.NodeState{{Name: "n1", Unreachable: true, NotReadySince: s.minutesAgo(3)}}
+		}},
 		"updating-begins": {condition.Code(condition.Updating), func(s *statusFixture) {
 			s.recordRun("quorate apply", "",
 				sampleVersionChange())

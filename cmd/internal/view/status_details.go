@@ -75,7 +75,12 @@ func (p statusPage) replicaDetails(m ReplicaStatus) []string {
 	var out []string
 	id, pod := regions.SafeValue(m.ID.String()), p.findPod(m.ID)
 	obvious := p.isStarting(m) || m.isJoiningOrLeaving() || pod == nil || pod.Running() && !pod.Ready || m.Problem == pod.Waiting
-	if shortReason(m.Problem) != m.Problem || !m.Ready && !obvious {
+	switch {
+	case m.LostNode != nil:
+		if hint := planner.LostNodeHint(p.topology, m.ID, m.LostNode); !strings.Contains(p.Sentence, p.Suggestions.Complete(hint)) {
+			out = append(out, p.style.colourise(ansiRed, id+": "+m.LostNode.String()+"; "+hint))
+		}
+	case shortReason(m.Problem) != m.Problem || !m.Ready && !obvious:
 		out = append(out, id+": "+regions.SafeValue(m.Problem))
 	}
 	if (membersSection{p.Status}).isVolumeAtRisk(m) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/evidence"
@@ -40,6 +41,7 @@ func (s *Status) collectFacts() condition.Facts {
 		CanRollBack: s.Rollback != nil, PendingDataLoss: s.describeDataAtRisk(), SkippedChecks: s.describeSkippedChecks(),
 		NeedReplacement: membersSection{s}.replacementFacts(), MemberList: membersSection{s}.worstMemberListProblem(),
 	}
+	f.MaxUnavailable = max(1, s.topology.Spec.Rollout.MaxUnavailable)
 	f.ToleranceUnknown = s.MissingEvidence == evidence.Replication
 	for _, rule := range s.Replication {
 		if rule.Placing != nil && !rule.Placing.Unknown {
@@ -113,7 +115,7 @@ func (s *Status) addClusterFacts(f *condition.Facts, c ClusterStatus) {
 }
 
 func (s *Status) addReplicaFacts(f *condition.Facts, m ReplicaStatus) {
-	if m.isJoiningOrLeaving() && (m.Surplus || !m.Ready) {
+	if m.isJoiningOrLeaving() && (m.Surplus || !m.Ready) && !m.LostNode.MayRunPods() {
 		return
 	}
 	if !m.Updated && m.Revision != "" {
@@ -130,6 +132,9 @@ func (s *Status) addReplicaFacts(f *condition.Facts, m ReplicaStatus) {
 	down.DiagnosticCommand = s.kubectlDebugCommand(m.ID, down.RunningNotReady || down.PodReady)
 	if warning := s.firstWarningOf(m.ID); warning != nil {
 		down.Reason, down.Next = warning.Message, warning.Next
+	}
+	if m.LostNode != nil {
+		down.Since, down.Reason, down.LostNodeHint = time.Time{}, m.LostNode.String(), planner.LostNodeHint(s.topology, m.ID, m.LostNode)
 	}
 	f.Down = append(f.Down, down)
 }

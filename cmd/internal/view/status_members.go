@@ -151,6 +151,9 @@ func (s membersSection) replacementReason(state regions.ClusterState, id regions
 	if why := regions.LostVolumeReason(state, id); why != "" {
 		return reasonDiskLost, why
 	}
+	if regions.FindLostNode(state, id) != nil {
+		return "", "" // the pod's status is outdated
+	}
 	if !s.topology.HasDynamicMembership() || state.IsReadReplica(id) || sts == nil || state.MemberList.IsMissing() {
 		return "", "" // `quorate apply` must run first
 	}

@@ -98,6 +98,17 @@ groups:
           summary: No monitor of {{ $labels.quorate_deployment }} can read cluster {{ $labels.quorate_cluster }}.
           runbook_url: https://git.example.com/quorate/docs/runbooks/region-down.md#a-region-is-down
 
+      # A reboot takes less time.
+      - alert: QuorateNodeLost
+        expr: max by (quorate_deployment, quorate_cluster, quorate_replica, node_name) (quorate_replica_node_lost_timestamp_seconds)
+        for: 5m
+        labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: >-
+            Node {{ $labels.node_name }} of replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} has been down since
+            {{ $value | humanizeTimestamp }}.
+          runbook_url: https://git.example.com/quorate/docs/runbooks/lost-node.md#a-node-is-lost
+
       # A run takes replicas down on purpose, unless it is waiting.
       - alert: QuorateReplicasNotReady
         expr: |

@@ -486,3 +486,16 @@ tests:
         eval_time: 5m
         exp_samples:
           - {value: 1, labels: '{alertname="QuorateClusterUnreachable", deployment="bank", quorate_cluster="euw1"}'}
+
+  - name: a node is lost
+    input_series:
+      - series: quorate_replica_node_lost_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0", node_name="n1"}
+        values: 60x10
+    promql_expr_test:
+      - expr: count by (node_name) (ALERTS{alertname="QuorateNodeLost", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (node_name) (ALERTS{alertname="QuorateNodeLost", alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {value: 1, labels: '{node_name="n1"}'}

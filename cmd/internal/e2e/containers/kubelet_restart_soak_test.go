@@ -24,11 +24,15 @@ const exitClientFailed = 18
 
 // killKubelet ends the execs on a cluster's node, whose processes keep running. The sandbox restarts the kubelet.
 func (f *containerSandbox) killKubelet(cluster string, signal syscall.Signal) {
+	f.signalKubelet(cluster+"-n0", signal)
+}
+
+func (f *containerSandbox) signalKubelet(node string, signal syscall.Signal) {
 	commands, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is valid
 	for _, file := range commands {
 		command, _ := os.ReadFile(file) // the process may have exited
 		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-		if strings.Contains(string(command), "/"+f.name+"/places/"+cluster+"-n0/etc/kubelet.yaml") {
+		if strings.Contains(string(command), "/"+f.name+"/places/"+node+"/etc/kubelet.yaml") {
 			_ = syscall.Kill(pid, signal)
 		}
 	}

@@ -1,0 +1,72 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// lostNodeCheckInterval is how often a wait for a replica reads the nodes, which are not watched.
+const lostNodeCheckInterval = time.Minute
+
+// lostNodeDetector ends a wait for a replica whose node is lost, so that the run releases the lock.
+type lostNodeDetector struct {
+	run  *planExecution
+	step planner.Step
+	next time.Time // of the next read; zero before the first call
+}
+
+// check finds the awaited replicas in the wait's messages, since every wait names what it waits for. The watch has the nodes as they were
+// when it connected.
+func (d *lostNodeDetector) check(ctx context.Context, watched clusterSnapshot, missing []string) error {
+	isFirst, now := d.next.IsZero(), d.run.Now()
+	stopsReadReplica := d.step.Payload.ReadReplica && d.step.Traits().Replicas == planner.EffectStops // such a step continues by itself
+	if stopsReadReplica || !isFirst && now.Before(d.next) {
+		return nil
+	}
+	d.next = now.Add(lostNodeCheckInterval)
+	for _, state := range watched.sortedStates() {
+		awaited := lists.Filter(awaitedReplicas(state, missing), func(id regions.ReplicaID) bool {
+			return !isFirst || regions.FindLostNode(state, id) != nil
+		})
+		if len(awaited) == 0 {
+			continue
+		}
+		fresh := d.run.observeReachable(ctx, []string{state.Cluster}).states[state.Cluster]
+		for _, id := range awaited {
+			if node := regions.FindLostNode(fresh, id); node.MayRunPods() || node.NeedsUser() && !d.isReplacing(id) {
+				return hintedError{
+					fmt.Errorf("stopped waiting for %s, because %s [lost-node]", id, node),
+					planner.LostNodeHint(d.run.Topology, id, node) + ". Afterwards, re-run the command",
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// isReplacing reports whether the run stops the replica or releases its volume, and so needs only its pod to terminate.
+func (d *lostNodeDetector) isReplacing(id regions.ReplicaID) bool {
+	return slices.ContainsFunc(d.run.plan.Steps, func(s planner.Step) bool {
+		t := s.Traits()
+		return (t.KeepsDisks || t.Destroys || t.MovesVolumes || t.Replicas == planner.EffectStops) &&
+			(slices.Contains(s.Payload.Targets, id) || len(s.Payload.Targets) == 0 && s.Cluster == id.Cluster)
+	})
+}
+
+// awaitedReplicas returns the replicas that the messages name. A PVC is deleted only after its pod.
+func awaitedReplicas(state regions.ClusterState, messages []string) []regions.ReplicaID {
+	ids := append(planner.ExpectedReplicas(state), lists.Map(state.AllPods(), func(p regions.PodState) regions.ReplicaID {
+		return p.ID
+	})...)
+	return lists.Filter(ids, func(id regions.ReplicaID) bool {
+		named := `(^|\s)` + regexp.QuoteMeta(id.String()) + `\b|^PVC \S+-` + regexp.QuoteMeta(id.Pod()+" in "+id.Cluster+" to be deleted")
+		return slices.ContainsFunc(messages, regexp.MustCompile(named).MatchString)
+	})
+}
