@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,7 +20,8 @@ func (ps *planState) hasAccounts() bool {
 }
 
 func (ps *planState) accountsEvidence() []evidence.Kind {
-	return onlyIf(ps.hasAccounts() && ps.stage.IsInstalled() && !ps.Offline, evidence.Accounts)
+	hasSupplied := slices.ContainsFunc(ps.Topology.Spec.Roles, func(r regions.DeclaredRole) bool { return r.PasswordSecret != "" })
+	return onlyIf(ps.hasAccounts() && (ps.stage.IsInstalled() || hasSupplied) && !ps.Offline, evidence.Accounts)
 }
 
 func accountsStep(why string, isProvisional bool) Step {
@@ -41,6 +44,9 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 	case !ps.stage.IsInstalled():
 		step := accountsStep("for "+ps.describeRoles()+"; the Secrets are the same in all clusters", true)
 		step.Payload.KeepsExisting = ps.restoreSource != nil
+		if ps.restoreSource == nil {
+			checkAccountsOfNewDatabase(ps, b)
+		}
 		b.chainStep(step)
 	case result.Status == evidence.Failed && len(b.plan.Steps) > 0 && len(b.plan.Held) == 0:
 		b.chainStep(accountsStep("they could not be compared yet, so the step only creates what is missing", true))
@@ -55,6 +61,47 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 	default:
 		planComparedAccounts(ps, b)
 	}
+}
+
+// checkAccountsOfNewDatabase reports what would otherwise show only near the end of the installation.
+func checkAccountsOfNewDatabase(ps *planState, b *planBuilder) {
+	for _, problem := range ps.Accounts.Problems {
+		b.addRefusal(Refusal{Code: codeAccountRefused, Message: regions.SafeLine(problem), Hint: "correct the Secret in every cluster"})
+	}
+	spec, rules := ps.Topology.Spec, ps.Profile.Configuration.AccountRules()
+	groups, initial := map[string][]string{}, regexp.MustCompile(rules.InitialRoles)
+	for _, role := range spec.Roles {
+		groups[role.Name] = role.MemberOf
+	}
+	databases := lists.Map(spec.Databases, func(d regions.DeclaredDatabase) string { return d.Name })
+	for i, role := range spec.Roles {
+		refuse := func(problem, hint string) {
+			b.addRefusal(Refusal{Code: "invalid-memberof", Message: fmt.Sprintf("spec.roles[%d].memberOf %s", i, problem), Hint: hint})
+		}
+		isMissing := func(group string) bool {
+			_, isDeclared := groups[group]
+			return !isDeclared && !initial.MatchString(group)
+		}
+		if at := slices.IndexFunc(role.MemberOf, isMissing); at >= 0 {
+			refuse("names "+regions.SafeValue(role.MemberOf[at])+", which a new database does not have",
+				"declare that role in spec.roles. Or install without the membership, and add it after creating the role with `quorate sql`")
+		}
+		if isMemberOfItself(groups, role.Name) {
+			refuse("makes "+regions.SafeValue(role.Name)+" a member of itself", "remove one membership of the cycle")
+		}
+		if !slices.Contains(append(databases, "", rules.DefaultDatabase), role.Database) {
+			b.addNote(regions.SafeLine(fmt.Sprintf("warning: spec.roles[%d].database names %s, which is not in spec.databases. The role's "+
+				"connection Secret will not work until that database exists", i, role.Database)))
+		}
+	}
+}
+
+func isMemberOfItself(groups map[string][]string, role string) bool {
+	reached := slices.Clone(groups[role])
+	for i := 0; i < len(reached); i++ {
+		reached = append(reached, lists.Difference(groups[reached[i]], reached)...)
+	}
+	return slices.Contains(reached, role)
 }
 
 // planComparedAccounts refuses only a plan that has nothing else to do, so that a problem with a role blocks no repair.

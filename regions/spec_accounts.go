@@ -28,7 +28,12 @@ type DeclaredRole struct {
 	// Database is the database that the role's connection Secret names. Default: the first that the role owns, otherwise the first in
 	// spec.databases.
 	Database string `yaml:"database,omitempty" json:"database,omitempty"`
+	// SecretAnnotations are set on the role's connection Secret, for example for a controller that replicates it to other namespaces.
+	SecretAnnotations map[string]string `yaml:"secretAnnotations,omitempty" json:"secretAnnotations,omitempty"`
 }
+
+// SecretAnnotationPrefix marks the entries of a connection Secret's data that stand for its annotations. No real key has a colon.
+const SecretAnnotationPrefix = "annotation:"
 
 var notInLabel = regexp.MustCompile(`[^a-z0-9]+`)
 

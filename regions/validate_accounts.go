@@ -1,10 +1,14 @@
 package regions
 
 import (
+	"net"
+	"regexp"
 	"slices"
 	"strings"
 
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
@@ -14,6 +18,12 @@ const codeInvalidAccount = "invalid-account"
 
 // Each role has a Secret in every cluster, which every plan reads.
 const maxAccounts, maxAccountNameBytes, maxConnectionLimit = 50, 63, 1<<31 - 1
+
+// maxListedNames limits a role's memberOf, and a database's extensions.
+const maxListedNames = 1000
+
+// maxHostNameBytes leaves room for the rest of a certificate chain, which OpenSSL rejects above 100 KiB.
+const maxHostNameBytes = 90 << 10
 
 func (c databaseValidator) validateAccounts() {
 	s := c.t.Spec
@@ -37,9 +47,7 @@ func (c databaseValidator) validateAccounts() {
 			c.errorf(path+".owner", codeInvalidAccount, "name an entry of spec.roles", "the owner %q is not a declared role",
 				truncateForMessage(d.Owner))
 		}
-		for k, name := range d.Extensions {
-			c.validateAccountName(indexPath(path+".extensions", k), name, nil, d.Extensions[:k])
-		}
+		c.validateNameList(path+".extensions", d.Extensions, nil)
 	}
 	for i, r := range s.Roles {
 		c.validateAccountName(indexPath("spec.roles", i)+".name", r.Name, rules.RoleNames, roles[:i])
@@ -49,8 +57,9 @@ func (c databaseValidator) validateAccounts() {
 
 func (c databaseValidator) validateRole(i int, rules *hooks.Accounts) {
 	path, r, secrets := indexPath("spec.roles", i), c.t.Spec.Roles[i], c.t.ConnectionSecretNames()
-	for k, name := range r.MemberOf {
-		c.validateAccountName(indexPath(path+".memberOf", k), name, rules.Memberships, append(r.MemberOf[:k:k], r.Name))
+	c.validateNameList(path+".memberOf", r.MemberOf, rules.Memberships, r.Name)
+	for _, problem := range apivalidation.ValidateAnnotations(r.SecretAnnotations, field.NewPath("secretAnnotations")) {
+		c.errorf(path+".secretAnnotations", codeInvalidAccount, "use annotations that Kubernetes accepts", "%s", SafeLine(problem.Error()))
 	}
 	if r.Database != "" {
 		c.validateAccountName(path+".database", r.Database, nil, nil)
@@ -67,6 +76,20 @@ func (c databaseValidator) validateRole(i int, rules *hooks.Accounts) {
 	}
 }
 
+func (c databaseValidator) validateNameList(path string, names []string, rules []hooks.ValueRule, earlier ...string) {
+	if len(names) > maxListedNames {
+		c.errorf(path, codeInvalidAccount, "manage the others with `quorate sql`", "%s has more than %d entries", path, maxListedNames)
+		return
+	}
+	for k, name := range names {
+		c.validateAccountName(indexPath(path, k), name, rules, earlier)
+		earlier = append(earlier, name)
+	}
+}
+
+// leftoverSyntaxPattern matches the quotes, separators and spaces of SQL or of a list.
+var leftoverSyntaxPattern = regexp.MustCompile("^[\"'`“‘\\[ ]|[\"'`”’\\]; ]$|,")
+
 func (c databaseValidator) validateAccountName(path, name string, rules []hooks.ValueRule, earlier []string) {
 	reason := refusalReason(rules, name)
 	switch {
@@ -79,6 +102,16 @@ func (c databaseValidator) validateAccountName(path, name string, rules []hooks.
 	}
 	if reason != "" {
 		c.errorf(path, codeInvalidAccount, "correct or remove it", "the name %q is refused: %s", truncateForMessage(name), SafeLine(reason))
+		return
+	}
+	switch placeholder := DescribePlaceholder(name); {
+	case placeholder != "" && (strings.ContainsAny(name, "{(") || name[0] == '$'):
+		c.warnf(path, codeDoubtfulValue, placeholder+preprocessHint, "the name %q is used exactly as written", truncateForMessage(name))
+	case leftoverSyntaxPattern.MatchString(name):
+		c.warnf(path, codeDoubtfulValue, "remove the quotes, separators or spaces, because quorate quotes each name itself",
+			"the name %q is used exactly as written, and is never dropped", truncateForMessage(name))
+	default:
+		c.warnIfDoubtful(path, rules, name)
 	}
 }
 
@@ -88,9 +121,15 @@ func (c databaseValidator) validateHostNames() {
 		c.errorf(path, codeNotForProfile, "remove the field, and add the names to your issuer's certificates",
 			"%s applies only to the certificates that quorate issues", path)
 	}
+	if size := len(strings.Join(c.t.Spec.TLS.HostNames, ", ")); size > maxHostNameBytes {
+		c.errorf(path, codeNameTooLong, "use a wildcard, such as \"*.db.example.com\"",
+			"%s has %d KiB of names, but the limit is %d KiB: OpenSSL would reject the certificate", path, size>>10, maxHostNameBytes>>10)
+		return
+	}
 	for i, name := range c.t.Spec.TLS.HostNames {
-		if len(validation.IsDNS1123Subdomain(strings.TrimPrefix(name, "*."))) > 0 || !strings.ContainsFunc(name, isLowerLetter) {
-			c.errorf(indexPath(path, i), codeInvalidName, "use a DNS name in lower case, without a port or a final dot",
+		isName := len(validation.IsDNS1123Subdomain(strings.TrimPrefix(name, "*."))) == 0 && strings.ContainsFunc(name, isLowerLetter)
+		if !isName && net.ParseIP(name) == nil {
+			c.errorf(indexPath(path, i), codeInvalidName, "use an IP address, or a DNS name in lower case without a port or a final dot",
 				"%q is not a valid host name", truncateForMessage(name))
 		}
 	}

@@ -27,6 +27,9 @@ const (
 	CodeMountInDataDirectory = "mount-in-data-directory"
 )
 
+// These are warnings about the built manifests.
+const CodePasswordSecret, CodeKubernetesTooOld = "unusable-password-secret", "kubernetes-too-old"
+
 const (
 	codeInvalidParameter      = "invalid-parameter"
 	codeDoubtfulValue         = "doubtful-value"
@@ -46,9 +49,11 @@ func databaseCodeDocs() []CodeDoc {
 		{codeInvalidRevision, SeverityError, "the profile has no such revision"},
 		{codeInvalidStandbys, SeverityError, "the profile does not allow so many synchronous standbys"},
 		{codeInvalidParameter, SeverityError, "a database parameter is malformed or too long, or the profile refuses it"},
-		{codeDoubtfulValue, SeverityWarning, "a parameter, authentication rule, repository or image is valid, but probably a mistake"},
+		{codeDoubtfulValue, SeverityWarning, "a parameter, name, authentication rule, repository or image is probably a mistake"},
 		{codeInvalidAuthentication, SeverityError, "a client authentication rule is malformed, or the profile refuses it"},
 		{codeInvalidAccount, SeverityError, "a database or role is malformed or repeated, has a reserved name, or would be a superuser"},
+		{CodePasswordSecret, SeverityWarning, "the manifests have a role's passwordSecret, but it cannot supply the password"},
+		{CodeKubernetesTooOld, SeverityWarning, "a pod needs a newer Kubernetes than spec.minKubernetesVersion"},
 		{codeInvalidArchive, SeverityError, "spec.archive is incomplete, or the profile refuses one of its options"},
 		{codeNoArchive, SeverityWarning, "the profile can archive to a backup repository, but the topology names none"},
 		{codeImageOfOtherDatabase, SeverityWarning, "the image's name is that of another built-in database than the profile's"},

@@ -277,7 +277,7 @@ func TestDeclaredDatabasesAndRoles(t *testing.T) {
 			"roles: [{name: a}]\n  databases: [{name: template1, owner: a}]",
 		},
 		"unknown-field":   {"roles: [{name: a, superuser: true}]", "roles: [{name: a, password: b}]"},
-		"invalid-name":    {"tls: {mode: builtin, hostNames: [\"db:5432\"]}", "tls: {mode: builtin, hostNames: [192.0.2.1]}"},
+		"invalid-name":    {"tls: {mode: builtin, hostNames: [\"db:5432\"]}", "tls: {mode: builtin, hostNames: [192.0.2]}"},
 		"not-for-profile": {"tls: {mode: secret, hostNames: [db.example.org]}"},
 	} {
 		for _, entry := range entries {

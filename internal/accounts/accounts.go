@@ -26,6 +26,8 @@ type Request struct {
 	KeepsExisting bool `json:"keeps_existing,omitempty"`
 	// Verifiers has the SCRAM verifier of each role whose password changes.
 	Verifiers map[string]string `json:"verifiers,omitempty"`
+	// SecretDatabases has the database that each role's connection Secret names.
+	SecretDatabases map[string]string `json:"secret_databases,omitempty"`
 }
 
 // Report is the command's output. It describes the state before any change.
@@ -36,6 +38,8 @@ type Report struct {
 	Notes    []string          `json:"notes"`
 	// Verifiers has an entry for each declared role that exists. It is empty without a password.
 	Verifiers map[string]string `json:"verifiers"`
+	// ReadOnly are the roles whose sessions in those databases start read-only.
+	ReadOnly []string `json:"read_only"`
 }
 
 // ParseReport fails if a key is missing, so that other output cannot pass for "nothing to do". Its error quotes no output.
@@ -48,7 +52,8 @@ func ParseReport(stdout string) (r Report, err error) {
 
 // Reader reads the Secrets of the deployment's namespace, and queries the leader.
 type Reader interface {
-	// ReadNamedSecret returns no data if the Secret does not exist.
+	// ReadNamedSecret returns no data if the Secret does not exist. The annotations that quorate has written are entries too
+	// (regions.SecretAnnotationPrefix).
 	ReadNamedSecret(ctx context.Context, cluster, name string) (map[string]string, error)
 	// CompareAccounts sends a request without Apply.
 	CompareAccounts(ctx context.Context, request Request) (Report, error)
@@ -73,9 +78,13 @@ type Deployment struct {
 }
 
 func (d Deployment) request() Request {
+	databases := map[string]string{}
+	for _, role := range d.Topology.Spec.Roles {
+		databases[role.Name] = d.databaseOf(role)
+	}
 	return Request{
 		FormatVersion: FormatVersion, Databases: append([]regions.DeclaredDatabase{}, d.Topology.Spec.Databases...),
-		Roles: d.Topology.Spec.Roles, KeepsExisting: d.KeepsExisting,
+		Roles: d.Topology.Spec.Roles, KeepsExisting: d.KeepsExisting, SecretDatabases: databases,
 	}
 }
 

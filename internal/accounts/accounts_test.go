@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 
 	"gotest.tools/v3/assert"
@@ -91,7 +92,8 @@ func TestFormats(t *testing.T) {
 	request.Verifiers[oddRole] = "VERIFIER"
 	text, _ := json.Marshal(request)
 	assert.Equal(t, string(text), `{"format_version":"1.0","apply":true,"databases":[{"name":"a b?","owner":"o'd/d: \"é\"",`+
-		`"extensions":["citext"]}],"roles":[{"name":"o'd/d: \"é\"","connectionLimit":0}],"verifiers":{"o'd/d: \"é\"":"VERIFIER"}}`)
+		`"extensions":["citext"]}],"roles":[{"name":"o'd/d: \"é\"","connectionLimit":0}],"verifiers":{"o'd/d: \"é\"":"VERIFIER"},`+
+		`"secret_databases":{"o'd/d: \"é\"":"a b?"}}`)
 	data := s.secrets["b"]
 	assert.DeepEqual(t, slices.Sorted(maps.Keys(data)), []string{"ca.crt", "dbname", "host", "jdbc-uri", "password", "port", "uri", "user"})
 	uri, err := url.Parse(data["uri"])
@@ -106,6 +108,56 @@ func TestFormats(t *testing.T) {
 	for _, other := range []string{"", "{}", `{"changes": [], "problems": []}`} {
 		_, err := ParseReport(other)
 		assert.Check(t, err != nil, other)
+	}
+}
+
+func TestPasswordsThatDriversCannotUse(t *testing.T) {
+	t.Parallel()
+	for _, usable := range []string{"a b", `'"\%41&`, "\u00e9\u0436\u4e2d"} {
+		assert.Check(t, DescribeUnusablePassword(usable) == "", "%q", usable)
+	}
+	for _, unusable := range []string{
+		"a\n", "a\r\n", "a\tb", "a\x00", "\xff", "\ufeffa", "a\u200b", "a\u1806", "\u1d2c", "a\u00a0", "e\u0301", "\u2168",
+		"\U0001f511", "\u05d0a",
+	} {
+		assert.Check(t, DescribeUnusablePassword(unusable) != "", "%q", unusable)
+	}
+}
+
+// observeRole has one cluster, in which the Secret "mine" has the password.
+func observeRole(t *testing.T, spec, password string, report Report) *Observation {
+	t.Helper()
+	topology, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: bank}, spec: {
+	  profile: postgres, image: "db:17", sidecars: {etcd: {image: "etcd:v3.6.16"}}, storage: {size: 1Gi, className: a},
+	  resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 1Gi}}, dns: {zone: db.example.com}, `+spec+`,
+	  regions: [{name: a, clusters: [{name: a, replicas: 1}]}, {name: b, clusters: [{name: b, replicas: 1}]},
+	    {name: c, clusters: [{name: c, replicas: 1}]}]}}`), "topology.yaml")
+	assert.Assert(t, topology != nil, problems)
+	mine := copies{"a": {KeyPassword: password}, "b": {KeyPassword: password}}
+	return &Observation{Deployment: Deployment{Topology: topology}, secrets: map[string]copies{"mine": mine}, report: report}
+}
+
+func TestUnusablePasswordIsOnlyAWarningOnceInUse(t *testing.T) {
+	t.Parallel()
+	for verifier, isRefused := range map[string]bool{"": true, newVerifier("other", "salt"): true, newVerifier("a\n", "salt"): false} {
+		o := observeRole(t, "roles: [{name: app, passwordSecret: mine}]", "a\n", Report{Verifiers: map[string]string{"app": verifier}})
+		d := o.Decide(Rotation{})
+		assert.Check(t, (len(d.Problems) == 1) == isRefused && (len(d.Notes) == 1) != isRefused && len(d.Changes) == 0, "%+v", d.Summary)
+		assert.Equal(t, len(o.UnusablePasswords()), 1)
+	}
+}
+
+func TestConnectionStringsOmitWhatWouldFail(t *testing.T) {
+	t.Parallel()
+	o := observeRole(t, "roles: [{name: writer}, {name: reader}]", "", Report{ReadOnly: []string{"reader"}})
+	for _, role := range o.Topology.Spec.Roles {
+		data := o.secretData(role, "", regions.ClusterState{})
+		jdbc, err := url.Parse(data["jdbc-uri"][len("jdbc:"):])
+		assert.NilError(t, err)
+		assert.Check(t, !jdbc.Query().Has("password"), jdbc)
+		assert.Equal(t, jdbc.Query().Get("targetServerType"), map[string]string{"writer": "primary", "reader": "preferPrimary"}[role.Name])
+		assert.Check(t, strings.HasPrefix(data["uri"], "postgresql://"+role.Name+"@"), data["uri"])
+		assert.Equal(t, strings.Contains(data["uri"], "target_session_attrs=read-write"), role.Name == "writer")
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/lists"
@@ -161,17 +160,35 @@ func (d *Decision) noteDisagreement(plan passwordPlan, name string) {
 	}
 }
 
+// UnusablePasswords describes the supplied passwords that a common driver could not use. It needs no database.
+func (o *Observation) UnusablePasswords() []string {
+	return lists.Difference(lists.Map(o.Topology.Spec.Roles, o.describeUnusable), []string{""})
+}
+
+func (o *Observation) describeUnusable(role regions.DeclaredRole) string {
+	why := DescribeUnusablePassword(o.majority(o.secrets[role.PasswordSecret]))
+	if why == "" {
+		return ""
+	}
+	return "the password in Secret " + role.PasswordSecret + " " + why + ". Not every driver can log in with it, so change it"
+}
+
 func (d *Decision) chooseSupplied(plan passwordPlan) passwordPlan {
 	name := plan.role.PasswordSecret
 	problem := fmt.Sprintf("no majority of clusters has the same key %q in Secret %s, for role %s", KeyPassword, name, plan.role.Name)
-	switch supplied := d.o.majority(d.o.secrets[name]); {
-	case strings.Contains(supplied, "\x00"):
-		d.Problems = append(d.Problems, "the password in Secret "+name+" has a zero byte, which no client can send. Save it as UTF-8")
+	supplied, unusable := d.o.majority(d.o.secrets[name]), d.o.describeUnusable(plan.role)
+	isInUse := Accepts(d.o.report.Verifiers[plan.role.Name], supplied)
+	if unusable != "" && isInUse {
+		d.Notes = append(d.Notes, "warning: "+unusable)
+	}
+	switch {
+	case unusable != "" && !isInUse:
+		d.Problems = append(d.Problems, unusable)
 	case supplied == "" && plan.password == "":
 		d.Problems = append(d.Problems, problem)
 	case supplied == "":
 		d.Notes = append(d.Notes, problem+", so the role keeps its password")
-	case !Accepts(d.o.report.Verifiers[plan.role.Name], supplied):
+	case !isInUse:
 		plan.password, plan.source = supplied, "from Secret "+name
 	default:
 		plan.password = supplied

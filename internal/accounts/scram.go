@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/xdg-go/stringprep"
@@ -33,6 +34,21 @@ func verifierOf(password string, salt []byte, rounds int) string {
 	}
 	stored, encode := sha256.Sum256(sign("Client Key")), base64.StdEncoding.EncodeToString
 	return fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", rounds, encode(salt), encode(stored[:]), encode(sign("Server Key")))
+}
+
+// DescribeUnusablePassword returns why a common driver could not log in with a password, or "". Before version 42.7.4, pgjdbc rejects what
+// SASLprep (RFC 4013) prohibits. Drivers also differ in whether and how they normalise a password, so SASLprep must not change it.
+func DescribeUnusablePassword(password string) string {
+	prepared, err := stringprep.SASLprep.Prepare(password)
+	switch {
+	case !utf8.ValidString(password) || strings.Contains(password, "\x00"):
+		return "is not UTF-8 text"
+	case strings.ContainsAny(password, "\r\n"):
+		return "has a line break, which `echo` and most editors add"
+	case err != nil || prepared != password || strings.ContainsRune(password, '\u1806'): // the library misses this entry of table B.1
+		return "has a character that some drivers reject or convert, such as an invisible one, an emoji or a combining accent"
+	}
+	return ""
 }
 
 func newVerifier(password, random string) string {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,7 +25,9 @@ const (
 	KeyCA           = "ca.crt"
 )
 
-var placeholder = regexp.MustCompile(`\{(url:)?([a-z]+|port:[a-z0-9-]+)\}`)
+// placeholder includes the colon or the query parameter before it, which is omitted together with an empty value. Drivers would prefer an
+// empty password in a URL to the one that the application supplies.
+var placeholder = regexp.MustCompile(`(:|&\w+=)?\{(url:)?([a-z]+|port:[a-z0-9-]+)\}`)
 
 // address returns the values of the placeholders that are the same for all roles. Without spec.endpoints, it lists the members.
 func (d Deployment) address() map[string]string {
@@ -50,22 +53,47 @@ func (d Deployment) databaseOf(role regions.DeclaredRole) string {
 	return cmp.Or(role.Database, first, d.Topology.ProfileFacts().Configuration.Accounts.DefaultDatabase)
 }
 
-// secretData omits empty values. A cluster's Secret has the CA bundle of that cluster's replicas, so no other cluster can add a CA.
-func (d Deployment) secretData(role regions.DeclaredRole, password string, state regions.ClusterState) map[string]string {
+// expandTemplates returns the profile's keys of a connection Secret.
+func (d Deployment) expandTemplates(role regions.DeclaredRole, password string, isReadOnly bool) map[string]string {
 	values := d.address()
 	values["user"], values["password"], values["database"] = role.Name, password, d.databaseOf(role)
+	switch rules := d.Topology.ProfileFacts().Configuration.Accounts; {
+	case d.Topology.Spec.Endpoints != nil:
+	case isReadOnly:
+		maps.Copy(values, rules.ReadOnly)
+	default:
+		maps.Copy(values, rules.ReadWrite)
+	}
 	data := map[string]string{}
 	for key, template := range d.Topology.ProfileFacts().Configuration.Accounts.Secret {
 		data[key] = placeholder.ReplaceAllStringFunc(template, func(text string) string {
 			parts := placeholder.FindStringSubmatch(text)
-			if parts[1] == "" {
-				return values[parts[2]]
+			switch prefix, value := parts[1], values[parts[3]]; {
+			case value == "":
+				return ""
+			case parts[2] == "":
+				return prefix + value
+			default:
+				return prefix + strings.ReplaceAll(url.QueryEscape(value), "+", "%20")
 			}
-			return strings.ReplaceAll(url.QueryEscape(values[parts[2]]), "+", "%20")
 		})
 	}
+	return data
+}
+
+// URI returns the key "uri" of a role's connection Secret, without the password. It also works if the role is read-only.
+func (d Deployment) URI(role regions.DeclaredRole) string {
+	return d.expandTemplates(role, "", true)["uri"]
+}
+
+// secretData omits empty values. A cluster's Secret has the CA bundle of that cluster's replicas, so no other cluster can add a CA.
+func (o *Observation) secretData(role regions.DeclaredRole, password string, state regions.ClusterState) map[string]string {
+	data := o.expandTemplates(role, password, slices.Contains(o.report.ReadOnly, role.Name))
 	data[KeyPassword], data[KeyNextPassword], data[KeyCA] = password, "", trustedBy(state)
 	maps.DeleteFunc(data, func(_, value string) bool { return value == "" })
+	for key, value := range role.SecretAnnotations {
+		data[regions.SecretAnnotationPrefix+key] = value
+	}
 	return data
 }
 
@@ -78,7 +106,7 @@ func (d Deployment) ownKeys(data map[string]string) map[string]string {
 	own := map[string]string{}
 	for key, value := range data {
 		if _, isOwn := d.Topology.ProfileFacts().Configuration.Accounts.Secret[key]; isOwn || key == KeyPassword ||
-			key == KeyNextPassword || key == KeyCA {
+			key == KeyNextPassword || key == KeyCA || strings.HasPrefix(key, regions.SecretAnnotationPrefix) {
 			own[key] = value
 		}
 	}

@@ -2,6 +2,8 @@ package hooks
 
 import (
 	"errors"
+	"fmt"
+	"regexp"
 	"slices"
 )
 
@@ -15,6 +17,12 @@ type Accounts struct {
 	DatabaseNames []ValueRule `yaml:"databaseNames"`
 	// Memberships are the rules for the entries of memberOf.
 	Memberships []ValueRule `yaml:"memberships"`
+	// InitialRoles is a regular expression for the roles that a new database has. Default: any role may exist.
+	InitialRoles string `yaml:"initialRoles" json:"-"`
+	// ReadWrite and ReadOnly define further placeholders, by which a driver selects a member for such a role. With spec.endpoints, the
+	// proxies select it, and they are empty.
+	ReadWrite map[string]string `yaml:"readWrite" json:"-"`
+	ReadOnly  map[string]string `yaml:"readOnly" json:"-"`
 	// DefaultDatabase is in the connection Secrets of a topology without spec.databases.
 	DefaultDatabase string `yaml:"defaultDatabase"`
 	// Secret has a template for each key of a connection Secret, besides password and ca.crt.
@@ -36,6 +44,9 @@ func (a *Accounts) validate(fieldPath string, port int, leader *LeadershipTransf
 	errs := a.Run.validate(fieldPath+".run", port)
 	if a.Run.HTTP != nil || leader == nil {
 		errs = append(errs, errors.New(fieldPath+": run.argv and hooks.leadershipTransfer are required"))
+	}
+	if _, err := regexp.Compile(a.InitialRoles); err != nil {
+		errs = append(errs, fmt.Errorf("%s.initialRoles: %w", fieldPath, err))
 	}
 	return slices.Concat(errs, validateValueRules(fieldPath+".roleNames", a.RoleNames),
 		validateValueRules(fieldPath+".databaseNames", a.DatabaseNames), validateValueRules(fieldPath+".memberships", a.Memberships))

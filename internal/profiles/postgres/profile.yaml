@@ -169,15 +169,22 @@ configuration:
         reason: its members can become superusers
       - refuse: ^(public|none|pg_database_owner)$
         reason: it cannot have members
+      - warn: ^pg_
+        unless: ^pg_(checkpoint|create_subscription|maintain|monitor|read_all_(data|settings|stats)|signal_(autovacuum_worker|backend)|stat_scan_tables|use_reserved_connections|write_all_data)$
+        reason: PostgreSQL 18 has no such predefined role
+    initialRoles: ^(pg_.*|certificate_users)$
     defaultDatabase: postgres
+    # The drivers take a read-only session for a standby. libpq can tell them apart with `primary`, but only from version 14.
+    readWrite: {libpq: read-write, jdbc: primary}
+    readOnly: {libpq: primary, jdbc: preferPrimary}
     secret:
       host: "{hosts}"
       port: "{port}"
       read-only-port: "{port:read-only}"
       dbname: "{database}"
       user: "{user}"
-      uri: postgresql://{url:user}:{url:password}@{endpoints}/{url:database}?sslmode=verify-full&sslrootcert=/etc/database/ca.crt&target_session_attrs=read-write&connect_timeout=5&keepalives_idle=5&keepalives_interval=5&tcp_user_timeout=10000
-      jdbc-uri: jdbc:postgresql://{endpoints}/{url:database}?user={url:user}&password={url:password}&sslmode=verify-full&sslrootcert=/etc/database/ca.crt&targetServerType=primary&connectTimeout=5&socketTimeout=30
+      uri: postgresql://{url:user}:{url:password}@{endpoints}/{url:database}?sslmode=verify-full&sslrootcert=/etc/database/ca.crt&target_session_attrs={libpq}&connect_timeout=5&keepalives_idle=5&keepalives_interval=5&tcp_user_timeout=10000
+      jdbc-uri: jdbc:postgresql://{endpoints}/{url:database}?user={url:user}&password={url:password}&sslmode=verify-full&sslrootcert=/etc/database/ca.crt&targetServerType={jdbc}&connectTimeout=5&socketTimeout=30
   sized:
     - {name: shared_buffers, memoryPercent: 25, unit: MB}
     - {name: effective_cache_size, memoryPercent: 75, unit: MB}

@@ -69,7 +69,9 @@ func (d *postgresDeployment) applyRestartingEachOnce(operator *postgresDeploymen
 	d.t.Helper()
 	var plan planner.Plan
 	assert.NilError(d.t, json.Unmarshal([]byte(operator.expectExit(0, "plan", "--output", "json").Stdout), &plan))
-	got := lists.Map(lists.Filter(plan.Steps, planner.Step.Disruptive), func(s planner.Step) string { return string(s.Kind) + " " + s.Cluster })
+	got := lists.Map(lists.Filter(plan.Steps, planner.Step.Disruptive), func(s planner.Step) string {
+		return string(s.Kind) + " " + s.Cluster
+	})
 	want := lists.Map(d.clusters(), func(cluster string) string { return kind + " " + cluster })
 	assert.DeepEqual(d.t, slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
 	before := d.processes()

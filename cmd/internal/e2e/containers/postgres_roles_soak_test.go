@@ -115,7 +115,7 @@ func TestPostgresRolesWithTerraform(t *testing.T) {
 	d.failOver()
 	d.waitForCommits()
 
-	const supplied = "s3cr\u00e9t '\"\\ $(x) %41&\u00a0\u2168"
+	const supplied = usablePassword
 	for _, cluster := range d.clusters() {
 		d.mustKubectl(cluster, "create", "secret", "generic", "mine", "--from-file=password="+d.writeScratchFile(supplied))
 	}
@@ -128,7 +128,7 @@ func TestPostgresRolesWithTerraform(t *testing.T) {
 	run("plan --out " + saved)
 	run("apply " + saved)
 	report := d.secret("report")
-	outside := strings.NewReplacer("/etc/database/", "/etc/quorate/certificates/", report["host"], "db.example.org", "read-write", "any").
+	outside := strings.NewReplacer("/etc/database/", "/etc/quorate/certificates/", report["host"], "db.example.org", "=primary", "=any").
 		Replace(report["uri"])
 	d.mustRunInPod("us1", `psql -XAtc 'select 1' '`+outside+`&hostaddr=127.0.0.1'`)
 

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
         name: str
         memberOf: NotRequired[list[str]]
         connectionLimit: NotRequired[int]
+        database: NotRequired[str]
 
     class Database(TypedDict):
         name: str
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
         databases: list[Database]
         roles: list[Role]
         verifiers: NotRequired[dict[str, str]]
+        secret_databases: NotRequired[dict[str, str]]
 
 # The databases that this script has created. An import may replace one while it is empty.
 CREATED = "create table if not exists quorate.databases (oid oid primary key, name text not null)"
@@ -42,6 +44,12 @@ UNPROTECTED = "select name from unnest(array['quorate.databases', 'quorate.impor
 # A role can have several grants of one group. A role with CREATEROLE gets one without these options for each role that it creates.
 MEMBERSHIPS = "select pg_get_userbyid(member), pg_get_userbyid(roleid), bool_or(inherit_option) and bool_or(set_option) " \
               "from pg_auth_members group by 1, 2"
+
+# The most specific setting wins: that of a role in a database, then that of a role, and then that of a database.
+IS_READ_ONLY = "select coalesce((select split_part(setting, '=', 2) from pg_db_role_setting, unnest(setconfig) setting " \
+               "where setting ~* '^default_transaction_read_only=' and setrole in (0, (select oid from pg_roles where rolname = {})) " \
+               "and setdatabase in (0, (select oid from pg_database where datname = {})) " \
+               "order by setrole = 0, setdatabase = 0 limit 1), 'off')::bool"
 
 # The members of these can read the keys or the data files, run programs, or write into quorate's own schema.
 DANGEROUS = r"pg_(read|write)_server_files|pg_execute_server_program|(replicator|rewinder|quorate)(_[0-9a-f]{8})?"
@@ -99,8 +107,15 @@ class Plan:
         if (wanted := role.get("connectionLimit", limit)) != limit:
             self.change(f"role {name}: connection limit", limit if exists else "", wanted,
                         f"alter role {quoted} connection limit {int(wanted)}")
+        database = role.get("database")
+        if database and not self.has_database(database):
+            self.notes.append(f"database {database} of role {name} does not exist. Correct the role's database, or add it to spec.databases")
         if has_expired:
             self.notes.append(f"the password of role {name} has expired, so it cannot log in. Change its VALID UNTIL in `quorate sql`")
+
+    def has_database(self, name: str) -> bool:
+        return any(database["name"] == name for database in self.request["databases"]) or \
+            bool(query(self.connection, f"select 1 from pg_database where datname = {literal(name)}"))
 
     def plan_memberships(self, role: Role) -> None:
         name = role["name"]
@@ -183,4 +198,7 @@ def accounts() -> None:
     if request["apply"] and not plan.problems:
         plan.apply()
     verifiers = {role["name"]: plan.roles[role["name"]][2] for role in request["roles"] if role["name"] in plan.roles}
-    print(json.dumps({"changes": plan.changes, "problems": plan.problems, "notes": plan.notes, "verifiers": verifiers}))
+    read_only = [name for name, database in request.get("secret_databases", {}).items()
+                 if value(connection, IS_READ_ONLY.format(literal(name), literal(database)))]
+    print(json.dumps({"changes": plan.changes, "problems": plan.problems, "notes": plan.notes, "verifiers": verifiers,
+                      "read_only": read_only}))

@@ -3,6 +3,8 @@
 #
 # run.sh         runs HAProxy, and reloads it when the kubelet has updated its configuration or its CA bundle
 # run.sh status  prints what it has loaded, and where it sends writes
+#
+# It has no variable in braces, because Flux's postBuild would substitute it.
 set -u
 configuration=/etc/proxy/haproxy.cfg trusted=/etc/trusted/ca.crt state=/run/proxy
 # Bash keeps a long here-string in a temporary file, and the root file system is read-only.
@@ -26,7 +28,7 @@ servers_up() {
 
 checksum() { tr -d '[:space:]' < "$1" | sha256sum; }
 
-if [[ ${1:-} == status ]]; then
+if [[ $* == status ]]; then
   echo format 1
   cat $state/status || exit
   servers_up "$(master '@1 show servers state primary')" | sed 's|^primary/|write |'
@@ -78,7 +80,7 @@ write_status "$(checksum $trusted)" ''
 haproxy -W -db -S 127.0.0.1:8405 -f $state/haproxy.cfg &
 haproxy=$!
 # The official image's stop signal is USR1. New connections arrive until the Service has dropped the pod.
-trap 'stopping=${stopping:-$((SECONDS + 5))}' TERM USR1
+trap '[[ $stopping ]] || stopping=$((SECONDS + 5))' TERM USR1
 # Waiting for a pipe that stays empty starts no process.
 [[ -p $state/idle ]] || mkfifo $state/idle
 while kill -0 $haproxy 2> /dev/null; do
