@@ -2,6 +2,7 @@ package kube
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -38,7 +39,8 @@ func loadKubeconfig(path string) (config *clientcmdapi.Config, source string, er
 		}
 	}
 	if err != nil {
-		return nil, source, fmt.Errorf("cannot read kubeconfig %s: %w", source, withKubeconfigHint(err, files))
+		reason, _, _ := strings.Cut(err.Error(), " in list: ") // client-go prints a list with a duplicate name, including its credentials
+		return nil, source, fmt.Errorf("cannot read kubeconfig %s: %w", source, withKubeconfigHint(errors.New(reason), files))
 	}
 	if missing := missingFiles(files); len(config.Contexts) == 0 && len(missing) > 0 {
 		return nil, source, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(missing, ", "))

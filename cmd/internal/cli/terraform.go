@@ -44,7 +44,8 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"    offline           true to read no kubeconfig and contact no cluster\n" +
 			"    allow_missing     true to return empty values if the topology file is absent\n" +
 			"    ca_bundle         true to add the key ca_bundle, even in offline mode: the\n" +
-			"                      CAs that most clusters trust, or empty if unknown\n\n" +
+			"                      CAs that most clusters trust. If they are unknown, it is\n" +
+			"                      empty, and ca_bundle_problem says why\n\n" +
 			"Result keys that depend only on the deployment's files (use digest in triggers_replace):\n\n" +
 			"    schema_version    1; later versions of quorate only add keys\n" +
 			"    deployment        name of the deployment\n" +
@@ -58,11 +59,14 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"    endpoints         comma-separated host:port of every replica, alternating\n" +
 			"                      between regions; empty without a DNS zone\n" +
 			"    region_endpoints  the same, with one DNS name for each region\n" +
-			"    connection_string the profile's connection string for them, if any\n" +
+			"    connection_string the profile's connection string for them, if any; it names\n" +
+			"                      the default database, not one of spec.databases\n" +
 			"    service_connection_string\n" +
 			"                      the single-host string of spec.endpoints, if any\n" +
 			"    connection_secrets\n" +
 			"                      JSON object with the name of each role's connection Secret\n" +
+			"    role_connection_strings\n" +
+			"                      JSON object with each role's uri, without the password\n" +
 			"    port              the profile's port named client, otherwise its seedPort;\n" +
 			"                      if it has neither, endpoints are only host names\n" +
 			"    tls               true if the topology enables TLS; otherwise false\n\n" +
@@ -122,7 +126,7 @@ func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 	result := terraform.DesiredState(d.OfflinePlanInput())
 	result["renewal_period"] = terraform.RenewalPeriod(d.Topology, a.now())
 	if query["ca_bundle"] == "true" {
-		result["ca_bundle"] = a.readCABundle(ctx)
+		result["ca_bundle"], result["ca_bundle_problem"] = a.readCABundle(ctx)
 	}
 	if query["offline"] != "true" {
 		a.session.PlanOptions.ReadOnly = true
@@ -136,13 +140,17 @@ func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 }
 
 // readCABundle leaves it to the caller whether an unknown bundle is an error.
-func (a terraformCmd) readCABundle(ctx context.Context) string {
+func (a terraformCmd) readCABundle(ctx context.Context) (bundle, problem string) {
 	a.session.PlanOptions.ReadOnly = true
 	_, observed, err := a.session.LoadAndObserve(ctx, false, func(w *session.Clusters) { w.Timeout = terraformClusterTimeout })
 	if err != nil {
-		return ""
+		return "", "the kubeconfig or the deployment cannot be loaded, and `quorate status` shows why" // the state stores this text
 	}
-	return terraform.CABundle(planner.ReachableStates(observed), len(observed))
+	if bundle = terraform.CABundle(planner.ReachableStates(observed), len(observed)); bundle != "" {
+		return bundle, ""
+	}
+	return "", fmt.Sprintf("no majority of clusters reports the same one, and %d of %d are reachable. See `quorate status`",
+		len(planner.ReachableStates(observed)), len(observed))
 }
 
 // readTerraformQuery reads all of the input, as the external data source protocol requires. A null value counts as unset.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -180,6 +181,28 @@ func (o terraformDestroyOptions) loadDeployment(ctx context.Context, s *session.
 	return s.LoadRecordedDeployment(ctx, id)
 }
 
+// chooseKubeconfig takes KUBECONFIG if a file of the last apply is missing, as on a new runner. Terraform gives a destroy only the stored
+// values, and the owner ID confirms the clusters.
+func (a terraformCmd) chooseKubeconfig() (isStored bool, err error) {
+	isMissing := func(file string) bool { return !fileExists(file) }
+	switch {
+	case !slices.ContainsFunc(filepath.SplitList(a.session.Kubeconfig), isMissing):
+		return true, nil
+	case a.env("KUBECONFIG") == "":
+		return false, missingKubeconfigError("and KUBECONFIG is not set")
+	}
+	a.session.Kubeconfig = a.env("KUBECONFIG")
+	return false, nil
+}
+
+func missingKubeconfigError(and string) error {
+	return session.RefusalError(planner.Refusal{
+		Code: "kubeconfig-missing", Message: "the kubeconfig of the last `terraform apply` does not exist on this machine, " + and,
+		Hint: "set KUBECONFIG to a kubeconfig for the deployment's clusters, and re-run the destroy. If Terraform writes the kubeconfig, " +
+			"you can run `terraform apply` first in the same job. If the deployment is uninstalled already, use `terraform state rm`",
+	})
+}
+
 func (a terraformCmd) destroyOwned(ctx context.Context, o terraformDestroyOptions) error {
 	if o.protected {
 		return session.RefusalError(planner.Refusal{
@@ -188,7 +211,14 @@ func (a terraformCmd) destroyOwned(ctx context.Context, o terraformDestroyOption
 				"for_each key, restore the previous key and apply; then rename it with a moved block",
 		})
 	}
+	isStoredKubeconfig, err := a.chooseKubeconfig()
+	if err != nil {
+		return err
+	}
 	d, err := o.loadDeployment(ctx, a.session)
+	if !isStoredKubeconfig && (errors.Is(err, session.ErrNeverInstalled) || o.owner == "") { // KUBECONFIG may name other clusters
+		return missingKubeconfigError("and the clusters in KUBECONFIG do not record this state's deployment")
+	}
 	if errors.Is(err, session.ErrNeverInstalled) {
 		fmt.Fprintf(a.err, "nothing to uninstall: %v\n", err)
 		return nil
@@ -197,7 +227,7 @@ func (a terraformCmd) destroyOwned(ctx context.Context, o terraformDestroyOption
 		return err
 	}
 	// After an interruption, `quorate status` advises re-running the recorded command, which has no flags.
-	a.session.Owner, a.session.Command = &ownership.Claim{ID: o.owner}, "quorate destroy"
+	a.session.Owner, a.session.Command = &ownership.Claim{ID: o.owner, MustBeRecorded: !isStoredKubeconfig}, "quorate destroy"
 	return destroyCmd{a.app, d}.destroy(ctx, "", false, o.approvalOptions)
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -30,12 +31,15 @@ func DesiredState(in planner.Input) map[string]string {
 	result["namespace"], result["clusters"] = in.Topology.Spec.Namespace, string(clusters)
 	result["statefulsets"] = strings.Join(in.Topology.PoolNames(), ",")
 	maps.Copy(result, connectionDetails(in.Topology, in.Profile, in.Desired))
-	secrets := map[string]string{}
-	for i, name := range in.Topology.ConnectionSecretNames() {
-		secrets[in.Topology.Spec.Roles[i].Name] = name
+	secrets, uris := map[string]string{}, map[string]string{}
+	for _, role := range in.Topology.Spec.Roles {
+		secrets[role.Name] = regions.ConnectionSecretName(in.Topology.Metadata.Name, role.Name)
+		uris[role.Name] = accounts.Deployment{Topology: in.Topology, Desired: in.Desired}.URI(role)
 	}
-	text, _ := json.Marshal(secrets)
-	result["connection_secrets"] = string(text)
+	for key, byRole := range map[string]map[string]string{"connection_secrets": secrets, "role_connection_strings": uris} {
+		text, _ := json.Marshal(byRole)
+		result[key] = string(text)
+	}
 	return result
 }
 

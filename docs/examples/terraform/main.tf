@@ -46,6 +46,7 @@ variable "quorate" {
   description = "Name or path of the quorate binary."
   type        = string
   default     = "quorate"
+  nullable    = false
 }
 
 variable "deletion_protection" {
@@ -120,6 +121,9 @@ locals {
   kubeconfig         = var.kubeconfig == null ? null : join(":", flatten([var.kubeconfig]))
   connection_secrets = try(jsondecode(local.desired.connection_secrets), {})
 
+  # A kubeconfig's content, as YAML, JSON or base64, would be stored in the state. A variable's validation would print it.
+  kubeconfig_is_path = local.kubeconfig == null || !can(regex("\n|^\\s*[{]|^(YXBpVmVyc2lvbj|a2luZDog|Y2x1c3RlcnM6|LS0tC|ewo|eyJ)[^.]*$", local.kubeconfig))
+
   desired  = data.external.desired.result
   identity = terraform_data.identity.input
   target   = { clusters = local.desired.clusters, kubeconfig = local.kubeconfig, topology = var.topology }
@@ -151,6 +155,10 @@ resource "terraform_data" "identity" {
     precondition {
       condition     = local.desired.deployment != ""
       error_message = "The topology file does not exist. If this configuration writes it, set depends_on on the module."
+    }
+    precondition {
+      condition     = local.kubeconfig_is_path
+      error_message = "kubeconfig must be a file's path, not its content. Write the content with a local_sensitive_file, and pass its filename."
     }
   }
 }
@@ -209,6 +217,7 @@ resource "terraform_data" "deployment" {
   provisioner "local-exec" {
     when    = destroy
     command = <<-EOT
+      command -v "$QUORATE" > /dev/null || QUORATE=quorate # the last apply's path may not exist on a new runner
       exec "$QUORATE" terraform destroy --auto-approve --deletion-protection="$PROTECTED" --gitops-suspended="$SUSPENDED" \
         --owner "$OWNER" --deployment "$NAME" --namespace "$NAMESPACE" --clusters "$CLUSTERS" --statefulsets "$SETS"
     EOT
@@ -272,6 +281,15 @@ data "external" "installed" {
     coalesce(var.read_ca_bundle, length(local.connection_secrets) > 0) ? { ca_bundle = "true", kubeconfig = local.kubeconfig } : {},
   )
   depends_on = [terraform_data.rollout]
+
+  # Because of this condition, Terraform also defers the read while the resource that writes the kubeconfig has pending changes, as it has
+  # on a new runner.
+  lifecycle {
+    postcondition {
+      condition     = can(self.result.deployment)
+      error_message = "quorate returned no deployment."
+    }
+  }
 }
 
 # The outputs depend on the rollout, so resources that use them are created after the database is ready.
@@ -301,13 +319,13 @@ output "region_endpoints" {
 }
 
 output "connection_string" {
-  description = "Connection string with every replica. Null if the profile has no client.connectionString or the topology has no DNS zone."
+  description = "Connection string with every replica, for the default database. Null if the profile has no client.connectionString or the topology has no DNS zone."
   value       = lookup(local.desired, "connection_string", "") == "" ? null : lookup(local.desired, "connection_string", "")
   depends_on  = [terraform_data.rollout]
 }
 
 output "service_connection_string" {
-  description = "Connection string with the one address that every cluster has. Null without spec.endpoints."
+  description = "Connection string with the one address that every cluster has, for the default database. Null without spec.endpoints."
   value       = lookup(local.desired, "service_connection_string", "") == "" ? null : lookup(local.desired, "service_connection_string", "")
   depends_on  = [terraform_data.rollout]
 }
@@ -324,13 +342,22 @@ output "connection_secrets" {
   depends_on  = [terraform_data.rollout]
 }
 
+output "role_connection_strings" {
+  description = "Connection string of each role in spec.roles, with its database and without its password."
+  value       = try(jsondecode(local.desired.role_connection_strings), {})
+  depends_on  = [terraform_data.rollout]
+}
+
 output "ca_bundle" {
   description = "PEM certificates of the CAs that clients must trust. Null if read_ca_bundle is off."
   value       = try(data.external.installed.result.ca_bundle, null)
 
   precondition {
     condition     = try(data.external.installed.result.ca_bundle, "unread") != ""
-    error_message = "No majority of clusters reports the same CA bundle. See quorate status. To continue without it, set read_ca_bundle = false."
+    error_message = <<-EOT
+      Cannot read the CA bundle: ${try(data.external.installed.result.ca_bundle_problem, "see quorate status")}.
+      To continue without it, set read_ca_bundle = false.
+    EOT
   }
 }
 
