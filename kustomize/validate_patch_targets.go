@@ -34,11 +34,18 @@ func CheckPatchTargets(t *regions.Topology, built map[string][]map[string]any) r
 			problems = append(problems, regions.Problem{
 				Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: a.Path + ".target",
 				Message: "the target matches no object in any cluster, so the patch has no effect",
-				Hint:    "available objects: " + describeObjects(built),
+				Hint:    unmatchedTargetHint(t, *a.Patch.Target) + "available objects: " + describeObjects(built),
 			})
 		}
 	}
 	return problems
+}
+
+func unmatchedTargetHint(t *regions.Topology, target regions.PatchTarget) string {
+	if target.Kind != "Secret" || len(t.Spec.Roles) == 0 {
+		return ""
+	}
+	return "no overlay has the connection Secrets; to annotate one, set spec.roles[].secretAnnotations; "
 }
 
 // describeObjects lists the distinct kinds and names in all clusters.

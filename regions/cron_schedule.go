@@ -38,6 +38,16 @@ func ValidateCronSchedule(when string) error {
 	return nil
 }
 
+// RepeatsWithinAnHour reports whether a valid schedule has several runs in one hour, as '* 9 * * 1' does.
+func RepeatsWithinAnHour(when string) bool {
+	schedule, err := cron.ParseStandard(when)
+	if err != nil {
+		return false
+	}
+	first := schedule.Next(time.Unix(0, 0).UTC())
+	return schedule.Next(first).Sub(first) < time.Hour
+}
+
 // IsLocalTimeZone reports whether a name refers to the machine's own time zone.
 func IsLocalTimeZone(name string) bool {
 	return strings.EqualFold(name, "Local") || name == "localtime"

@@ -14,7 +14,7 @@ type TLS struct {
 	Files *TLSFiles `yaml:"files,omitempty" json:"files,omitempty"`
 	// Services are the Service names in your own manifests through which clients connect. Their DNS names are added to the certificates.
 	Services []string `yaml:"services,omitempty" json:"services,omitempty"`
-	// HostNames are further DNS names for the server certificates that quorate issues, such as that of a load balancer for clients
+	// HostNames are further DNS names or IPs for the server certificates that quorate issues, such as that of a load balancer for clients
 	// outside the clusters. Adding one reissues the certificates, and restarts nothing.
 	HostNames []string `yaml:"hostNames,omitempty" json:"hostNames,omitempty"`
 	// Issuer is the cert-manager issuer. It must have the same name in every cluster.

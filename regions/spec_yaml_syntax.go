@@ -45,6 +45,9 @@ func ExplainYAMLError(err error, data []byte) SyntaxError {
 	if e, found := diagnoseSyntax(data, line); found {
 		return e
 	}
+	if at := findLeadingAsterisk(lines, line); at > 0 {
+		return SyntaxError{Line: at, Message: "YAML reads a value that starts with * as an alias", Hint: "enclose the value in quotes"}
+	}
 	if at := findUnquotedValue(lines, line); at > 0 {
 		return SyntaxError{Line: at, Message: redactAliasName(message), Hint: quoteValueHint}
 	}
@@ -52,6 +55,18 @@ func ExplainYAMLError(err error, data []byte) SyntaxError {
 }
 
 const quoteValueHint = "enclose the whole value in single quotes, doubling any single quote inside it, such as '\"$user\", public'"
+
+// leadingAsteriskPattern matches a value such as *.example.com, also in a flow sequence. A real alias has a name without a dot.
+var leadingAsteriskPattern = regexp.MustCompile(`^(?:[^#"']|"[^"]*"|'[^']*')*(?:[:-] +|[\[,] *)\*(?:[\w-]*\.|[^\w-]|$)`)
+
+// findLeadingAsterisk returns the line of such a value, or 0. The parser may report the next line.
+func findLeadingAsterisk(lines []string, reported int) int {
+	from := max(0, reported-2)
+	if at := slices.IndexFunc(lines[from:reported], leadingAsteriskPattern.MatchString); at >= 0 {
+		return from + at + 1
+	}
+	return 0
+}
 
 // plainEntryPattern splits a key or a list item from its value.
 var plainEntryPattern = regexp.MustCompile(`^( *(?:[\w.-]+:|-) +)(\S.*?)\s*$`)

@@ -12,7 +12,8 @@ func settingCodeDocs() []CodeDoc {
 		{codeReservedName, SeverityError, "a region or cluster name starts with a prefix that is reserved for quorate's own DNS records " +
 			"(join-, ns, _)"},
 		{codeNameCollision, SeverityError, "a region and a cluster have the same name, so their DNS names would collide"},
-		{codeNameTooLong, SeverityError, "a StatefulSet, pod or replica name is longer than Kubernetes or DNS allows"},
+		{codeNameTooLong, SeverityError, "a StatefulSet, pod or replica name is longer than Kubernetes or DNS allows, or tls.hostNames " +
+			"exceeds 90 KiB"},
 		{codeInvalidNamespace, SeverityError, "a namespace name is not a DNS label"},
 		{codeReservedNamespace, SeverityError, "a namespace name starts with kube-, which is reserved for Kubernetes system namespaces"},
 		{codeMissingImage, SeverityError, "spec.image or an image of the in-cluster DNS server is missing"},

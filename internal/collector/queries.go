@@ -232,7 +232,7 @@ func (c Collector) accounts(ctx context.Context, in planner.Input, _ *planner.Pl
 	if err == nil {
 		summary = observed.Decide(accounts.Rotation{}).Summary
 	} else if observed != nil {
-		summary.IsTrustOutdated = observed.IsTrustOutdated()
+		summary.IsTrustOutdated, summary.Problems = observed.IsTrustOutdated(), observed.UnusablePasswords()
 	}
 	return outcome{func(in *planner.Input) { in.Accounts = summary }, err}
 }

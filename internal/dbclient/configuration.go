@@ -68,7 +68,8 @@ func (c Client) OutdatedScripts(ctx context.Context, in planner.Input, states []
 
 // RunningPods returns the cluster's members whose database container runs, even if it is not ready.
 func (c Client) RunningPods(state regions.ClusterState) []Pod {
-	return lists.Map(lists.Filter(state.MemberPods(), isRunning), func(pod regions.PodState) Pod { return c.PodOf(state, pod.ID) })
+	isReachable := func(pod regions.PodState) bool { return isRunning(pod) && !quorum.IsOnFailedNode(state, pod) }
+	return lists.Map(lists.Filter(state.MemberPods(), isReachable), func(pod regions.PodState) Pod { return c.PodOf(state, pod.ID) })
 }
 
 func isRunning(pod regions.PodState) bool {

@@ -38,7 +38,7 @@ type Desired struct {
 	// FailoverTimeoutSeconds is spec.failoverTimeout or its default, if the profile supports it.
 	FailoverTimeoutSeconds int `json:"failoverTimeoutSeconds,omitempty"`
 	// SynchronousStandbys is spec.synchronousStandbys, if it is set.
-	SynchronousStandbys    int `json:"synchronousStandbys,omitempty"`
+	SynchronousStandbys int `json:"synchronousStandbys,omitempty"`
 	// ReadReplicas are the names of the read replicas, as POD.CLUSTER, sorted.
 	ReadReplicas []string `json:"readReplicas,omitempty"`
 	// LogicalReplication is true if spec.logicalReplication is enabled.

@@ -97,6 +97,8 @@ type Topology struct {
 	// Revision is the highest value of spec.profileRevision, or 0 if the profile has no revisions. RevisionSummary says what it changes.
 	Revision        int    `yaml:"revision" json:"-"`
 	RevisionSummary string `yaml:"revisionSummary" json:"-"`
+	// MinKubernetesVersion is the oldest minor version that accepts the built-in manifests. Default: v1.29.
+	MinKubernetesVersion string `yaml:"minKubernetesVersion" json:"-"`
 	// NonRoot is true if the built-in manifests meet the restricted Pod Security Standard without spec.podSecurity.
 	NonRoot bool `yaml:"nonRoot" json:"-"`
 	// OwnBase allows spec.base instead of the built-in manifests.

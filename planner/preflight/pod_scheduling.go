@@ -70,6 +70,11 @@ func (ch *checker) checkPreStopSleep() {
 	if !semver.IsValid(version) || semver.Compare(semver.MajorMinor(version), minPreStopSleepVersion) >= 0 {
 		return
 	}
+	if semver.Compare(semver.MajorMinor(version), regions.OldestKubernetesVersion) < 0 {
+		ch.addFinding(Failed, "server-version", "the cluster runs Kubernetes "+regions.SafeValue(version)+", but quorate needs "+
+			regions.OldestKubernetesVersion+" or newer", "upgrade the cluster")
+		return
+	}
 	for _, p := range ch.cluster.Pools {
 		for _, c := range slices.Concat(p.Pod.InitContainers, p.Pod.Containers) {
 			if c.Lifecycle != nil && c.Lifecycle.PreStop != nil && c.Lifecycle.PreStop.Sleep != nil {

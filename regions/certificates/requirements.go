@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
@@ -31,6 +32,9 @@ func RequiredForCluster(t *regions.Topology, c regions.Cluster, facts profiles.C
 		if f.Server {
 			out[i].Names = ReplicaDNSNames(t, c)
 			out[i].Addresses = []net.IP{net.IPv4(127, 0, 0, 1).To4(), net.IPv6loopback}
+			for _, name := range lists.Filter(t.Spec.TLS.HostNames, isIPAddress) {
+				out[i].Addresses = append(out[i].Addresses, net.ParseIP(name))
+			}
 		}
 		for _, name := range f.Names {
 			out[i].Names = append(out[i].Names, strings.ReplaceAll(name, "{zone}", normalizedDNSZone(t)))
@@ -53,10 +57,12 @@ func ReplicaDNSNames(t *regions.Topology, c regions.Cluster) []string {
 			out = append(out, name, "*."+name) // clients of a headless Service may address a pod
 		}
 	}
-	out = append(out, t.Spec.TLS.HostNames...)
+	out = append(out, slices.DeleteFunc(slices.Clone(t.Spec.TLS.HostNames), isIPAddress)...)
 	// The governing Service gives each pod its own cluster-local name.
 	return append(out, "*."+t.Metadata.Name+"."+c.Namespace+".svc."+c.DNSDomain())
 }
+
+func isIPAddress(name string) bool { return net.ParseIP(name) != nil }
 
 // ServiceDNSNames returns a Service's short and fully qualified cluster-local names.
 func ServiceDNSNames(name string, c regions.Cluster) []string {

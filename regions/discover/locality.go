@@ -93,9 +93,16 @@ func (b *proposalBuilder) firstClusterWithoutPodZoneLabel() *ProposedCluster {
 }
 
 func (b *proposalBuilder) firstClusterWithUnlabelledNodes() *ProposedCluster {
-	return b.findCluster(func(f ProposedCluster) bool {
-		return slices.ContainsFunc(f.facts.Nodes, func(n Node) bool { return n.Zone == "" })
-	})
+	return b.findCluster(hasUnlabelledNodes)
+}
+
+// hasUnlabelledNodes ignores tainted nodes, such as virtual ones, unless the cluster has no others.
+func hasUnlabelledNodes(f ProposedCluster) bool {
+	nodes := untaintedNodes(f.facts)
+	if len(nodes) == 0 {
+		nodes = f.facts.Nodes
+	}
+	return slices.ContainsFunc(nodes, func(n Node) bool { return n.Zone == "" })
 }
 
 func (b *proposalBuilder) findCluster(matches func(ProposedCluster) bool) *ProposedCluster {

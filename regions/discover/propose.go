@@ -67,6 +67,8 @@ func (b *proposalBuilder) addClusters(facts []Facts) {
 	seen := map[string]string{} // UID → context
 	for _, f := range facts {
 		first, twice := seen[f.UID]
+		windows := lists.Filter(untaintedNodes(f), func(n Node) bool { return n.Windows })
+		f.Nodes = lists.Filter(f.Nodes, func(n Node) bool { return !n.Windows })
 		l := b.locateCluster(f)
 		switch {
 		case twice && f.UID != "":
@@ -78,7 +80,7 @@ func (b *proposalBuilder) addClusters(facts []Facts) {
 		default:
 			c := ProposedCluster{
 				Context: f.Context, Region: toDNSLabel(l.region, "region"), Zones: l.zones, Version: f.Version, UID: f.UID,
-				Nodes: len(f.Nodes), Replicas: b.choices.Replicas, facts: f, apiServer: b.chooseAPIServer(f),
+				Nodes: len(f.Nodes), Replicas: b.choices.Replicas, facts: f, apiServer: b.chooseAPIServer(f), windowsNodes: len(windows),
 			}
 			if l.source != "" {
 				c.remarks = []string{"No node has a region label, so the region is taken from " + l.source + "."}

@@ -74,6 +74,7 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 	b.writeWorkload(w)
 	b.writePodSecurity(w)
 	b.writeKubernetesVersion(w)
+	b.writeLinuxSelector(w)
 	b.writeIdentity(w)
 	b.writeSurvivalTLSAndLocality(w, p)
 	b.writeDNS(w)

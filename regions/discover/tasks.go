@@ -10,8 +10,8 @@ import (
 
 // preApplyTasks returns the remaining tasks that validation does not report.
 func (b *proposalBuilder) preApplyTasks() []string {
-	return slices.Concat(b.imageAndDNSTasks(), b.podCIDRTasks(), b.overlapTasks(), b.routingTasks(), b.apiServerTasks(), b.zoneTasks(),
-		b.nodeTasks(), b.podSecurityTasks(), storageClassChooser{b}.storageTasks(), b.webhookTasks())
+	return slices.Concat(b.versionTasks(), b.imageAndDNSTasks(), b.podCIDRTasks(), b.overlapTasks(), b.routingTasks(), b.apiServerTasks(),
+		b.zoneTasks(), b.windowsTasks(), b.nodeTasks(), b.podSecurityTasks(), storageClassChooser{b}.storageTasks(), b.webhookTasks())
 }
 
 func (b *proposalBuilder) imageAndDNSTasks() []string {
@@ -93,6 +93,10 @@ func (b *proposalBuilder) zoneTasks() []string {
 				"Otherwise, the replicas do not know their zones"
 		}
 		out = append(out, text)
+	}
+	if names := b.clusterNamesWhere(func(f ProposedCluster) bool { return len(f.Zones) > 0 && hasUnlabelledNodes(f) }); names != "" {
+		out = append(out, "give every node of "+names+" the label topology.kubernetes.io/zone, or taint the nodes that lack it. Then "+
+			"delete the topology and re-run init. Otherwise, locality.zone is none, and the replicas do not know their availability zones")
 	}
 	if names := b.clusterNamesWhere(func(f ProposedCluster) bool {
 		return f.facts.Autoscaler != "" && len(b.choices.Zones[f.Context]) == 0 && len(f.Zones) > 0 &&

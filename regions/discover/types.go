@@ -64,6 +64,8 @@ type Node struct {
 	ProviderID string
 	// Tainted is set if a taint reserves the node for other pods.
 	Tainted bool
+	// Windows is set if it can run no Linux container.
+	Windows bool
 	// DiskTypes are the disk types that a GKE node can attach. It is empty if the node does not list them.
 	DiskTypes []string
 }
@@ -133,11 +135,12 @@ type ProposedCluster struct {
 	Nodes    int      `json:"nodes"`
 	Replicas int      `json:"replicas"`
 
-	facts      Facts
-	remarks    []string // for the comment above the cluster
-	usedRanges addresses.UsedRanges
-	network    clusterNetwork
-	apiServer  apiServerChoice
+	facts        Facts
+	windowsNodes int      // they are not in facts
+	remarks      []string // for the comment above the cluster
+	usedRanges   addresses.UsedRanges
+	network      clusterNetwork
+	apiServer    apiServerChoice
 }
 
 // SkippedContext is a context that appears in the proposal only as a comment.

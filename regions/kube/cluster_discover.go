@@ -119,8 +119,8 @@ func toDiscoveredNodes(nodes []corev1.Node) []discover.Node {
 		out = append(out, discover.Node{
 			Name: n.Name, Region: n.Labels[corev1.LabelTopologyRegion], Zone: n.Labels[corev1.LabelTopologyZone],
 			PodCIDRs: nodePodCIDRs(&n), ProviderID: n.Spec.ProviderID, Tainted: slices.ContainsFunc(n.Spec.Taints, isReservingTaint),
-			DiskTypes: attachableDiskTypes(n.Labels),
-			MilliCPU:  n.Status.Allocatable.Cpu().MilliValue(), Memory: n.Status.Allocatable.Memory().Value(),
+			DiskTypes: attachableDiskTypes(n.Labels), Windows: n.Labels[corev1.LabelOSStable] == string(corev1.Windows),
+			MilliCPU: n.Status.Allocatable.Cpu().MilliValue(), Memory: n.Status.Allocatable.Memory().Value(),
 		})
 	}
 	slices.SortFunc(out, func(a, b discover.Node) int { return cmp.Compare(a.Name, b.Name) })

@@ -35,6 +35,7 @@ spec.roles[].memberOf: {later: free, but: but nothing is revoked}
 spec.roles[].connectionLimit: {later: free}
 spec.roles[].passwordSecret: {later: free}
 spec.roles[].database: {later: free}
+spec.roles[].secretAnnotations: {later: free}
 spec.databases: {to: [{name: shop, owner: shop}], with: {<<: *postgres, spec.roles: *roles}, later: free}
 spec.databases[].name: {later: free, but: but the previous database stays}
 spec.databases[].owner: {later: free}

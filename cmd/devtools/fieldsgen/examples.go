@@ -38,6 +38,7 @@ func fallbackExamples() map[string]any {
 		"spec.roles[].connectionLimit":             50,
 		"spec.roles[].passwordSecret":              "shop-password",
 		"spec.roles[].database":                    "shop",
+		"spec.roles[].secretAnnotations":           map[string]string{"example.com/replicate-to": "web"},
 		"spec.databases[].name":                    "shop",
 		"spec.databases[].owner":                   "shop",
 		"spec.databases[].extensions":              []string{"citext"},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -51,18 +52,30 @@ func flagsNotInDrillFile() []string {
 	}
 }
 
-// parseDrillFile sets flags from the fields of a drill file, and returns the drill type. It reports all problems together.
-func parseDrillFile(data []byte, flags *pflag.FlagSet) (string, error) {
+func decodeDrillFields(data []byte) (fields map[string]yaml.Node, err error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	var fields map[string]yaml.Node
-	switch err := decoder.Decode(&fields); {
-	case hasErrorType[*yaml.TypeError](err):
-		return "", errors.New("not a drill file: expected a YAML mapping with fields such as `drill: region-loss`")
+	err = decoder.Decode(&fields)
+	invalid, isInvalid := errors.AsType[*yaml.TypeError](err)
+	switch {
+	case isInvalid && strings.Contains(invalid.Errors[0], "already defined"):
+		return nil, failure.WithHint(errors.New(regions.SafeLine(invalid.Errors[0])),
+			"give each field once. A query can have several statements, and a repeatable field takes a list")
+	case isInvalid:
+		return nil, errors.New("not a drill file: expected a YAML mapping with fields such as `drill: region-loss`")
 	case err != nil && !errors.Is(err, io.EOF):
-		return "", err
+		return nil, err
 	}
 	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return "", errors.New("a drill file must contain only one YAML document. Remove the \"---\" separator and everything after it")
+		return nil, errors.New("a drill file must contain only one YAML document. Remove the \"---\" separator and everything after it")
+	}
+	return fields, nil
+}
+
+// parseDrillFile sets flags from the fields of a drill file, and returns the drill type. It reports all problems together.
+func parseDrillFile(data []byte, flags *pflag.FlagSet) (string, error) {
+	fields, err := decodeDrillFields(data)
+	if err != nil {
+		return "", err
 	}
 	known := []string{"drill"}
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -98,13 +111,16 @@ func parseDrillFile(data []byte, flags *pflag.FlagSet) (string, error) {
 	return name, problems.ErrorOrNil()
 }
 
-// setFlagFromField sets the flag for a drill file field. A repeatable flag accepts a list.
+// setFlagFromField sets the flag for a drill file field. A repeatable flag accepts a list. As in a topology, null leaves a field unset.
 func setFlagFromField(flags *pflag.FlagSet, name string, value yaml.Node) error {
 	flag, values := flags.Lookup(flagForDrillField(name)), []*yaml.Node{&value}
 	if _, repeats := flag.Value.(pflag.SliceValue); repeats && value.Kind == yaml.SequenceNode {
 		values = value.Content
 	}
 	for _, v := range values {
+		if v = cmp.Or(v.Alias, v); v.ShortTag() == "!!null" {
+			continue
+		}
 		if v.Kind != yaml.ScalarNode {
 			return fmt.Errorf("field %q must be a single value, not a list or mapping", name)
 		}

@@ -88,6 +88,11 @@ func (o drillOptions) validate() error {
 			problems = multierror.Append(problems, errors.New(p.text))
 		}
 	}
+	for _, address := range o.probes {
+		if err := drillprobe.ValidateAddress(address); err != nil {
+			problems = multierror.Append(problems, fmt.Errorf("%s: %w", o.settingName("probe"), err))
+		}
+	}
 	return problems.ErrorOrNil()
 }
 

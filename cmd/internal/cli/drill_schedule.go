@@ -101,6 +101,10 @@ func (a drillCmd) printDrillCronJob(ctx context.Context, name string, o drillOpt
 	if run.files["drill.yaml"], err = yaml.Marshal(drill); err != nil {
 		return err
 	}
+	if regions.RepeatsWithinAnHour(s.cron) {
+		fmt.Fprintf(a.err, "warning: --cron %q starts a drill several times an hour. For one drill, use a single minute, such as 0\n",
+			s.cron)
+	}
 	if o.skipBackupCheck {
 		run.args = append(run.args, "--"+flagSkipBackupCheck)
 	}

@@ -92,9 +92,14 @@ func (p *process) checkArguments(root *cobra.Command, args []string) error {
 		words = append(words, arg.value)
 	}
 	if len(words) > 1 { // the shell splits an unquoted variable
-		return refuseCredential("an argument", strings.Join(words, " "))
+		if err := refuseCredential("an argument", strings.Join(words, " ")); err != nil {
+			return err
+		}
 	}
-	return nil
+	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
+		return nil
+	}
+	return refuseMissingFlagValue(cmd, args)
 }
 
 // checkSettings checks the values that can come from a variable or the settings file.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -35,6 +37,18 @@ func passwordCommand(a *app) *cobra.Command {
 	return newGroupCommand("password", "Rotate the passwords of the topology's roles", rotate)
 }
 
+// undeclaredRoleHint names a similar role first, because adding a misspelt one would create it and leave the old password valid.
+func undeclaredRoleHint(role string, declared []regions.DeclaredRole) string {
+	names := lists.Map(declared, func(r regions.DeclaredRole) string { return r.Name })
+	if similar := regions.ClosestName(role, names); similar != "" {
+		return "names are case-sensitive. Did you mean `quorate password rotate " + planner.ShellQuote(similar) + "`?"
+	}
+	if len(names) > 0 {
+		return "the declared roles are " + strings.Join(names, ", ") + ". To adopt another, add it there, and run `quorate apply` first"
+	}
+	return "add it there, and run `quorate apply` first"
+}
+
 func planPasswordRotation(ctx context.Context, a *app, role string, again bool) (preparedPlan, error) {
 	declared, err := a.session.ReadTopology(ctx)
 	if err != nil {
@@ -44,7 +58,7 @@ func planPasswordRotation(ctx context.Context, a *app, role string, again bool) 
 	switch i := slices.IndexFunc(roles, func(r regions.DeclaredRole) bool { return r.Name == role }); {
 	case i < 0:
 		return preparedPlan{}, failure.WithHint(failure.InvalidInput(fmt.Errorf("role %q is not in spec.roles", role)),
-			"add it there, and run `quorate apply` first")
+			undeclaredRoleHint(role, roles))
 	case roles[i].PasswordSecret != "":
 		return preparedPlan{}, failure.WithHint(failure.InvalidInput(fmt.Errorf("the password of role %q comes from your Secret %s", role,
 			roles[i].PasswordSecret)), "change that Secret in every cluster, and run `quorate apply`")

@@ -23,6 +23,12 @@ import (
 // raceNoExitSleep disables the race detector's one-second sleep at exit, because the tests run hundreds of commands.
 const raceNoExitSleep = "atexit_sleep_ms=0"
 
+// writeTopologyWith writes template.yaml to topology.yaml, with one line for each argument in place of the word FIELDS.
+func writeTopologyWith(ts *testscript.TestScript, _ bool, fields []string) {
+	text := strings.Replace(ts.ReadFile("template.yaml"), "FIELDS", strings.Join(fields, "\n  "), 1)
+	ts.Check(os.WriteFile(ts.MkAbs("topology.yaml"), []byte(text), 0o600))
+}
+
 func TestMain(m *testing.M) {
 	if err := os.Setenv("GORACE", raceNoExitSleep); err != nil {
 		panic(err)
@@ -57,7 +63,9 @@ func TestCommandLineScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		UpdateScripts:       golden.FlagUpdate(),
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": assertExitAndRecordStderr},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"exits": assertExitAndRecordStderr, "fields": writeTopologyWith,
+		},
 		Setup: func(env *testscript.Env) error {
 			mu.Lock()
 			defer mu.Unlock()

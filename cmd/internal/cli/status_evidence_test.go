@@ -34,7 +34,8 @@ func fakeCockroachQueries(voters, singleRegionRanges string) func([]string) (str
 func TestRegionToleranceNeedsReplicationRulesAndPlacement(t *testing.T) {
 	t.Parallel()
 	topology := strings.NewReplacer("profile: etcd", "profile: cockroachdb", "gcr.io/etcd-development/etcd:v3.7.3",
-		"cockroachdb/cockroach:v25.4.0").Replace(threeEtcdMembers) + "  survive: {failure: region, whileUpdating: none, voters: 3}\n"
+		"cockroachdb/cockroach:v25.4.0", "  membership: static\n", "").Replace(threeEtcdMembers) +
+		"  survive: {failure: region, whileUpdating: none, voters: 3}\n"
 	for name, tt := range map[string]struct {
 		voters, ranges  string
 		readinessOnly   bool

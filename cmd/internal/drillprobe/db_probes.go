@@ -95,10 +95,20 @@ func (d Database) ProbesForAddress(lost []regions.ReplicaID, address string, rto
 		return []Probe{p}, err
 	}
 	argv := strings.Fields(command)
-	if len(argv) == 0 {
-		return nil, fmt.Errorf("%s must be followed by a command", podCommandPrefix)
+	probes := d.perRegionExecProbes(lost, rto, address, func(context.Context, regions.ReplicaID) []string { return argv })
+	return probes, ValidateAddress(address)
+}
+
+// ValidateAddress checks the form of a probe's address. It does not look for a program, which may exist only where the drill runs.
+func ValidateAddress(address string) error {
+	switch prefix, command, _ := strings.Cut(address, ":"); {
+	case prefix != "exec" && prefix+":" != podCommandPrefix:
+		_, err := NewAddressProbe(address, MinRecoveryTimeObjective)
+		return err
+	case strings.TrimSpace(command) == "":
+		return fmt.Errorf("%s: must be followed by a command", prefix)
 	}
-	return d.perRegionExecProbes(lost, rto, address, func(context.Context, regions.ReplicaID) []string { return argv }), nil
+	return nil
 }
 
 // perRegionExecProbes returns probes that run a command in one surviving replica of each region.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/planner"
@@ -11,14 +12,15 @@ import (
 )
 
 // inputWarnings checks the certificates in tls.alsoTrust against the session's clock, if it has one, the encoding of components and
-// patches, the load balancers' annotations and the pods' pull Secrets.
+// patches, the load balancers' annotations, the Secrets that pods and roles name, and the Kubernetes version.
 func (s *Session) inputWarnings(d *Deployment) regions.Problems {
 	var now time.Time
 	if s.Now != nil {
 		now = s.Now()
 	}
 	return d.topologyFile.withLineNumbers(slices.Concat(regions.CheckAlsoTrust(d.Topology, now), d.Rendering.CheckEncodings(),
-		loadbalancer.Warnings(d.Topology), manifest.CheckPullSecrets(d.Topology, d.Desired)))
+		loadbalancer.Warnings(d.Topology), manifest.CheckPullSecrets(d.Topology, d.Desired),
+		accounts.CheckRenderedSecrets(d.Topology, d.Desired), manifest.CheckKubernetesVersion(d.Topology, d.Desired)))
 }
 
 // EvictionNotes returns a note if node drains can lose the quorum despite the PodDisruptionBudgets.

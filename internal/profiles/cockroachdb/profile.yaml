@@ -131,15 +131,15 @@ upgrade:
         description: for dead nodes that were never decommissioned
         blocking: true
         timeout: 30s
-      # The result is 0 without a licence, and negative after it expires (pkg/server/license). Since v24.3, such a database cannot finalize
+      # The result is 0 without a licence, and at most 0 after it expires (pkg/server/license). Since v24.3, such a database cannot finalize
       # an upgrade, and is limited to five concurrent transactions after seven days (cockroachlabs.com, "Licensing FAQs").
-      - argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT floor(value / 86400)::INT AS days FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"]
+      - argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT ceil(value / 86400)::INT AS days FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"]
         value: '(?m)^(0|-\d+)\s*$'
         message: the database has no valid licence; without a licence, v24.3 and later cannot finalize an upgrade and throttle concurrent transactions
         description: whether the database has a valid licence
         blocking: true
         timeout: 30s
-      - argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT floor(value / 86400)::INT AS days FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"]
+      - argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT ceil(value / 86400)::INT AS days FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"]
         value: '(?m)^([1-9]|[12]\d)\s*$'
         message: the licence expires in {value} days
         timeout: 30s

@@ -19,6 +19,7 @@ topology:
   image: registry.example.com/etcd:v3.7.3
   # Five members tolerate a further failure while one restarts. Every additional member slows down writes.
   replicas: 5
+  minKubernetesVersion: v1.30 # for preStop.sleep
   dataChecks: true
   podDefaults:
     - setting: membership

@@ -132,7 +132,7 @@ features:
       dns:
         publish: [{}, {rfc2136: {server: "192.0.2.54:53", zone: example.com, keyName: a, keyEnv: KEY, reverseZones: [10.in-addr.arpa]}}]
 
-  hostNames: {only: *builtin, spec: {tls: {hostNames: [db.example.org, writer.db.example.com]}}}
+  hostNames: {only: *builtin, spec: {tls: {hostNames: [db.example.org, writer.db.example.com, 192.0.2.7]}}}
   certManager:
     only: *builtin
     spec: {tls: {mode: cert-manager, issuer: {name: ca, kind: Issuer, group: cert-manager.io}}}
@@ -182,7 +182,7 @@ features:
     only: [postgres]
     spec:
       databases: [{name: shop, owner: shop, extensions: [pgcrypto]}]
-      roles: [{name: shop}, {name: report, memberOf: [shop], connectionLimit: 5, database: shop}]
+      roles: [{name: shop}, {name: report, memberOf: [shop], connectionLimit: 5, database: shop, secretAnnotations: {example.com/copy: web}}]
   passwordSecret: {only: [postgres], after: accounts, spec: {roles: [{passwordSecret: shop-password}]}}
   failoverTimeout: {only: [postgres], spec: {failoverTimeout: 30s}}
   synchronousStandbys: {only: [postgres], spec: {synchronousStandbys: 2}}
