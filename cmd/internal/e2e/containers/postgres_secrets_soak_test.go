@@ -68,6 +68,7 @@ func TestPostgresRolesSecretsWorkWithDrivers(t *testing.T) {
 	d.sql("create role adopted login password 'its own'; create role report; alter role report set default_transaction_read_only = on")
 	declare("", ", {name: adopted}, {name: report, passwordSecret: mine}")
 	supply("typed with echo\n")
+	d.expectExit(17, "apply", "--auto-approve") // the other changes apply
 	assert.DeepEqual(t, d.refusalCodes("apply", "--auto-approve"), []string{"account-refused"})
 	supply(usablePassword)
 	for _, hasEndpoint := range []bool{false, true} {
