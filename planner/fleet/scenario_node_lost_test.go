@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,9 +100,10 @@ func TestReplacementStopsWaitingForLostNode(t *testing.T) {
 		w, id := fiveMemberEtcd(), replicaIn("north", 0)
 		f.mustApply(withoutUpdateSurvivalGoal(w), "install")
 		c, began := f.prepareReplace(withoutUpdateSurvivalGoal(w), id, "replace"), time.Now()
+		at := slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool { return s.Traits().KeepsDisks })
 		c.onEvent = func(e rollout.Event) {
-			if e.Type == rollout.EventStepStart && strings.Contains(e.Message, "PVC") {
-				f.loseNode(id, false)
+			if e.Type == rollout.EventStepStart && e.Step == c.plan.Steps[at].ID {
+				time.AfterFunc(time.Millisecond, func() { f.loseNode(id, false) })
 			}
 		}
 		assert.ErrorContains(t, c.executePlan(), "[lost-node]")

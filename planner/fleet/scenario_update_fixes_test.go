@@ -161,6 +161,12 @@ func TestRestartsForFixesAreDeferred(t *testing.T) {
 			plan := f.prepareApply(w, "plan").plan
 			assert.Assert(f.t, len(plan.Held) > 3 && len(disruptions(plan)) == 0 && !plan.Empty())
 		},
+		"the restart for the defaults is deferred": func(f *testSimulator) {
+			f.installWithLeader(w.withoutFixes())
+			in := f.observeInput(w, "plan")
+			in.DefaultsDeferredBy = "an earlier query failed"
+			assert.DeepEqual(f.t, disruptions(planner.Build(in)), []string(nil))
+		},
 		"a required backup is missing": func(f *testSimulator) {
 			f.installWithLeader(w.withoutFixes())
 			in := f.observeInput(w.withEdit(func(t *regions.Topology) { t.Spec.Rollout.RequireBackup = "1h" }), "plan")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -120,7 +121,13 @@ func TestScriptsAreUpdatedOneClusterAtATime(t *testing.T) {
 			f.assertConverged(old)
 		},
 		"later steps wait for the scripts, also if the DNS servers change": func(f *testSimulator) {
-			withDNS := cockroachWithInClusterDNS(imageV1).edit
+			withDNS := func(t *regions.Topology) {
+				enableInClusterDNS(t)
+				for i := range t.Spec.Regions {
+					c := &t.Spec.Regions[i].Clusters[0]
+					c.DNSServers, c.PodCIDRs = []string{fmt.Sprintf("10.%d.255.5", i)}, []string{fmt.Sprintf("10.%d.0.0/17", i)}
+				}
+			}
 			f.installWithLeader(old.withEdit(withDNS))
 			f.onSelfTest(func(cluster, mounted string) bool { return mounted != "new" || cluster != "east" })
 			c := f.prepareApply(withCure(next).withEdit(withDNS).withEdit(func(t *regions.Topology) {

@@ -133,7 +133,8 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 		return regions.ClusterState{Cluster: o.name, Region: scope.Region}, err
 	}
 	state := buildClusterState(o.name, scope, info, objects)
-	state.MarkPodsOnUnreachableNodes()                                                         // not in a watch, whose nodes can be outdated
+	// A watch omits this, because its nodes can be outdated.
+	state.MarkPodsOnUnreachableNodes()
 	if apierrors.IsForbidden(memberListErr) && state.RunsWithoutMemberList(scope.Deployment) { // its roles need no access to the list
 		memberList, memberListErr = nil, nil
 	}

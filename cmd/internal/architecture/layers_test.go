@@ -148,7 +148,9 @@ func layerRules() []layerRule {
 		{"cmd/internal/helperpod", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/podtools",
 			"cmd/internal/snapshotfile")},
 		{"cmd/internal/extcommand", layerCommand, nil},
-		{"cmd/internal/terraform", layerCommand, []string{"regions", "dns", "kustomize", "planner", "internal/endpoints", "internal/accounts"}},
+		{"cmd/internal/terraform", layerCommand, []string{
+			"regions", "dns", "kustomize", "planner", "internal/endpoints", "internal/accounts",
+		}},
 		{"cmd/internal/netcheck", layerCommand, []string{
 			"regions", "regions/kube", "dns", "planner", "planner/preflight",
 			"planner/rollout", "internal/loadbalancer", "cmd/internal/failure",

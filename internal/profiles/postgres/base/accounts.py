@@ -109,7 +109,7 @@ class Plan:
                         f"alter role {quoted} connection limit {int(wanted)}")
         database = role.get("database")
         if database and not self.has_database(database):
-            self.notes.append(f"database {database} of role {name} does not exist. Correct the role's database, or add it to spec.databases")
+            self.notes.append(f"database {database} of role {name} does not exist. Correct the name, or add it to spec.databases")
         if has_expired:
             self.notes.append(f"the password of role {name} has expired, so it cannot log in. Change its VALID UNTIL in `quorate sql`")
 
