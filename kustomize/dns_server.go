@@ -200,22 +200,33 @@ func ipFamily(address string) (string, error) {
 // dnsServerConfigDigest changes whenever the DNS server's pods must restart: with the Corefile, the topology's DNS records and the network
 // mode, but not with the database's image or storage.
 func dnsServerConfigDigest(t *regions.Topology, corefile []byte) (string, error) {
+	// The keys and their order are fixed: other bytes would restart every DNS server.
+	type pool struct {
+		Name     string `json:"Name"`
+		Zone     string `json:"Zone,omitempty"`
+		Replicas int    `json:"Replicas"`
+	}
 	type cluster struct {
-		Name, Namespace string
-		Pools           []regions.PoolSize
+		Name      string `json:"Name"`
+		Namespace string `json:"Namespace"`
+		Pools     []pool `json:"Pools"`
 	}
 	type region struct {
-		Name     string
-		Clusters []cluster
+		Name     string    `json:"Name"`
+		Clusters []cluster `json:"Clusters"`
 	}
 	type network struct {
-		Mode                               string
-		LoadBalancers, OverlappingPodCIDRs bool
+		Mode                string `json:"Mode"`
+		LoadBalancers       bool   `json:"LoadBalancers"`
+		OverlappingPodCIDRs bool   `json:"OverlappingPodCIDRs"`
 	}
 	config := struct {
-		Name, Zone, TTL, Corefile string
-		Regions                   []region
-		Network                   *network `json:",omitempty"` // nil for a flat network without load balancers
+		Name     string   `json:"Name"`
+		Zone     string   `json:"Zone"`
+		TTL      string   `json:"TTL"`
+		Corefile string   `json:"Corefile"`
+		Regions  []region `json:"Regions"`
+		Network  *network `json:"Network,omitempty"` // nil for a flat network without load balancers
 	}{Name: t.Metadata.Name, Zone: normalizedDNSZone(t), TTL: t.Spec.DNS.TTL, Corefile: string(corefile)}
 	if t.MayHaveLoadBalancers() || t.UsesHostNetwork() {
 		config.Network = &network{t.Spec.Network.Mode, t.MayHaveLoadBalancers(), t.HasOverlappingPodCIDRs()}
@@ -224,7 +235,11 @@ func dnsServerConfigDigest(t *regions.Topology, corefile []byte) (string, error)
 		entry := region{Name: r.Name}
 		for _, c := range r.Clusters {
 			c.ReadReplicas = min(c.ReadReplicas, 1)
-			entry.Clusters = append(entry.Clusters, cluster{Name: c.Name, Namespace: c.Namespace, Pools: t.Pools(c)})
+			var pools []pool
+			for _, p := range t.Pools(c) {
+				pools = append(pools, pool(p))
+			}
+			entry.Clusters = append(entry.Clusters, cluster{Name: c.Name, Namespace: c.Namespace, Pools: pools})
 		}
 		config.Regions = append(config.Regions, entry)
 	}

@@ -91,10 +91,10 @@ func planDigest(in Input, p *Plan) string {
 		}
 	}
 	reviewed := struct {
-		Topology any
-		Desired  any
-		Objects  any
-		Profile  string `json:",omitempty"` // only from a directory
+		Topology any    `json:"Topology"`
+		Desired  any    `json:"Desired"`
+		Objects  any    `json:"Objects"`
+		Profile  string `json:"Profile,omitempty"` // only from a directory
 	}{Topology: topologyForDigest(in.Topology), Desired: desired, Objects: p.Objects}
 	if source := in.Topology.ProfileSource; source != nil {
 		reviewed.Profile = source.LiteralDigest

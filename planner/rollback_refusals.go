@@ -72,8 +72,9 @@ func RollbackDigest(t *regions.Topology, desired map[string][]map[string]any) st
 	if t.Spec.EvictionWebhook != nil {
 		digest = digestOf([]any{digest, *t.Spec.EvictionWebhook})
 	}
-	if t.Spec.Archive != nil {
-		return digestOf([]any{digest, fmt.Sprint(t.Spec.Parameters, t.Spec.ClientAuthentication, *t.Spec.Archive)})
+	if a := t.Spec.Archive; a != nil { // runs.json stores the digest, so these bytes are fixed
+		return digestOf([]any{digest, fmt.Sprintf("%v %v {%v %s %d %d}", t.Spec.Parameters, t.Spec.ClientAuthentication, a.Repository, a.Secret,
+			a.RetentionDays, a.Processes)})
 	}
 	if len(t.Spec.Parameters)+len(t.Spec.ClientAuthentication) == 0 {
 		return digest

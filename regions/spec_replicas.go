@@ -11,7 +11,7 @@ import (
 // PoolSize is one StatefulSet of a cluster and its declared number of replicas.
 type PoolSize struct {
 	Name     string
-	Zone     string `json:",omitempty"` // the availability zone that the StatefulSet is pinned to; empty if it spans the cluster's zones
+	Zone     string // the availability zone that the StatefulSet is pinned to; empty if it spans the cluster's zones
 	Replicas int
 }
 

@@ -14,9 +14,9 @@ import (
 
 // Endpoint is the address and CA with which pods in other clusters connect to an API server. It contains no secrets.
 type Endpoint struct {
-	Server        string // an https URL
-	TLSServerName string // set if the certificate's name differs from the URL's host
-	CA            []byte // PEM; never empty
+	Server        string `json:"Server"`        // an https URL
+	TLSServerName string `json:"TLSServerName"` // set if the certificate's name differs from the URL's host
+	CA            []byte `json:"CA"`            // PEM; never empty
 }
 
 // digest returns "sha256:" and 16 hexadecimal digits that identify the endpoint.
