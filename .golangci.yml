@@ -164,12 +164,8 @@ linters:
   exclusions:
     generated: strict
     rules:
-      # A "Deprecated:" line is all the documentation that an alias needs.
-      - path: /deprecated\.go$
-        linters: [revive]
-        text: should have comment
       # These aliases are documented in the internal package that they refer to.
-      - path: ^(kustomize/profile_hooks|regions/survival)\.go$
+      - path: ^regions/survival\.go$
         linters: [revive]
         text: "exported:"
       # The simulator answers queries from memory, so its Observe method takes no context.

@@ -29,22 +29,22 @@ type Profile struct {
 	// DefaultVoters is the number of voters per group, by the failure to tolerate.
 	DefaultVoters map[regions.Failure]int `yaml:"defaultVoters"`
 	// Members describes membership changes. It is zero if the database discovers its members.
-	Members Members `yaml:"members"`
+	Members hooks.Members `yaml:"members"`
 	// FixedFlags are the identity, discovery and locality flags, which patches and components must not change.
 	FixedFlags []string `yaml:"fixedFlags"`
 	// FixedVariables are the environment variables that are equivalent to such flags.
-	FixedVariables []string `yaml:"fixedVariables"`
-	Upgrade        Upgrade  `yaml:"upgrade"`
-	Hooks          Hooks    `yaml:"hooks"`
+	FixedVariables []string      `yaml:"fixedVariables"`
+	Upgrade        hooks.Upgrade `yaml:"upgrade"`
+	Hooks          hooks.Hooks   `yaml:"hooks"`
 	// Settings are the database settings that quorate sets if they are unset.
-	Settings []Setting `yaml:"settings"`
+	Settings []hooks.Setting `yaml:"settings"`
 	// Client is the database's command-line client, if known. It is not part of the profile's digest.
-	Client *Client `yaml:"client" json:"-"`
+	Client *hooks.Client `yaml:"client" json:"-"`
 	// Shadowing handles environment variables that conflict with the client's flags. It is nil if flags take precedence, and is not part
 	// of the digest.
-	Shadowing *EnvFlagConflict `yaml:"envFlagConflict" json:"-"`
+	Shadowing *hooks.EnvFlagConflict `yaml:"envFlagConflict" json:"-"`
 	// Snapshots has the commands that back up and restore the database. It is nil if there are none, and is not part of the digest.
-	Snapshots *Snapshots `yaml:"snapshots" json:"-"`
+	Snapshots *hooks.Snapshots `yaml:"snapshots" json:"-"`
 	// Sidecars are the further containers that hold part of the database's state.
 	Sidecars []hooks.Sidecar `yaml:"sidecars" json:",omitempty"`
 	// GeneratedSecrets are the keys of the Secret whose random values all clusters share.

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/internal/hooks"
 )
 
 func TestProfileDigestCoversBehaviourOnly(t *testing.T) {
@@ -41,9 +43,9 @@ func TestProfileDigestIgnoresGoNames(t *testing.T) {
 		Timeout string   `yaml:"timeout"`
 	}{[]string{"a"}, "1s"}
 	after := struct {
-		Limit   string   `yaml:"timeout"`
-		Command []string `yaml:"argv"`
-		Added   *Hook    `yaml:"added"`
+		Limit   string      `yaml:"timeout"`
+		Command []string    `yaml:"argv"`
+		Added   *hooks.Hook `yaml:"added"`
 	}{Limit: "1s", Command: []string{"a"}}
 	assert.DeepEqual(t, digestValue(reflect.ValueOf(before), ""), digestValue(reflect.ValueOf(after), ""))
 }

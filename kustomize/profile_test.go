@@ -33,7 +33,7 @@ func TestLoadProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if g.Model != regions.ModelNone || g.HasBuiltinManifests() || g.Hooks != (Hooks{Connects: g.Hooks.Connects}) {
+	if g.Model != regions.ModelNone || g.HasBuiltinManifests() || g.Hooks != (hooks.Hooks{Connects: g.Hooks.Connects}) {
 		t.Errorf("unexpected profile %+v", g)
 	}
 	if _, err := LoadProfile("cassandra"); err == nil || !strings.Contains(err.Error(), "cockroachdb, etcd, generic") {

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
 // DataSizeQuery returns the query for the members' data sizes, or nil if the database has no data quota or no data.
-func DataSizeQuery(in Input) *kustomize.QuotaHooks {
+func DataSizeQuery(in Input) *hooks.QuotaHooks {
 	if in.Profile.Hooks.Space == nil || !regions.DatabaseHasData(in.Topology, in.availableStates()) {
 		return nil
 	}
@@ -19,7 +19,7 @@ func DataSizeQuery(in Input) *kustomize.QuotaHooks {
 }
 
 // QuotaExhaustedMessage explains that the database rejects writes because its data quota is exhausted, and how to recover.
-func QuotaExhaustedMessage(cfg kustomize.QuotaHooks) string {
+func QuotaExhaustedMessage(cfg hooks.QuotaHooks) string {
 	return fmt.Sprintf("the data quota is exhausted (alarm %s). Raise %s, or free space with the commands that `quorate status` prints. "+
 		"Then run `quorate apply` to disarm the alarm", cfg.WayOut.Alarm, cfg.WayOut.Field)
 }

@@ -42,8 +42,8 @@ func (ps *planState) replicaVolume(s *targetCluster, pvc regions.PVCState) []Vol
 	}
 	id := regions.ReplicaID{Cluster: s.name, Pool: pool, Ordinal: ordinal}
 	return []VolumeToDelete{{
-		GivenUp: regions.RetainedVolumeRef{Replica: id, Claim: pvc.Name, UID: pvc.UID, Volume: pvc.Volume},
-		Left:    true,
+		RetainedVolumeRef: regions.RetainedVolumeRef{Replica: id, Claim: pvc.Name, UID: pvc.UID, Volume: pvc.Volume},
+		Left:              true,
 	}}
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/regions"
 )
 
@@ -46,10 +46,10 @@ func (r Drill) refuseIneffectivePartition(ps *planState, b *planBuilder) {
 	if r.Fault == FaultIsolate {
 		refuseMissingPodCIDRs(ps, b)
 	}
-	hooks := ps.Profile.Hooks
+	commands := ps.Profile.Hooks
 	if detectable := map[Fault]bool{
-		FaultIsolate: hooks.Serves != nil, FaultAPI: hooks.Connects != nil,
-		FaultDNS: hooks.Gate != nil && (hooks.Connects != nil || slices.ContainsFunc(hooks.Gate.Tables, kustomize.HealthTable.ListsPeers)),
+		FaultIsolate: commands.Serves != nil, FaultAPI: commands.Connects != nil,
+		FaultDNS: commands.Gate != nil && (commands.Connects != nil || slices.ContainsFunc(commands.Gate.Tables, hooks.HealthTable.ListsPeers)),
 	}; !detectable[r.Fault] {
 		b.addRefusal(Refusal{
 			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile \"" + ps.Profile.Name +

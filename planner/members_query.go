@@ -9,14 +9,13 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
 // ReadMembers parses the output of the profile's member list command, and matches members to replicas by address. The states identify
 // replicas whose hostnames differ from those in the topology.
-func ReadMembers(t *regions.Topology, cfg kustomize.MemberTable, out string, all ...regions.ClusterState) (regions.DatabaseMembers, error) {
+func ReadMembers(t *regions.Topology, cfg hooks.MemberTable, out string, all ...regions.ClusterState) (regions.DatabaseMembers, error) {
 	members, err := answers.ReadMembers(cfg, out)
 	clusters := regions.ClusterNames(t)
 	if cfg.AddressValue != "" {
@@ -69,7 +68,7 @@ var digitsPattern = regexp.MustCompile(`[0-9]+`)
 // QueryMembers lists the members through one replica, and marks those that have a corruption alarm. run returns the output of a hook
 // in that replica. If the profile has alarms, the result proves a quorum even in versions that list members from their local state.
 func QueryMembers(
-	t *regions.Topology, cfg kustomize.Members, run func(kustomize.Hook) (string, error), states ...regions.ClusterState,
+	t *regions.Topology, cfg hooks.Members, run func(hooks.Hook) (string, error), states ...regions.ClusterState,
 ) (regions.DatabaseMembers, error) {
 	stdout, err := run(cfg.List.Hook)
 	if err != nil {
@@ -97,7 +96,7 @@ func QueryMembers(
 // MemberQueryReplicas returns the replicas of one cluster to try, in order, for QueryMembers: the first ready one. A corruption alarm makes
 // every member unready, and a sidecar can work while its pod is not ready. If no pod is ready in any cluster, it then returns all
 // running ones.
-func MemberQueryReplicas(cfg kustomize.Members, state regions.ClusterState, all []regions.ClusterState) []regions.ReplicaID {
+func MemberQueryReplicas(cfg hooks.Members, state regions.ClusterState, all []regions.ClusterState) []regions.ReplicaID {
 	if id, found := replicas.FirstUp(state, replicas.WithPods(state)); found {
 		return []regions.ReplicaID{id}
 	}

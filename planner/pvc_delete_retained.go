@@ -11,7 +11,7 @@ import (
 
 // VolumeToDelete is a volume that a step deletes, under the current name of its PVC.
 type VolumeToDelete struct {
-	regions.GivenUp
+	regions.RetainedVolumeRef
 	// Left is set if the PVC still has a replica's name. It is then deleted even without permissions on PVs.
 	Left bool `json:"left,omitempty"`
 }
@@ -115,7 +115,7 @@ func (b *planBuilder) deleteRetainedPVCs(ps *planState, id string, volumes []reg
 	var clusters []*targetCluster
 	for _, s := range ps.clusters {
 		for _, volume := range volumes {
-			target := VolumeToDelete{GivenUp: volume.Ref(), Left: volume.Left}
+			target := VolumeToDelete{RetainedVolumeRef: volume.Ref(), Left: volume.Left}
 			if volume.Replica.Cluster != s.name || slices.Contains(step.Payload.Discards, target) {
 				continue
 			}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/regions"
 )
 
@@ -156,8 +156,8 @@ func clientCommand(replicas []regions.ReplicaID, arguments string) string {
 	return "quorate client --replica " + ShellQuote(regions.SafeValue(replicas[0].String())) + " -- " + arguments
 }
 
-func removeMemberCommand(cfg kustomize.Recovery, connected regions.DatabaseMembers, m regions.DatabaseMember) string {
-	argv, err := kustomize.Hook{Argv: []string{cfg.Advice.Remove}}.CommandFor("", 0, m.ID)
+func removeMemberCommand(cfg hooks.Recovery, connected regions.DatabaseMembers, m regions.DatabaseMember) string {
+	argv, err := hooks.Hook{Argv: []string{cfg.Advice.Remove}}.CommandFor("", 0, m.ID)
 	if err != nil {
 		argv = []string{cfg.Advice.Remove} // the ID is out of range, so the placeholder stays
 	}

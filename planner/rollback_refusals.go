@@ -10,6 +10,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -116,7 +117,7 @@ func withoutField(object map[string]any, path ...string) map[string]any {
 }
 
 // DataVersionQuery returns the query for the data version if the plan changes the database version, and otherwise nil.
-func DataVersionQuery(in Input) *kustomize.Hook {
+func DataVersionQuery(in Input) *hooks.Hook {
 	rules := in.EffectiveProfile().Upgrade
 	switch {
 	case rules.Finalization == nil && rules.Version == nil, !newPlanState(in).dependsOnDataVersion():

@@ -8,7 +8,7 @@ import (
 // EffectiveLockQuorum is the lock quorum that applies, as far as the Leases show (decision 26). Anyone with write access to one namespace
 // can change its Lease, so a single Lease never makes the lock easier to acquire, and rarely makes it harder.
 type EffectiveLockQuorum struct {
-	Electorate
+	LockQuorum
 	// Beside is a second lock quorum in which a majority is also needed, if any.
 	Beside *LockQuorum
 	// Open is true if it is unknown which of the two is correct. A run with a majority of both may continue, but must not change the
@@ -27,25 +27,25 @@ type EffectiveLockQuorum struct {
 func ResolveLockQuorum(declared []string, byLease map[string]LockQuorum) EffectiveLockQuorum {
 	newest, by := newestInLeases(byLease)
 	if newest.Epoch == 0 {
-		return EffectiveLockQuorum{Electorate: LockQuorum{Voters: declared}}
+		return EffectiveLockQuorum{LockQuorum: LockQuorum{Voters: declared}}
 	}
 	fromTopology := LockQuorum{Voters: declared}
 	if newest.sameVoters(fromTopology) {
-		return EffectiveLockQuorum{Electorate: newest}
+		return EffectiveLockQuorum{LockQuorum: newest}
 	}
 	others := maps.Clone(byLease)
 	delete(others, by)
 	rest, _ := newestInLeases(others)
 	switch {
 	case rest.sameVoters(newest):
-		return EffectiveLockQuorum{Electorate: newest}
+		return EffectiveLockQuorum{LockQuorum: newest}
 	case rest.Epoch == 0:
-		return EffectiveLockQuorum{Electorate: newest, Beside: &fromTopology, By: by}
+		return EffectiveLockQuorum{LockQuorum: newest, Beside: &fromTopology, By: by}
 	}
 	mayKnow := func(cluster string) bool { _, wasRead := others[cluster]; return !wasRead }
 	if isMajority(rest.Voters, mayKnow) || isMajority(rest.Former, mayKnow) || !rest.sameVoters(fromTopology) &&
 		!isNewestCorroborated(others) {
-		return EffectiveLockQuorum{Electorate: newest, Beside: &rest, Open: true, By: by}
+		return EffectiveLockQuorum{LockQuorum: newest, Beside: &rest, Open: true, By: by}
 	}
 	return ResolveLockQuorum(declared, others)
 }
@@ -69,7 +69,7 @@ func ResolveLockQuorumOrRecorded(t *Topology, byLease map[string]LockQuorum, rec
 	if newest, _ := newestInLeases(byLease); newest.Epoch > 0 || len(recorded.Voters) == 0 || recorded.sameVoters(declared) {
 		return ResolveLockQuorum(declared.Voters, byLease)
 	}
-	return EffectiveLockQuorum{Electorate: recorded, Beside: &declared}
+	return EffectiveLockQuorum{LockQuorum: recorded, Beside: &declared}
 }
 
 // newestInLeases returns the newest lock quorum, and the first cluster by name whose Lease has it.
@@ -109,15 +109,15 @@ func (s EffectiveLockQuorum) UnmetQuorum(has func(cluster string) bool) *LockQuo
 	switch {
 	case s.Beside != nil && !s.Beside.HasMajority(has):
 		return s.Beside
-	case !s.Electorate.HasMajority(has):
-		return &s.Electorate
+	case !s.LockQuorum.HasMajority(has):
+		return &s.LockQuorum
 	}
 	return nil
 }
 
 // WithoutClusters removes the clusters that the user has temporarily excluded.
 func (s EffectiveLockQuorum) WithoutClusters(clusters []string) EffectiveLockQuorum {
-	s.Electorate = s.Electorate.WithoutClusters(clusters)
+	s.LockQuorum = s.LockQuorum.WithoutClusters(clusters)
 	if s.Beside != nil {
 		beside := s.Beside.WithoutClusters(clusters)
 		s.Beside = &beside

@@ -107,7 +107,7 @@ func (e *lockSimulation) assertLockoutJustified(acquired, wanted []string, effec
 func (e *lockSimulation) onlyForgedLeaseSawChange(acquired []string) bool {
 	return e.forgedCluster != "" && slices.ContainsFunc(e.names, func(cluster string) bool {
 		return cluster != e.forgedCluster && !slices.Contains(acquired,
-			cluster) && !e.lastQuorum.Newer(e.leases[cluster].Electorate).sameVersion(e.lastQuorum.Electorate)
+			cluster) && !e.lastQuorum.Newer(e.leases[cluster].Electorate).sameVersion(e.lastQuorum.LockQuorum)
 	})
 }
 
@@ -116,7 +116,7 @@ func (e *lockSimulation) assertOverlapsPreviousRun(acquired []string, effective 
 		return
 	}
 	knows := func(cluster string) bool {
-		return cluster != e.forgedCluster && !e.lastQuorum.Newer(e.leases[cluster].Electorate).sameVersion(e.lastQuorum.Electorate)
+		return cluster != e.forgedCluster && !e.lastQuorum.Newer(e.leases[cluster].Electorate).sameVersion(e.lastQuorum.LockQuorum)
 	}
 	if e.forgedCluster == "" || slices.ContainsFunc(acquired, knows) {
 		e.t.Fatalf("%v and %v both have a majority, the latter by %+v: %+v", e.last, acquired, effective, e.leases)
@@ -136,7 +136,7 @@ func (e *lockSimulation) writeQuorumTransitions(acquired, wanted []string, epoch
 	}
 	has := func(cluster string) bool { return slices.Contains(acquired, cluster) }
 	survived, done := write(func(t *Term) { t.Epoch = epoch }), effective.Open
-	for next := effective.Electorate.WithEpoch(epoch); survived && !done && next.HasMajority(has); next,
+	for next := effective.LockQuorum.WithEpoch(epoch); survived && !done && next.HasMajority(has); next,
 		done = next.NextTransition(wanted) {
 		survived = write(func(t *Term) { t.Electorate = next })
 	}

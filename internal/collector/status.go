@@ -11,9 +11,9 @@ import (
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/quorum"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -200,7 +200,7 @@ type Sizes struct {
 }
 
 // ClusterSizes queries one cluster's replica for the usage that the hooks can report. The result may be partial if there is an error.
-func (c Collector) ClusterSizes(ctx context.Context, hooks kustomize.Hooks, state regions.ClusterState) (Sizes, error) {
+func (c Collector) ClusterSizes(ctx context.Context, hooks hooks.Hooks, state regions.ClusterState) (Sizes, error) {
 	var out Sizes
 	var disksErr, quotasErr error
 	if spec := hooks.Stores; spec != nil {
@@ -220,12 +220,12 @@ func (c Collector) ClusterSizes(ctx context.Context, hooks kustomize.Hooks, stat
 }
 
 // OwnQuotaUsage queries each replica for its own quota usage, which does not wait for members in unreachable clusters.
-func (c Collector) OwnQuotaUsage(ctx context.Context, hooks kustomize.Hooks, states []regions.ClusterState) [][]answers.QuotaUsage {
+func (c Collector) OwnQuotaUsage(ctx context.Context, hooks hooks.Hooks, states []regions.ClusterState) [][]answers.QuotaUsage {
 	return c.Database.OwnQuotaUsage(ctx, states, hooks)
 }
 
 // PartialQuotaUsage is OwnQuotaUsage for the replicas that respond and have a leader.
-func (c Collector) PartialQuotaUsage(ctx context.Context, hooks kustomize.Hooks, states []regions.ClusterState) [][]answers.QuotaUsage {
+func (c Collector) PartialQuotaUsage(ctx context.Context, hooks hooks.Hooks, states []regions.ClusterState) [][]answers.QuotaUsage {
 	return c.Database.PartialQuotaUsage(ctx, states, hooks)
 }
 

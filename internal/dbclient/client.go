@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
@@ -121,22 +121,22 @@ func (c Client) Run(ctx context.Context, id regions.ReplicaID, argv []string, ti
 }
 
 // RunHook runs one of the profile's commands.
-func (c Client) RunHook(ctx context.Context, pod Pod, hook kustomize.Hook) (answers.Output, error) {
+func (c Client) RunHook(ctx context.Context, pod Pod, hook hooks.Hook) (answers.Output, error) {
 	return c.Run(ctx, pod.ID, hook.Command(pod.Host, c.Port), cmp.Or(c.Timeout, hook.TimeoutDuration()))
 }
 
 // Quorum checks in each replica whether the database has a quorum, for at most answers.QuorumQueryTimeout in total. run runs a read-only
 // command, and puts the reason for a failure into the output.
-func (c Client) Quorum(ctx context.Context, hooks kustomize.Hooks, ids []regions.ReplicaID,
-	run func(context.Context, regions.ReplicaID, kustomize.Hook) answers.Output,
+func (c Client) Quorum(ctx context.Context, commands hooks.Hooks, ids []regions.ReplicaID,
+	run func(context.Context, regions.ReplicaID, hooks.Hook) answers.Output,
 ) []answers.QuorumStatus {
 	ctx, cancel := c.Clock.WithTimeout(ctx, answers.QuorumQueryTimeout)
 	defer cancel()
-	results, checks := make([]answers.QuorumStatus, len(ids)), []*kustomize.Hook{hooks.Serves, hooks.NoQuorum}
+	results, checks := make([]answers.QuorumStatus, len(ids)), []*hooks.Hook{commands.Serves, commands.NoQuorum}
 	c.RunConcurrently(len(ids), answers.QuorumQueryConcurrency, func(i int) {
 		var outputs [2]answers.Output
 		c.RunConcurrently(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })
-		results[i] = answers.ReadQuorum(hooks, ids[i], outputs[0], outputs[1])
+		results[i] = answers.ReadQuorum(commands, ids[i], outputs[0], outputs[1])
 	})
 	return results
 }

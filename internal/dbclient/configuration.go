@@ -34,7 +34,7 @@ func (c Client) CompareConfiguration(ctx context.Context, p kustomize.Profile, s
 
 // Diagnose runs hooks.diagnosis in every running replica, and returns the reports of those that responded. A ready member that did not
 // has a diagnosis.FailedReport, unless the command was forbidden.
-func (c Client) Diagnose(ctx context.Context, hook kustomize.Hook, states []regions.ClusterState) (diagnosis.Reports, error) {
+func (c Client) Diagnose(ctx context.Context, hook hooks.Hook, states []regions.ClusterState) (diagnosis.Reports, error) {
 	var failed diagnosis.Reports
 	c.isDiagnosis, c.onMemberFailure = true, func(id regions.ReplicaID, err error) {
 		if c.Forbidden == nil || !c.Forbidden(err) {
@@ -88,7 +88,7 @@ func (c Client) ReadReplicaPods(state regions.ClusterState, matches func(regions
 
 // queryWithReadReplicas is queryRunning, and also queries the matching read replicas. It omits those that fail.
 func queryWithReadReplicas[R any](ctx context.Context, c Client, states []regions.ClusterState, matches func(regions.PodState) bool,
-	hook kustomize.Hook, parse func(regions.ReplicaID, string) (R, error),
+	hook hooks.Hook, parse func(regions.ReplicaID, string) (R, error),
 ) (readers, members []R, err error) {
 	pods := lists.FlatMap(states, func(state regions.ClusterState) []Pod { return c.ReadReplicaPods(state, matches) })
 	found := make([][]R, len(pods))
@@ -104,7 +104,7 @@ func queryWithReadReplicas[R any](ctx context.Context, c Client, states []region
 	return slices.Concat(found...), members, err
 }
 
-func queryRunning[R any](ctx context.Context, c Client, states []regions.ClusterState, hook kustomize.Hook,
+func queryRunning[R any](ctx context.Context, c Client, states []regions.ClusterState, hook hooks.Hook,
 	parse func(regions.ReplicaID, string) (R, error),
 ) ([]R, error) {
 	var pods []Pod

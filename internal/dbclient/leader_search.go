@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -18,7 +18,7 @@ var ErrNoLeader = errors.New("no replica reports that it is the leader")
 
 // LeaderSearch describes where FindLeader looks.
 type LeaderSearch struct {
-	Query    kustomize.LeaderQuery
+	Query    hooks.LeaderQuery
 	Replicas []regions.ReplicaID
 	// HostOf returns the value of {host}. It is called concurrently, and may block.
 	HostOf func(context.Context, regions.ReplicaID) string

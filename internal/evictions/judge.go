@@ -54,7 +54,7 @@ func (j Judge) Attempt(ctx context.Context, e *Eviction) error {
 	in := seen.Input
 	ports, disconnect := seen.Connect(id, e, in.Desired)
 	defer disconnect()
-	ports.Authority, ports.NewNames, ports.Journal = noDNSServers{}, nil, journal.New(discardedJournal{io.Discard}, id, ports.Now)
+	ports.Authority, ports.Journal = noDNSServers{}, journal.New(discardedJournal{io.Discard}, id, ports.Now)
 	return rollout.Evict(ctx, ports, rollout.RunConfig{
 		Run: id, Topology: in.Topology, TopologyText: seen.text, Profile: in.EffectiveProfile(), Desired: in.Desired, Term: in.LockTerm(),
 	}, planner.BuildEviction(in, e.Replica), e)
@@ -129,5 +129,9 @@ type noDNSServers struct{}
 var errNoDNSServers = errors.New("the webhook has no access to the DNS servers")
 
 func (noDNSServers) Lookup(context.Context, string) ([]string, error) { return nil, errNoDNSServers }
+
+func (noDNSServers) LookupByViewer(context.Context, string) (map[string][]string, error) {
+	return nil, errNoDNSServers
+}
 
 func (noDNSServers) Answers(context.Context, string) error { return errNoDNSServers }

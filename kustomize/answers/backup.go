@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"time"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 )
 
 // ReadBackupTime returns the completion time of the latest backup, or the zero time if there is none.
-func ReadBackupTime(hook kustomize.Hook, stdout string) (time.Time, error) {
+func ReadBackupTime(hook hooks.Hook, stdout string) (time.Time, error) {
 	text, err := hook.Extract(stdout)
 	if err != nil {
 		return time.Time{}, nil // not an error: there is no backup

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -32,13 +32,13 @@ type HealthResponse struct {
 //
 // Unparsable output fails the check, including a missing column or a NULL count. A failed command also fails it, but its output is still
 // evaluated for details.
-func EvaluateHealth(gate kustomize.Gate, port int, answers []HealthResponse, hosts []string) []string {
+func EvaluateHealth(gate hooks.HealthCheck, port int, answers []HealthResponse, hosts []string) []string {
 	return EvaluateHealthExcluding(gate, port, answers, hosts, nil)
 }
 
 // EvaluateHealthForScaleUp is EvaluateHealthExcluding before a replica is added. It ignores missing data copies, which the new replica
 // may resolve.
-func EvaluateHealthForScaleUp(gate kustomize.Gate, port int, answers []HealthResponse, hosts, unavailable []string) []string {
+func EvaluateHealthForScaleUp(gate hooks.HealthCheck, port int, answers []HealthResponse, hosts, unavailable []string) []string {
 	gate.Tables = slices.Clone(gate.Tables)
 	for i, t := range gate.Tables {
 		gate.Tables[i].Zero = slices.DeleteFunc(slices.Clone(t.Zero), func(column string) bool { return slices.Contains(t.Missed, column) })
@@ -48,7 +48,7 @@ func EvaluateHealthForScaleUp(gate kustomize.Gate, port int, answers []HealthRes
 
 // EvaluateHealthExcluding is EvaluateHealth while clusters are unavailable. It ignores problems of their replicas, and data copies that
 // are missing because of them.
-func EvaluateHealthExcluding(gate kustomize.Gate, port int, answers []HealthResponse, hosts, unavailable []string) []string {
+func EvaluateHealthExcluding(gate hooks.HealthCheck, port int, answers []HealthResponse, hosts, unavailable []string) []string {
 	report := healthReport{expected: expectedHosts{port, hosts, unavailable}, clustersByProblem: map[string][]string{}}
 	for _, a := range answers {
 		if a.Problem != "" && !report.expected.mayBeDown(a.Host) {
@@ -78,7 +78,7 @@ func EvaluateHealthExcluding(gate kustomize.Gate, port int, answers []HealthResp
 }
 
 // responsesFor returns the responses that have the output of a table.
-func responsesFor(t kustomize.HealthTable, answers []HealthResponse) (out []HealthResponse) {
+func responsesFor(t hooks.HealthTable, answers []HealthResponse) (out []HealthResponse) {
 	for _, a := range answers {
 		switch {
 		case a.Problem != "":
@@ -108,7 +108,7 @@ func (r *healthReport) add(cluster string, problems ...string) {
 }
 
 // evaluateTable evaluates the table at an index of the health check, in the responses that ran it.
-func (r *healthReport) evaluateTable(t kustomize.HealthTable, index int, answers []HealthResponse) {
+func (r *healthReport) evaluateTable(t hooks.HealthTable, index int, answers []HealthResponse) {
 	outputs := lists.Map(answers, func(a HealthResponse) replicaOutput { return replicaOutput{a.Host, a.Outputs[index]} })
 	switch {
 	case len(answers) == 0:
@@ -126,7 +126,7 @@ func (r *healthReport) evaluateTable(t kustomize.HealthTable, index int, answers
 }
 
 // evaluateMemberLists evaluates each output separately, and then compares them.
-func (r *healthReport) evaluateMemberLists(t kustomize.HealthTable, answers []HealthResponse, outputs []replicaOutput) {
+func (r *healthReport) evaluateMemberLists(t hooks.HealthTable, answers []HealthResponse, outputs []replicaOutput) {
 	var views []clusterView
 	cache := map[replicaOutput]tableResult{} // most clusters print the same
 	for i, a := range answers {
@@ -154,7 +154,7 @@ type tableResult struct {
 	rows     map[string]string // as in clusterView; nil, with one problem, if the output is not a table
 }
 
-func evaluateMemberList(t kustomize.HealthTable, o replicaOutput, c expectedHosts) tableResult {
+func evaluateMemberList(t hooks.HealthTable, o replicaOutput, c expectedHosts) tableResult {
 	if o.Failure != "" {
 		return tableResult{problems: []string{o.Failure}}
 	}
@@ -186,7 +186,7 @@ func truncateDetail(s string) string {
 
 // describeCommandFailure includes the first two and the last two human-readable lines of the output. A client that tries several hosts
 // reports each of them, and the first is often not the cause.
-func describeCommandFailure(t kustomize.HealthTable, o Output) string {
+func describeCommandFailure(t hooks.HealthTable, o Output) string {
 	lines := readableLines(o.Stderr)
 	if len(lines) == 0 {
 		lines = readableLines(o.Stdout)
@@ -213,7 +213,7 @@ func readableLines(text string) (lines []string) {
 }
 
 // evaluateTableRules applies a table's rules to one output. degraded means that unavailable members are unhealthy or missing in it.
-func evaluateTableRules(t kustomize.HealthTable, parsed parsedTable, c expectedHosts, degraded bool) []string {
+func evaluateTableRules(t hooks.HealthTable, parsed parsedTable, c expectedHosts, degraded bool) []string {
 	members, problems := parsed.matchMembers(t, c)
 	for _, m := range members {
 		if m.host != "" {
@@ -224,7 +224,7 @@ func evaluateTableRules(t kustomize.HealthTable, parsed parsedTable, c expectedH
 }
 
 // violatedColumnRules describes the violated rules that span all rows.
-func violatedColumnRules(t kustomize.HealthTable, members []memberRow, degraded bool) []string {
+func violatedColumnRules(t hooks.HealthTable, members []memberRow, degraded bool) []string {
 	problems := describeMissingColumns(t, members)
 	for _, column := range t.Zero {
 		if degraded && slices.Contains(t.Missed, column) {
@@ -244,12 +244,12 @@ func violatedColumnRules(t kustomize.HealthTable, members []memberRow, degraded 
 
 // isLiveRow reports whether all True columns are true. Rows that are neither expected nor live are previous members: their counts are
 // stale, and the live members' counts show any missing data.
-func isLiveRow(t kustomize.HealthTable, r tableRow) bool {
+func isLiveRow(t hooks.HealthTable, r tableRow) bool {
 	return !slices.ContainsFunc(t.True, func(column string) bool { return !r.isTrue(column) })
 }
 
 // violatedRules describes the per-row rules that the member violates.
-func (m memberRow) violatedRules(t kustomize.HealthTable, c expectedHosts) []string {
+func (m memberRow) violatedRules(t hooks.HealthTable, c expectedHosts) []string {
 	var out []string
 	for _, column := range t.True {
 		if !m.row.isTrue(column) && !m.row.isExemptByQuotaAlarm(t, column) {
@@ -265,7 +265,7 @@ func (m memberRow) violatedRules(t kustomize.HealthTable, c expectedHosts) []str
 }
 
 // describeViolation uses the profile's message for the column, if it has one. expected may be empty.
-func (m memberRow) describeViolation(t kustomize.HealthTable, column, expected string) string {
+func (m memberRow) describeViolation(t hooks.HealthTable, column, expected string) string {
 	text := fmt.Sprintf("%s: %s is %s", m.displayName(t), column, m.row.describeColumn(column))
 	if slices.Contains(t.OptionalColumns, column) && m.row.columnValue(column) == nil { // the database omits false and empty values
 		text, expected = fmt.Sprintf("%s: %s is not set", m.displayName(t), column), cmp.Or(expected, "true")
@@ -299,7 +299,7 @@ func describeNonZeroColumn(column string, members []memberRow) string {
 }
 
 // describeMemberDisagreement returns "" if all members report the same non-zero value in a column.
-func describeMemberDisagreement(t kustomize.HealthTable, column string, members []memberRow) string {
+func describeMemberDisagreement(t hooks.HealthTable, column string, members []memberRow) string {
 	what := t.Words[column]
 	what = cmp.Or(what, column)
 	var reports []string

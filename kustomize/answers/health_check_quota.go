@@ -4,11 +4,11 @@ import (
 	"regexp"
 	"slices"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 )
 
 // isExemptByQuotaAlarm reports whether a column's rule is waived: quota alarms are tolerated, and the row shows no other error.
-func (r tableRow) isExemptByQuotaAlarm(t kustomize.HealthTable, column string) bool {
+func (r tableRow) isExemptByQuotaAlarm(t hooks.HealthTable, column string) bool {
 	if !t.MayBeFull || column != t.WhileFull.Excuses {
 		return false
 	}
@@ -25,7 +25,7 @@ func (r tableRow) isExemptByQuotaAlarm(t kustomize.HealthTable, column string) b
 }
 
 // isQuotaAlarmExitCode reports whether a tolerated quota alarm explains the exit code.
-func (parsed parsedTable) isQuotaAlarmExitCode(t kustomize.HealthTable, exitCode int) bool {
+func (parsed parsedTable) isQuotaAlarmExitCode(t hooks.HealthTable, exitCode int) bool {
 	return t.MayBeFull && exitCode == t.WhileFull.ExitCode &&
 		slices.ContainsFunc(parsed.rows, func(r tableRow) bool { return r.isExemptByQuotaAlarm(t, t.WhileFull.Excuses) })
 }

@@ -8,6 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 )
@@ -17,7 +18,7 @@ func TestHealthCheckAllowingQuotaAlarm(t *testing.T) {
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)
 	gate := *p.Hooks.Gate
-	gate.Tables = []kustomize.HealthTable{gate.Tables[0], gate.Tables[2]}
+	gate.Tables = []hooks.HealthTable{gate.Tables[0], gate.Tables[2]}
 	hosts := []string{"store-0.use1.store.internal", "store-0.usw1.store.internal", "store-0.euw1.store.internal"}
 	for version, alarms := range map[string]string{"v3.6.16": "NOSPACE ", "v3.7.3": "NOSPACE NOSPACE NOSPACE "} {
 		states, err := os.ReadFile("testdata/etcd/sizes-" + version + "-full.json")
@@ -27,7 +28,7 @@ func TestHealthCheckAllowingQuotaAlarm(t *testing.T) {
 			rows = append(rows,
 				fmt.Sprintf(`{"endpoint":"http://%s:2379","health":false,"took":"5ms","error":"Active Alarm(s): %s"}`, host, alarms))
 		}
-		passes := func(gate kustomize.Gate, exitCode int, old, new string) bool {
+		passes := func(gate hooks.HealthCheck, exitCode int, old, new string) bool {
 			return len(answers.EvaluateHealth(gate, p.SeedPort, []answers.HealthResponse{{Cluster: "use1", Outputs: []answers.Output{
 				{Stdout: strings.Replace("["+strings.Join(rows, ",")+"]", old, new, 1), ExitCode: exitCode},
 				{Stdout: strings.Replace(string(states), old, new, 1)},

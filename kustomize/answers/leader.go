@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize"
 )
 
 // Leadership is what a replica reports about itself and the leader.
@@ -26,7 +25,7 @@ type Leadership struct {
 }
 
 // ReadLeadership parses the output of the leader query in the replica whose stable DNS name is host. port is the profile's SeedPort.
-func ReadLeadership(query kustomize.LeaderQuery, stdout, host string, port int) (Leadership, error) {
+func ReadLeadership(query hooks.LeaderQuery, stdout, host string, port int) (Leadership, error) {
 	status, err := parseLeadership(query, stdout, querySource{host, port})
 	if err != nil {
 		return Leadership{}, fmt.Errorf("quorate ran the database's status command in the pod, but its output %w. Check that the pod "+
@@ -35,7 +34,7 @@ func ReadLeadership(query kustomize.LeaderQuery, stdout, host string, port int) 
 	return status, nil
 }
 
-func parseLeadership(query kustomize.LeaderQuery, stdout string, source querySource) (Leadership, error) {
+func parseLeadership(query hooks.LeaderQuery, stdout string, source querySource) (Leadership, error) {
 	rows, err := parseRows(singleRowShape(query.Shape(), stdout), []string{query.Member, query.Leader}, stdout, source)
 	if err == nil {
 		err = requireColumns(rows, query.RowOptions, query.IsLeader.Columns()...)
@@ -64,7 +63,7 @@ func parseLeadership(query kustomize.LeaderQuery, stdout string, source querySou
 	return status.withProgress(query, rows[0]), nil
 }
 
-func (status Leadership) withProgress(query kustomize.LeaderQuery, row tableRow) Leadership {
+func (status Leadership) withProgress(query hooks.LeaderQuery, row tableRow) Leadership {
 	if position, err := strconv.ParseInt(row.columnText(query.Position), 10, 64); query.Position != "" && err == nil && position >= 0 {
 		status.Position, status.HasPosition = position, true
 	}
@@ -73,7 +72,7 @@ func (status Leadership) withProgress(query kustomize.LeaderQuery, row tableRow)
 }
 
 // ownMemberID validates the ID, because it becomes an argument of the transfer command.
-func ownMemberID(query kustomize.LeaderQuery, row tableRow, source querySource) (string, error) {
+func ownMemberID(query hooks.LeaderQuery, row tableRow, source querySource) (string, error) {
 	id := hooks.ExpandPlaceholders(cmp.Or(query.MemberValue, "{host}"), source.host, source.port)
 	if query.Member != "" {
 		if id = row.columnText(query.Member); id == "" || id == "0" {
@@ -88,7 +87,7 @@ func ownMemberID(query kustomize.LeaderQuery, row tableRow, source querySource) 
 
 // ReadLeader returns a replica's member ID and that of its leader, which may be the same. self is non-empty on success. leader is empty
 // if the replica has no leader. The query must have a Member column; ReadLeadership supports any query.
-func ReadLeader(query kustomize.LeaderQuery, stdout string) (self string, leader string, err error) {
+func ReadLeader(query hooks.LeaderQuery, stdout string) (self string, leader string, err error) {
 	status, err := ReadLeadership(query, stdout, "", 0)
 	return status.Member, status.Leader, err
 }

@@ -7,15 +7,14 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
 // ReadMembers parses the database's member list; the caller maps members to replicas. An empty list is an error, because it would suggest
 // that all members were removed.
-func ReadMembers(query kustomize.MemberTable, stdout string) (regions.DatabaseMembers, error) {
+func ReadMembers(query hooks.MemberTable, stdout string) (regions.DatabaseMembers, error) {
 	columns := slices.DeleteFunc([]string{query.Address, query.Live, query.State, query.Holds}, func(c string) bool { return c == "" })
-	parsed, err := parseTable(kustomize.HealthTable{
+	parsed, err := parseTable(hooks.HealthTable{
 		Name: "members", Format: query.Format, Rows: query.Rows, Key: query.Member,
 		Same: columns, RowOptions: query.RowOptions,
 	}, stdout)
@@ -46,7 +45,7 @@ func ReadMembers(query kustomize.MemberTable, stdout string) (regions.DatabaseMe
 	return out, nil
 }
 
-func parseMemberRow(query kustomize.MemberTable, r tableRow) regions.DatabaseMember {
+func parseMemberRow(query hooks.MemberTable, r tableRow) regions.DatabaseMember {
 	m := regions.DatabaseMember{
 		ID: r.columnText(query.Member), Address: r.columnText(query.Address),
 		Started: query.Started == "" || !r.isEmpty(query.Started), Live: query.Live == "" || r.isTrue(query.Live),

@@ -7,12 +7,13 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
-func loadMemberHooks(t *testing.T, profile string) kustomize.Members {
+func loadMemberHooks(t *testing.T, profile string) hooks.Members {
 	t.Helper()
 	p, err := kustomize.LoadProfile(profile)
 	assert.NilError(t, err)
@@ -62,7 +63,7 @@ func TestReadMembersRejectsInvalidOutput(t *testing.T) {
 func TestEtcdMembershipErrorsAreClassified(t *testing.T) {
 	m := loadMemberHooks(t, "etcd")
 	for file, want := range map[string]struct {
-		hook            *kustomize.Hook
+		hook            *hooks.Hook
 		done, retryable bool
 	}{
 		"add-too-early.txt":      {hook: m.PreAdd, retryable: true},

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,7 +19,7 @@ type QuorumStatus struct {
 
 // ReadQuorum evaluates the output of the Serves and NoQuorum hooks, which run concurrently. Only the database's own report counts as
 // quorum loss; a denied, interrupted or otherwise failed command is inconclusive.
-func ReadQuorum(profile kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumStatus {
+func ReadQuorum(profile hooks.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumStatus {
 	answer := QuorumStatus{Replica: id}
 	switch {
 	case serves.Failure == "" && serves.ExitCode == 0:
@@ -32,7 +31,7 @@ func ReadQuorum(profile kustomize.Hooks, id regions.ReplicaID, serves, noQuorum 
 		answer.Problem = "cannot determine whether the database has a quorum. A test read failed or timed out, but the replica does not " +
 			"report that quorum is lost"
 	default:
-		answer.Problem = describeCommandFailure(kustomize.HealthTable{Name: "quorum"}, noQuorum)
+		answer.Problem = describeCommandFailure(hooks.HealthTable{Name: "quorum"}, noQuorum)
 	}
 	return answer
 }
@@ -49,6 +48,6 @@ const QuorumQueryTimeout = 30 * time.Second
 const QuorumQueryConcurrency = 64
 
 // SupportsQuorumQuery reports whether the profile has both quorum hooks.
-func SupportsQuorumQuery(profile kustomize.Hooks) bool {
+func SupportsQuorumQuery(profile hooks.Hooks) bool {
 	return profile.Serves != nil && profile.NoQuorum != nil
 }

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize"
 )
 
 // QuotaUsage is one member's data size and quota, in bytes.
@@ -23,12 +22,12 @@ type QuotaUsage struct {
 func HasQuotaAlarm(m QuotaUsage) bool { return m.Alarm }
 
 // ReadQuotaUsage parses the output of the data size query. Unreachable members are omitted.
-func ReadQuotaUsage(query kustomize.QuotaHooks, stdout string) ([]QuotaUsage, error) {
+func ReadQuotaUsage(query hooks.QuotaHooks, stdout string) ([]QuotaUsage, error) {
 	alarm, err := hooks.Pattern(query.Alarm)
 	if err != nil {
 		return nil, fmt.Errorf("invalid alarm pattern in the profile: %w", err)
 	}
-	parsed, err := parseTable(kustomize.HealthTable{Name: "size", Format: kustomize.FormatJSON}, stdout)
+	parsed, err := parseTable(hooks.HealthTable{Name: "size", Format: hooks.FormatJSON}, stdout)
 	if err != nil {
 		return nil, err
 	}

@@ -6,11 +6,12 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 )
 
-func etcdQuotaHooks(t *testing.T) kustomize.QuotaHooks {
+func etcdQuotaHooks(t *testing.T) hooks.QuotaHooks {
 	t.Helper()
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)

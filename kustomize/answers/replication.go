@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strconv"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/regions"
 )
 
 // VoterCountHook returns the command that reads the voter count, or nil if the profile has none.
-func VoterCountHook(hooks kustomize.Hooks) *kustomize.Hook {
+func VoterCountHook(hooks hooks.Hooks) *hooks.Hook {
 	switch {
 	case hooks.Replication != nil:
 		return &hooks.Replication.Show
@@ -21,7 +21,7 @@ func VoterCountHook(hooks kustomize.Hooks) *kustomize.Hook {
 }
 
 // ReadVoterCounts parses the output of VoterCountHook.
-func ReadVoterCounts(hooks kustomize.Hooks, stdout string) ([]regions.ReplicationRule, error) {
+func ReadVoterCounts(hooks hooks.Hooks, stdout string) ([]regions.ReplicationRule, error) {
 	if hooks.Replication != nil {
 		return ReadReplication(*hooks.Replication, stdout)
 	}
@@ -29,7 +29,7 @@ func ReadVoterCounts(hooks kustomize.Hooks, stdout string) ([]regions.Replicatio
 }
 
 // ReadPlacement parses the number of ranges that would lose quorum if one region failed.
-func ReadPlacement(query kustomize.Hook, stdout string) (regions.RangePlacement, error) {
+func ReadPlacement(query hooks.Hook, stdout string) (regions.RangePlacement, error) {
 	text, err := query.Extract(stdout)
 	if err != nil {
 		return regions.RangePlacement{Unknown: true}, err
@@ -39,7 +39,7 @@ func ReadPlacement(query kustomize.Hook, stdout string) (regions.RangePlacement,
 }
 
 // CountVotingMembers counts the voting members of a database with a single quorum group.
-func CountVotingMembers(query kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
+func CountVotingMembers(query hooks.VoterCountQuery, stdout string) ([]regions.ReplicationRule, error) {
 	rows, err := parseRows(query.Shape(), nil, stdout, querySource{})
 	if err == nil {
 		err = requireColumns(rows, query.RowOptions, query.Unless)

@@ -9,14 +9,13 @@ import (
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/survival"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
 // ReadReplication parses the replication rules for user and system data, resolves their inherited fields, and returns them in the
 // database's order. It omits a rule that sets neither a voter count nor constraints, because its parent stands for it.
-func ReadReplication(query kustomize.Replication, stdout string) ([]regions.ReplicationRule, error) {
-	parsed, err := parseCSVTable(kustomize.HealthTable{Name: "replication rules", Key: query.Name, Same: []string{query.Rule}}, stdout)
+func ReadReplication(query hooks.Replication, stdout string) ([]regions.ReplicationRule, error) {
+	parsed, err := parseCSVTable(hooks.HealthTable{Name: "replication rules", Key: query.Name, Same: []string{query.Rule}}, stdout)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +35,7 @@ func ReadReplication(query kustomize.Replication, stdout string) ([]regions.Repl
 
 // ruleTree has the texts of a database's replication rules, by name.
 type ruleTree struct {
-	query kustomize.Replication
+	query hooks.Replication
 	texts map[string]string
 }
 

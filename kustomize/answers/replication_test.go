@@ -5,6 +5,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -43,7 +44,7 @@ TABLE bank.public.log,"ALTER TABLE bank.public.log CONFIGURE ZONE USING
 	gc.ttlseconds = 600"
 `
 
-func cockroachReplicationHooks(t *testing.T) kustomize.Replication {
+func cockroachReplicationHooks(t *testing.T) hooks.Replication {
 	t.Helper()
 	profile, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)

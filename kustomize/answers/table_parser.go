@@ -10,7 +10,6 @@ import (
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -26,17 +25,17 @@ type querySource struct {
 }
 
 // parseTable parses output in the table's format.
-func parseTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
+func parseTable(t hooks.HealthTable, text string) (*parsedTable, error) {
 	return parseTableFrom(t, text, querySource{})
 }
 
-func parseCSVTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
-	t.Format = kustomize.FormatCSV
+func parseCSVTable(t hooks.HealthTable, text string) (*parsedTable, error) {
+	t.Format = hooks.FormatCSV
 	return parseTable(t, text)
 }
 
-func parseTableFrom(t kustomize.HealthTable, text string, source querySource) (*parsedTable, error) {
-	if strings.TrimSpace(text) == "" && (t.Format != kustomize.FormatLines || t.EmptyPattern == "") {
+func parseTableFrom(t hooks.HealthTable, text string, source querySource) (*parsedTable, error) {
+	if strings.TrimSpace(text) == "" && (t.Format != hooks.FormatLines || t.EmptyPattern == "") {
 		return nil, fmt.Errorf("quorate ran the %s query in the database, but it returned no output. Check that the pod runs a "+
 			"supported database version", t.Name)
 	}
@@ -53,13 +52,13 @@ func parseRows(shape hooks.OutputShape, columns []string, text string, source qu
 	switch {
 	case len(text) >= hooks.MaxOutputBytes: // the rest was dropped
 		err = fmt.Errorf("exceeds the limit of %d MiB", hooks.MaxOutputBytes>>20)
-	case shape.Format == kustomize.FormatJSON:
+	case shape.Format == hooks.FormatJSON:
 		if rows, err = parseJSONRows(shape.Rows, text); err == nil {
 			rows, err = withExtraRow(rows, shape.ExtraRow)
 		}
-	case shape.Format == kustomize.FormatLines:
+	case shape.Format == hooks.FormatLines:
 		rows, err = parseLineRows(shape.Pattern, shape.IgnorePattern, text)
-	case shape.Format == kustomize.FormatKeyValue:
+	case shape.Format == hooks.FormatKeyValue:
 		rows, err = parseKeyValueRow(shape, text)
 	default:
 		rows, err = parseCSVRows(text, storedColumns(columns, shape.RowOptions))
@@ -95,7 +94,7 @@ func requireColumns(rows []tableRow, options hooks.RowOptions, columns ...string
 }
 
 // meets reports whether the row matches a condition. A missing column is empty.
-func (r tableRow) meets(condition kustomize.RowCondition, source querySource) bool {
+func (r tableRow) meets(condition hooks.RowCondition, source querySource) bool {
 	for column := range condition {
 		if !r.isBooleanSpelledAs(column, condition[column]) && !condition.Matches(column, r.columnText(column), source.host, source.port) {
 			return false
@@ -135,7 +134,7 @@ func (r tableRow) columnValue(column string) any {
 }
 
 // columnNumber returns a finite number, or false. An optional column that is missing counts as zero.
-func (r tableRow) columnNumber(t kustomize.HealthTable, column string) (float64, bool) {
+func (r tableRow) columnNumber(t hooks.HealthTable, column string) (float64, bool) {
 	if !r.hasColumn(column) {
 		return 0, slices.Contains(t.OptionalColumns, column)
 	}
@@ -214,7 +213,7 @@ func (r tableRow) columnInt(column string) (int, bool) {
 	return n, err == nil && n >= 0
 }
 
-func (r tableRow) memberKey(t kustomize.HealthTable) string {
+func (r tableRow) memberKey(t hooks.HealthTable) string {
 	value := r.columnText(t.Key)
 	if t.KeyAfter != "" {
 		if _, after, found := strings.Cut(value, t.KeyAfter); found {
@@ -227,7 +226,7 @@ func (r tableRow) memberKey(t kustomize.HealthTable) string {
 	return value
 }
 
-func (t parsedTable) rowIndexesByKey(by kustomize.HealthTable) map[string][]int {
+func (t parsedTable) rowIndexesByKey(by hooks.HealthTable) map[string][]int {
 	out := map[string][]int{}
 	for i, r := range t.rows {
 		value := r.memberKey(by)
@@ -237,7 +236,7 @@ func (t parsedTable) rowIndexesByKey(by kustomize.HealthTable) map[string][]int 
 }
 
 // crossClusterColumns formats the Same columns of each row, by member key.
-func (t parsedTable) crossClusterColumns(want kustomize.HealthTable) map[string]string {
+func (t parsedTable) crossClusterColumns(want hooks.HealthTable) map[string]string {
 	out := map[string]string{}
 	for _, r := range t.rows {
 		columns := lists.Map(want.Same, func(column string) string { return column + " " + truncateToOneLine(r.columnText(column)) })

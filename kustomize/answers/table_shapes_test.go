@@ -12,7 +12,6 @@ import (
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
@@ -26,7 +25,7 @@ func decodeCommands(t *testing.T, text string) hooks.Definition[struct{}, struct
 	return d
 }
 
-func decodeTable(t *testing.T, fields string) kustomize.Gate {
+func decodeTable(t *testing.T, fields string) hooks.HealthCheck {
 	t.Helper()
 	return *decodeCommands(t, "hooks: {healthCheck: {interval: 1s, tables: [{name: n, argv: [a], timeout: 1s, "+fields+"}]}}").Hooks.Gate
 }

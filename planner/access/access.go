@@ -124,7 +124,7 @@ type TargetCluster struct {
 
 // Requirement is a permission and its purpose. If an Optional one is missing, quorate continues without it and reports that.
 type Requirement struct {
-	regions.Right
+	regions.Permission
 	Why      string
 	Optional bool
 }
@@ -236,14 +236,14 @@ func (b *requirementsBuilder) addDNSMode(mode Mode) {
 
 // MissingRequirements returns the non-optional requirements whose permission is denied.
 func MissingRequirements(required []Requirement, denied []regions.Permission) []Requirement {
-	return lists.Filter(required, func(n Requirement) bool { return !n.Optional && slices.Contains(denied, n.Right) })
+	return lists.Filter(required, func(n Requirement) bool { return !n.Optional && slices.Contains(denied, n.Permission) })
 }
 
 // PermissionsOf returns the permission of each requirement.
 func PermissionsOf(required []Requirement) []regions.Permission {
 	out := make([]regions.Permission, 0, len(required))
 	for _, n := range required {
-		out = append(out, n.Right)
+		out = append(out, n.Permission)
 	}
 	return out
 }

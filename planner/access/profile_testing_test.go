@@ -15,6 +15,6 @@ func TestProfileTestCoversItsRunsInAnyNamespace(t *testing.T) {
 	granted := PermissionsOf(Requirements(ProfileTest, s))
 	for _, n := range slices.Concat(Requirements(Apply, s), Requirements(Volumes, s), Requirements(Backup, s)) {
 		n.Namespace, n.Name = "", ""
-		assert.Check(t, n.Optional || slices.Contains(granted, n.Right), n)
+		assert.Check(t, n.Optional || slices.Contains(granted, n.Permission), n)
 	}
 }

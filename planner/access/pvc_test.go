@@ -29,7 +29,7 @@ func TestRestoreIncludesApplyAndVolumes(t *testing.T) {
 	t.Parallel()
 	granted := PermissionsOf(Requirements(Restore, newTestCluster()))
 	for _, n := range slices.Concat(Requirements(Apply, newTestCluster()), Requirements(Volumes, newTestCluster())) {
-		assert.Check(t, slices.Contains(granted, n.Right), n)
+		assert.Check(t, slices.Contains(granted, n.Permission), n)
 	}
 	inside := newTestCluster()
 	inside.Inside, inside.Others = true, []string{"lost"}
@@ -49,9 +49,9 @@ func TestRestoreIncludesBackup(t *testing.T) {
 	})
 	restore := Requirements(Restore, cluster)
 	for _, n := range Requirements(Backup, cluster) {
-		assert.Check(t, slices.Contains(PermissionsOf(restore), n.Right), n)
+		assert.Check(t, slices.Contains(PermissionsOf(restore), n.Permission), n)
 		if n.Resource == "networkpolicies" && n.Name == "" {
-			assert.Check(t, len(MissingRequirements(restore, []regions.Permission{n.Right})) == 0, n)
+			assert.Check(t, len(MissingRequirements(restore, []regions.Permission{n.Permission})) == 0, n)
 		}
 	}
 }

@@ -35,7 +35,7 @@ type requirementsBuilder struct {
 func (b *requirementsBuilder) addVerbs(reason string, optional bool, group, resource, namespace, name string, verbs ...string) {
 	for _, verb := range verbs {
 		permission := regions.Permission{Verb: verb, Group: group, Resource: resource, Namespace: namespace, Name: name}
-		b.list = append(b.list, Requirement{Right: permission, Why: reason, Optional: optional})
+		b.list = append(b.list, Requirement{Permission: permission, Why: reason, Optional: optional})
 	}
 }
 
@@ -288,10 +288,10 @@ func isNeverPruned(kind string) bool {
 
 // sortedRequirements returns each permission once, with its first reason. A permission is optional only if all its uses are.
 func (b *requirementsBuilder) sortedRequirements() []Requirement {
-	slices.SortStableFunc(b.list, func(x, y Requirement) int { return x.Compare(y.Right) })
+	slices.SortStableFunc(b.list, func(x, y Requirement) int { return x.Compare(y.Permission) })
 	var out []Requirement
 	for _, n := range b.list {
-		if last := len(out) - 1; last >= 0 && out[last].Right == n.Right {
+		if last := len(out) - 1; last >= 0 && out[last].Permission == n.Permission {
 			out[last].Optional = out[last].Optional && n.Optional
 			continue
 		}

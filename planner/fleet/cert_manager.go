@@ -178,6 +178,9 @@ func (f *Simulator) checkMutualTrust(changed string) {
 
 // Arrived reports whether the CA bundle has reached a pod.
 func (p certificatesPort) Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
+	if !p.sim.topology.UsesCertManager() { // the simulator delays only the files from cert-manager
+		return true, nil
+	}
 	arrived := false
 	p.sim.readLocked(func() {
 		pod := p.sim.clusters[id.Cluster].pods[id.Pod()]

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -100,7 +100,7 @@ func (s hazardScene) editSpec(edit func(*regions.Spec)) {
 }
 
 // editOutput replaces a pattern in the output of one of the profile's commands.
-func (s hazardScene) editOutput(hook kustomize.Hook, pattern, replacement string) {
+func (s hazardScene) editOutput(hook hooks.Hook, pattern, replacement string) {
 	s.sim.mutateLocked(func() {
 		s.sim.queries.exec = func(argv []string, result *rollout.ExecResult) error {
 			if runsHook(argv, hook) {
@@ -111,16 +111,16 @@ func (s hazardScene) editOutput(hook kustomize.Hook, pattern, replacement string
 	})
 }
 
-func runsHook(argv []string, hook kustomize.Hook) bool {
+func runsHook(argv []string, hook hooks.Hook) bool {
 	return !slices.ContainsFunc(hook.Argv, func(word string) bool { return !strings.Contains(word, "{") && !slices.Contains(argv, word) })
 }
 
 var errQueryTimedOut = errors.New("the query timed out")
 
-func (f *testSimulator) failCommands(hooks ...kustomize.Hook) {
+func (f *testSimulator) failCommands(failing ...hooks.Hook) {
 	f.mutateLocked(func() {
 		f.queries.exec = func(argv []string, _ *rollout.ExecResult) error {
-			if slices.ContainsFunc(hooks, func(hook kustomize.Hook) bool { return runsHook(argv, hook) }) {
+			if slices.ContainsFunc(failing, func(hook hooks.Hook) bool { return runsHook(argv, hook) }) {
 				return errQueryTimedOut
 			}
 			return nil
@@ -134,50 +134,50 @@ func (f *testSimulator) clearQueryFaults() { f.mutateLocked(func() { f.queries =
 // failure is itself the hazard, and for those that the simulated deployment does not have to query.
 func (s hazardScene) failQuery(kind evidence.Kind) bool {
 	p := s.work.Profile
-	optional := func(hooks ...*kustomize.Hook) []kustomize.Hook {
-		hooks = lists.Filter(hooks, func(h *kustomize.Hook) bool { return h != nil })
-		return lists.Map(hooks, func(h *kustomize.Hook) kustomize.Hook { return *h })
+	optional := func(queries ...*hooks.Hook) []hooks.Hook {
+		queries = lists.Filter(queries, func(h *hooks.Hook) bool { return h != nil })
+		return lists.Map(queries, func(h *hooks.Hook) hooks.Hook { return *h })
 	}
-	var hooks []kustomize.Hook
+	var queries []hooks.Hook
 	switch kind {
 	case evidence.Replication:
-		hooks = optional(answers.VoterCountHook(p.Hooks))
+		queries = optional(answers.VoterCountHook(p.Hooks))
 	case evidence.Placement:
-		hooks = append(hooks, p.Hooks.Placement.Hook)
+		queries = append(queries, p.Hooks.Placement.Hook)
 	case evidence.Identities, evidence.Reports:
-		if hooks = optional(p.Hooks.ClusterID, p.Hooks.Serves, p.Hooks.NoQuorum); p.Hooks.OwnStatus != nil {
-			hooks = append(hooks, p.Hooks.OwnStatus.Members, p.Hooks.OwnStatus.Status)
+		if queries = optional(p.Hooks.ClusterID, p.Hooks.Serves, p.Hooks.NoQuorum); p.Hooks.OwnStatus != nil {
+			queries = append(queries, p.Hooks.OwnStatus.Members, p.Hooks.OwnStatus.Status)
 		}
 	case evidence.Participation:
-		if hooks = optional(p.Hooks.Serves, p.Hooks.NoQuorum, p.Hooks.Acknowledgements); p.Hooks.OwnStatus != nil {
-			hooks = append(hooks, p.Hooks.OwnStatus.Status)
+		if queries = optional(p.Hooks.Serves, p.Hooks.NoQuorum, p.Hooks.Acknowledgements); p.Hooks.OwnStatus != nil {
+			queries = append(queries, p.Hooks.OwnStatus.Status)
 		}
 		if voting := p.Hooks.Voting; voting != nil {
-			hooks = append(hooks, voting.Serves, voting.NoQuorum)
+			queries = append(queries, voting.Serves, voting.NoQuorum)
 		}
 	case evidence.Slots:
-		hooks = optional(p.Hooks.Diagnosis)
+		queries = optional(p.Hooks.Diagnosis)
 	case evidence.Members:
-		hooks = append(hooks, p.Members.List.Hook)
+		queries = append(queries, p.Members.List.Hook)
 	case evidence.DataVersion:
-		hooks = append(hooks, s.versionHook())
+		queries = append(queries, s.versionHook())
 	case evidence.DataSizes:
-		hooks = append(hooks, p.Hooks.Space.Show)
+		queries = append(queries, p.Hooks.Space.Show)
 	case evidence.Hashes:
-		hooks = append(hooks, p.Members.Recovery.Hashes.At(0))
+		queries = append(queries, p.Members.Recovery.Hashes.At(0))
 	case evidence.DiskUsage:
-		hooks = append(hooks, p.Hooks.Stores.Show)
+		queries = append(queries, p.Hooks.Stores.Show)
 	case evidence.RemovalDryRun:
-		hooks = append(hooks, p.Members.PreRemove.WithArgument(p.Members.Checks.DryRun))
+		queries = append(queries, p.Members.PreRemove.WithArgument(p.Members.Checks.DryRun))
 	case evidence.StateKeys:
 		s.editState(func(state *regions.ClusterState) { state.Record.Damaged = []string{"control.json"} })
 		return true
 	}
-	s.sim.failCommands(hooks...)
-	return len(hooks) > 0
+	s.sim.failCommands(queries...)
+	return len(queries) > 0
 }
 
-func (s hazardScene) versionHook() kustomize.Hook {
+func (s hazardScene) versionHook() hooks.Hook {
 	if rules := s.work.Profile.Upgrade; rules.Finalization != nil {
 		return rules.Finalization.Version
 	}
@@ -393,8 +393,8 @@ func hazardsByCheck() map[string]hazard {
 		"health": {
 			waits: true,
 			introduce: func(s hazardScene) {
-				s.sim.failCommands(lists.Map(s.work.Profile.Hooks.Gate.Tables, func(t kustomize.HealthTable) kustomize.Hook {
-					return kustomize.Hook{Argv: t.Argv}
+				s.sim.failCommands(lists.Map(s.work.Profile.Hooks.Gate.Tables, func(t hooks.HealthTable) hooks.Hook {
+					return hooks.Hook{Argv: t.Argv}
 				})...)
 			},
 			impossible: func(s hazardScene) string {

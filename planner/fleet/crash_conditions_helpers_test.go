@@ -160,10 +160,6 @@ func (a recordingDNSPort) Lookup(ctx context.Context, name string) ([]string, er
 	return answer, nil
 }
 
-func (a recordingDNSPort) LookupByViewer(ctx context.Context, name string) (map[string][]string, error) {
-	return a.DNSServers.(rollout.DNSViews).LookupByViewer(ctx, name)
-}
-
 func (a recordingDNSPort) Answers(ctx context.Context, cluster string) error {
 	err := a.DNSServers.Answers(ctx, cluster)
 	if err == nil {

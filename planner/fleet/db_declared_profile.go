@@ -36,15 +36,15 @@ const simulatedTimeout = "30s"
 const errNoQuorum = "no quorum"
 
 // simulatedHook returns nil if the profile does not declare the command.
-func simulatedHook(declared *kustomize.Hook, words ...string) *kustomize.Hook {
+func simulatedHook(declared *hooks.Hook, words ...string) *hooks.Hook {
 	if declared == nil {
 		return nil
 	}
-	return &kustomize.Hook{Argv: append([]string{simulatedProgram}, words...), Timeout: simulatedTimeout}
+	return &hooks.Hook{Argv: append([]string{simulatedProgram}, words...), Timeout: simulatedTimeout}
 }
 
 // simulatedValueHook is simulatedHook for a command that prints a single value.
-func simulatedValueHook(declared *kustomize.Hook, words ...string) *kustomize.Hook {
+func simulatedValueHook(declared *hooks.Hook, words ...string) *hooks.Hook {
 	hook := simulatedHook(declared, words...)
 	if hook != nil {
 		hook.Value = `(\S+)`
@@ -74,8 +74,8 @@ func withSimulatedCommands(p kustomize.Profile) kustomize.Profile {
 	})
 }
 
-func simulatedHooks(declared kustomize.Hooks) kustomize.Hooks {
-	out := kustomize.Hooks{
+func simulatedHooks(declared hooks.Hooks) hooks.Hooks {
+	out := hooks.Hooks{
 		Init: simulatedHook(declared.Init, verbInit), ClusterID: simulatedValueHook(declared.ClusterID, verbClusterID),
 		Serves: simulatedHook(declared.Serves, verbRead), NoQuorum: simulatedHook(declared.NoQuorum, verbNoQuorum),
 		Who:    simulatedValueHook(declared.Who, verbIdentity, "--host={host}:1"),
@@ -94,14 +94,14 @@ func simulatedHooks(declared kustomize.Hooks) kustomize.Hooks {
 	out.Acknowledgements = simulatedHook(declared.Acknowledgements, verbAcknowledgements)
 	out.Diagnosis = simulatedHook(declared.Diagnosis, verbDiagnose)
 	if declared.Gate != nil {
-		out.Gate = &kustomize.Gate{Interval: declared.Gate.Interval, Tables: []kustomize.HealthTable{{
-			Name: "members", Argv: []string{simulatedProgram, verbHealth}, Timeout: simulatedTimeout, Format: kustomize.FormatJSON,
+		out.Gate = &hooks.HealthCheck{Interval: declared.Gate.Interval, Tables: []hooks.HealthTable{{
+			Name: "members", Argv: []string{simulatedProgram, verbHealth}, Timeout: simulatedTimeout, Format: hooks.FormatJSON,
 			Key: "host", KeyValue: "{host}", True: []string{"healthy"}, Words: map[string]string{"healthy": "is down or catching up"},
 		}}}
 	}
 	if transfer := declared.Handover; transfer != nil {
-		query := kustomize.LeaderQuery{Hook: *simulatedHook(&transfer.Ask.Hook, verbLeader), Member: "id", Leader: "leader"}
-		out.Handover = &kustomize.LeadershipTransfer{Ask: query}
+		query := hooks.LeaderQuery{Hook: *simulatedHook(&transfer.Ask.Hook, verbLeader), Member: "id", Leader: "leader"}
+		out.Handover = &hooks.LeadershipTransfer{Ask: query}
 		if t := transfer.TakeOver; t != nil {
 			out.Handover.TakeOver = &hooks.TakeOver{
 				Check: *simulatedHook(&t.Check, verbCheckTakeOver), Run: *simulatedHook(&t.Run, verbTakeOver), FencesLeader: t.FencesLeader,
@@ -117,8 +117,8 @@ func simulatedHooks(declared kustomize.Hooks) kustomize.Hooks {
 	return out
 }
 
-func simulatedMembers(declared kustomize.Members) kustomize.Members {
-	out := kustomize.Members{
+func simulatedMembers(declared hooks.Members) hooks.Members {
+	out := hooks.Members{
 		ListedIn: declared.ListedIn, ListedAs: declared.ListedAs, StartupState: declared.StartupState, Replace: declared.Replace,
 		Together: declared.Together, NotYet: errNoQuorum, List: simulatedMemberList(declared),
 		PreAdd: simulatedHook(declared.PreAdd, verbRegister, "{pod}.{cluster}"), CaughtUp: simulatedHook(declared.CaughtUp, verbCaughtUp),
@@ -128,7 +128,7 @@ func simulatedMembers(declared kustomize.Members) kustomize.Members {
 		PostRemove: simulatedHook(declared.PostRemove, verbRemove, "{target}"),
 	}
 	if drain := declared.Drain; drain != nil {
-		out.Drain = &kustomize.Drain{
+		out.Drain = &hooks.Drain{
 			Move:      *simulatedHook(&drain.Move, verbDrain, "{target}"),
 			Remaining: simulatedValueHook(drain.Remaining, verbRemaining, "{target}"),
 			Cancel:    simulatedHook(drain.Cancel, verbUndrain, "{target}"),
@@ -138,7 +138,7 @@ func simulatedMembers(declared kustomize.Members) kustomize.Members {
 }
 
 // simulatedMemberList has only the optional columns that the profile declares, so that the engine learns no more than it really would.
-func simulatedMemberList(declared kustomize.Members) *kustomize.MemberTable {
+func simulatedMemberList(declared hooks.Members) *hooks.MemberTable {
 	list := declared.List
 	if list == nil {
 		return nil
@@ -149,8 +149,8 @@ func simulatedMemberList(declared kustomize.Members) *kustomize.MemberTable {
 		}
 		return name
 	}
-	out := &kustomize.MemberTable{
-		Hook: *simulatedHook(&list.Hook, verbList), Format: kustomize.FormatJSON, Member: "id", Address: "address",
+	out := &hooks.MemberTable{
+		Hook: *simulatedHook(&list.Hook, verbList), Format: hooks.FormatJSON, Member: "id", Address: "address",
 		Started: ifDeclared(list.Started, "started"), Live: ifDeclared(list.Live, "live"), Learner: ifDeclared(list.Learner, "learner"),
 		Holds: ifDeclared(list.Holds, "copies"),
 	}

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -52,7 +52,7 @@ func (f *Simulator) newCollector(in planner.Input) collector.Collector {
 		Database: db, ProxyReport: f.proxyReport, Accounts: accountsReader{f},
 		Quorum: func(ctx context.Context, in planner.Input, running []regions.ReplicaID) []answers.QuorumStatus {
 			return db.Quorum(ctx, in.EffectiveProfile().Hooks, running, func(ctx context.Context, id regions.ReplicaID,
-				hook kustomize.Hook,
+				hook hooks.Hook,
 			) answers.Output {
 				out, _ := db.RunHook(ctx, dbclient.Pod{ID: id, Host: planner.Hostname(in.Topology, id)}, hook) // out includes the error
 				return out

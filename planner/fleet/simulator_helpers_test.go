@@ -102,7 +102,14 @@ func (f *testSimulator) prepareWithEvidence(in planner.Input, id string, build f
 	return f.preparePlan(in, plan, id)
 }
 
-// withoutReplanning runs the plan as a Go program without a rollout.Replanner does, so that a test reaches the checks of the steps.
+// unchangedPlan is a planner that never notices a change.
+type unchangedPlan struct{}
+
+func (unchangedPlan) Replan(_ context.Context, plan *planner.Plan) (*planner.Plan, error) {
+	return plan, nil
+}
+
+// withoutReplanning hides all changes from the planner, so that a test reaches the checks of the steps.
 func (c *preparedRun) withoutReplanning() *preparedRun {
 	c.skipsReplanning = true
 	return c
@@ -179,7 +186,7 @@ func (c *preparedRun) executePlan() error {
 	}
 	ports, ended := c.sim.wrapPorts(c.enginePorts()), make(chan error, 1)
 	if c.skipsReplanning {
-		ports.Planner = nil
+		ports.Planner = unchangedPlan{}
 	}
 	c.sim.activeRuns.Go(func() { ended <- rollout.Run(c.ctx, ports, c.work, c.plan) })
 	return c.waitForExit(ended)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/planner/rollout"
@@ -79,13 +81,23 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 	ports.Secrets, ports.Images, ports.Proxies, ports.Accounts = profilePort{r}, profilePort{r}, proxiesPort{r}, accountsPort{r}
 	ports.Webhooks, ports.Lender = evictionsPort{r}, leasesPort{r}
 	ports.Services, ports.Hairpin = loadBalancersPort{r}, loadBalancersPort{r}
+	ports.Files, ports.Own, ports.Imports = certificatesPort{r}, unsimulatedPort{}, unsimulatedPort{}
 	if r.isRecovery() {
 		ports.Volumes = recoveryRetainerPort{r}
 	}
-	if r.sim.topology.UsesCertManager() {
-		ports.Files = certificatesPort{r}
-	}
 	return ports
+}
+
+// unsimulatedPort stands in for the parts of a deployment that the simulator does not have.
+type unsimulatedPort struct{}
+
+// Own returns no certificate, which passes the checks.
+func (unsimulatedPort) Own(context.Context, regions.ReplicaID) planner.UserCertificate {
+	return planner.UserCertificate{}
+}
+
+func (unsimulatedPort) PollImport(context.Context, dbimport.Request) (archive.Job, error) {
+	return archive.Job{}, errors.New("the simulator cannot import a database")
 }
 
 func (r *simulatedRun) emitEvent(e rollout.Event) {

@@ -49,7 +49,7 @@ func (c certificatesStep) unreadyTLSReplicas(state regions.ClusterState) []regio
 // waitForSecretPropagation waits until the replicas of all clusters have received their files, if they must reload at the same time.
 // Replicas that have reloaded reject those that have not.
 func (c certificatesStep) waitForSecretPropagation(ctx context.Context) error {
-	if !c.step.Payload.Together || c.run.Files == nil || len(c.run.Profile.Certificates.Reload) == 0 {
+	if !c.step.Payload.Together || len(c.run.Profile.Certificates.Reload) == 0 {
 		return nil
 	}
 	return c.waiter().pollUntil(ctx, waitSpec{

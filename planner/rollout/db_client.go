@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -114,7 +114,7 @@ func (d databaseClient) execInReplica(ctx context.Context, id regions.ReplicaID,
 }
 
 // runHook runs one of the profile's commands in a replica, against the replica itself.
-func (d databaseClient) runHook(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) (answers.Output, error) {
+func (d databaseClient) runHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) (answers.Output, error) {
 	return d.client().RunHook(ctx, dbclient.Pod{ID: id, Host: d.advertisedHost(id)}, hook)
 }
 
@@ -223,7 +223,7 @@ func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.Replic
 }
 
 // readAndRunQueryHook is runQueryHook with a fresh read of the clusters.
-func (d databaseClient) readAndRunQueryHook(ctx context.Context, hook kustomize.Hook) (string, error) {
+func (d databaseClient) readAndRunQueryHook(ctx context.Context, hook hooks.Hook) (string, error) {
 	seen, err := d.run.observeAll(ctx, d.run.activeClusters())
 	if err != nil {
 		return "", err

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -125,7 +124,7 @@ func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (miss
 }
 
 // healthRules returns the profile's health check as it applies to the step.
-func (g healthChecker) healthRules() kustomize.Gate {
+func (g healthChecker) healthRules() hooks.HealthCheck {
 	if g.policy.allowQuotaExceeded {
 		return g.run.Profile.Hooks.Gate.AllowingQuotaAlarm()
 	}
@@ -173,7 +172,7 @@ func (g healthChecker) optionalHosts(v clusterSnapshot) []string {
 // because their failure in a follower would prove nothing.
 func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id regions.ReplicaID) bool {
 	db, check := g.databaseClient(), g.healthRules()
-	check.Tables = lists.Filter(check.Tables, kustomize.HealthTable.ListsPeers)
+	check.Tables = lists.Filter(check.Tables, hooks.HealthTable.ListsPeers)
 	for i := range check.Tables {
 		check.Tables[i].RunOn = hooks.RunOnOneReplicaPerCluster
 	}

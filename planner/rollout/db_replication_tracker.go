@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -18,9 +18,9 @@ type replicationTracker struct {
 	fullyReplicated map[podInstance]bool
 }
 
-func (c *replicationTracker) initFromPlan(healthCheck *kustomize.Gate, plan *planner.Plan) {
+func (c *replicationTracker) initFromPlan(healthCheck *hooks.HealthCheck, plan *planner.Plan) {
 	c.enabled = healthCheck != nil && slices.ContainsFunc(healthCheck.Tables,
-		func(t kustomize.HealthTable) bool { return len(t.Missed) > 0 }) &&
+		func(t hooks.HealthTable) bool { return len(t.Missed) > 0 }) &&
 		plan.HasStep(func(t planner.Traits) bool { return t.Gate })
 }
 

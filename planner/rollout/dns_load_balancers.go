@@ -10,17 +10,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DNSViews is an optional interface of [DNSServers]. With load balancers, the answer for a name depends on where the DNS server runs.
-// Without this interface, all servers count as shared.
-type DNSViews interface {
-	// LookupByViewer returns the addresses for a name by viewer: the cluster of an in-cluster DNS server, or "" for the servers that all
-	// clusters share. It fails if a server does not answer authoritatively, or if servers with the same viewer disagree.
-	LookupByViewer(ctx context.Context, name string) (map[string][]string, error)
-}
-
 func (n dnsChecker) lookupByViewer(ctx context.Context, name string) (map[string][]string, error) {
-	if views, ok := n.run.Authority.(DNSViews); ok && n.run.Topology.MayHaveLoadBalancers() {
-		return views.LookupByViewer(ctx, name)
+	if n.run.Topology.MayHaveLoadBalancers() {
+		return n.run.Authority.LookupByViewer(ctx, name)
 	}
 	answer, err := n.run.Authority.Lookup(ctx, name)
 	return map[string][]string{"": answer}, err

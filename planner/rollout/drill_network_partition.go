@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -118,7 +117,7 @@ func (c networkPartition) isStillConnected(ctx context.Context) (bool, error) {
 	}
 	switch c.step.Payload.Fault {
 	case planner.FaultDNS:
-		if !slices.ContainsFunc(c.healthChecker().healthRules().Tables, kustomize.HealthTable.ListsPeers) {
+		if !slices.ContainsFunc(c.healthChecker().healthRules().Tables, hooks.HealthTable.ListsPeers) {
 			return c.canOpenConnection(ctx)
 		}
 		return c.healthChecker().isHealthyFrom(ctx, seen, id), nil
@@ -162,7 +161,7 @@ const (
 )
 
 // runProbe runs a hook in a replica and reports whether it succeeded. A timeout counts as a failure.
-func (c networkPartition) runProbe(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook, port int, target string) (bool, error) {
+func (c networkPartition) runProbe(ctx context.Context, id regions.ReplicaID, hook hooks.Hook, port int, target string) (bool, error) {
 	argv, err := hook.CommandFor(c.databaseClient().declaredHost(id), port, target)
 	if err != nil {
 		return false, err

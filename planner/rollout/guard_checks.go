@@ -143,11 +143,8 @@ func (b stepBase) plannerInput(seen clusterSnapshot) planner.Input {
 }
 
 func (b stepBase) newCollector() collector.Collector {
-	c := collector.Collector{Database: b.databaseClient().client()}
+	c := collector.Collector{Database: b.databaseClient().client(), ConfigMap: b.run.ConfigMaps.ConfigMap}
 	c.Database.Forbidden = func(err error) bool { return errors.Is(err, ErrForbidden) }
-	if b.run.ConfigMaps != nil {
-		c.ConfigMap = b.run.ConfigMaps.ConfigMap
-	}
 	return c
 }
 

@@ -44,7 +44,7 @@ func (b stepBase) recheckBeforeIrreversibleStep(ctx context.Context) error {
 // recheckPlan builds the plan again from the live state, and fails if it is refused or no longer fits the approved one. The run
 // continues with the approved plan, so it performs no step that the user has not seen.
 func (b stepBase) recheckPlan(ctx context.Context, beforeFirstStep bool) error {
-	if b.run.Planner == nil || !b.run.plan.IsRecheckedUnderLock() {
+	if !b.run.plan.IsRecheckedUnderLock() {
 		return nil
 	}
 	var lastBuilt time.Time

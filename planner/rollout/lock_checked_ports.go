@@ -41,30 +41,9 @@ func (l lockCheckedPorts) wrapWriters() Ports {
 	p.Disposal, p.Resizing, p.Withdrawal = lockCheckedVolumeDiscarder{l}, lockCheckedVolumeExpander{l}, lockCheckedClusterCleaner{l}
 	p.Workspaces, p.Attacher = lockCheckedWorkspaces{l}, lockCheckedAttacher{l}
 	p.Services, p.Hairpin = lockCheckedLoadBalancers{l}, lockCheckedLoadBalancers{l}
-	if tester, ok := l.ports.Workspaces.(WorkspaceTester); ok {
-		p.Workspaces = lockCheckedWorkspaceTester{lockCheckedWorkspaces{l}, tester}
-	}
-	if p.Secrets != nil {
-		p.Secrets = lockCheckedSecrets{p.Secrets, l}
-	}
-	if p.Accounts != nil {
-		p.Accounts = lockCheckedAccounts{p.Accounts, l}
-	}
-	if p.Strategies != nil {
-		p.Strategies = lockCheckedStatefulSets{l}
-	}
-	if p.Imports != nil {
-		p.Imports = lockCheckedImports{l}
-	}
-	if p.Webhooks != nil {
-		p.Webhooks = lockCheckedWebhooks{l}
-	}
-	if p.Images != nil {
-		p.Images = lockCheckedImages{l}
-	}
-	if p.Retention != nil { // steps test this port for nil
-		p.Retention = lockCheckedRetainedPVs{l}
-	}
+	p.Secrets, p.Accounts = lockCheckedSecrets{p.Secrets, l}, lockCheckedAccounts{p.Accounts, l}
+	p.Strategies, p.Imports, p.Webhooks = lockCheckedStatefulSets{l}, lockCheckedImports{l}, lockCheckedWebhooks{l}
+	p.Images, p.Retention = lockCheckedImages{l}, lockCheckedRetainedPVs{l}
 	return p
 }
 
@@ -315,26 +294,16 @@ func (l lockCheckedWorkspaces) Stop(ctx context.Context, cluster string) (bool, 
 	return withLock(l.lock, func() (bool, error) { return l.ports.Workspaces.Stop(ctx, cluster) })
 }
 
-type lockCheckedWorkspaceTester struct {
-	lockCheckedWorkspaces
-	tester WorkspaceTester
+func (l lockCheckedWorkspaces) TestTools(ctx context.Context, w Workspace) error {
+	return l.write(func() error { return l.ports.Workspaces.TestTools(ctx, w) })
 }
 
-func (l lockCheckedWorkspaceTester) TestTools(ctx context.Context, w Workspace) error {
-	return l.write(func() error { return l.tester.TestTools(ctx, w) })
+func (l lockCheckedWorkspaces) TestSnapshot(ctx context.Context, w Workspace) error {
+	return l.write(func() error { return l.ports.Workspaces.TestSnapshot(ctx, w) })
 }
 
-func (l lockCheckedWorkspaceTester) TestSnapshot(ctx context.Context, w Workspace) error {
-	return l.write(func() error { return l.tester.TestSnapshot(ctx, w) })
-}
-
-func (l lockCheckedWorkspaceTester) CopyVolume(ctx context.Context, w Workspace) (report archive.Report, err error) {
-	copier, canCopy := l.tester.(volumeCopier)
-	if !canCopy {
-		return report, errCannotCopy
-	}
-	err = l.write(func() (err error) { report, err = copier.CopyVolume(ctx, w); return err })
-	return report, err
+func (l lockCheckedWorkspaces) CopyVolume(ctx context.Context, w Workspace) (archive.Report, error) {
+	return withLock(l.lock, func() (archive.Report, error) { return l.ports.Workspaces.CopyVolume(ctx, w) })
 }
 
 type lockCheckedAttacher struct{ lockCheckedPorts }

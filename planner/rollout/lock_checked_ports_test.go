@@ -20,6 +20,7 @@ func uncheckedPortMethods() map[string]string {
 		"ConfigMaps.ConfigMap":     readOnly,
 		"Observer.Watch":           readOnly,
 		"Authority.Lookup":         readOnly,
+		"Authority.LookupByViewer": readOnly,
 		"Authority.Answers":        readOnly,
 		"NewNames.CheckNewName":    readOnly,
 		"Certificates.Shown":       readOnly,
@@ -47,11 +48,7 @@ func uncheckedPortMethods() map[string]string {
 // callPort calls a port method through the lock wrappers, with zero arguments. The ports behind the wrappers are nil, so a call that
 // reaches one panics.
 func callPort(l *deploymentLock, port, method string) (reached bool, err error) {
-	wrapped := lockCheckedPorts{Ports{
-		Retention: struct{ RetainedPVManager }{}, Secrets: struct{ GeneratedSecrets }{}, Images: struct{ ImageRunner }{},
-		Strategies: struct{ UpdateStrategySwitcher }{}, Imports: struct{ Importer }{}, Webhooks: struct{ WebhookInstaller }{},
-		Accounts: struct{ AccountStore }{},
-	}, l}.wrapWriters()
+	wrapped := lockCheckedPorts{Ports{}, l}.wrapWriters()
 	field := reflect.ValueOf(wrapped).FieldByName(port)
 	if field.IsNil() {
 		return true, nil // not wrapped
@@ -72,7 +69,7 @@ func TestEveryWriteChecksTheLock(t *testing.T) {
 	now, errTaken := time.Now(), errors.New("another run holds the Lease")
 	renewed := func(ago time.Duration) *deploymentLock {
 		l := newDeploymentLock(func() time.Time { return now }, time.Minute)
-		l.setQuorum(regions.EffectiveLockQuorum{Electorate: regions.LockQuorum{Voters: []string{"east"}}}, 1)
+		l.setQuorum(regions.EffectiveLockQuorum{LockQuorum: regions.LockQuorum{Voters: []string{"east"}}}, 1)
 		l.recordRenewal("east", now.Add(-ago))
 		return l
 	}
@@ -103,9 +100,4 @@ func TestEveryWriteChecksTheLock(t *testing.T) {
 		}
 	}
 	assert.Check(t, len(unchecked) == 0, "listed methods that do not exist: %v", unchecked)
-}
-
-func TestMissingRetentionPortStaysNil(t *testing.T) {
-	t.Parallel()
-	assert.Assert(t, lockCheckedPorts{}.wrapWriters().Retention == nil)
 }

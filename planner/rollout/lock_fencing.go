@@ -30,10 +30,6 @@ var ErrNoLockQuorum = errors.New("to hold the deployment lock, quorate must hold
 // A run may crash between any two writes, so the order matters, as in Paxos: a majority first stores the epoch, then the current quorum,
 // then each reconfiguration ([regions.LockQuorum]) before the next. TestLockMajoritiesAlwaysIntersect checks this order.
 func (x *planExecution) establishEpoch(ctx context.Context, held []string) error {
-	if x.Fence == nil {
-		x.lock.setQuorum(regions.EffectiveLockQuorum{Electorate: regions.LockQuorum{Voters: held}}, 0)
-		return nil
-	}
 	if x.declaresClustersLost() {
 		return lockElection{x, held}.runUnanimousElection(ctx)
 	}
@@ -67,7 +63,7 @@ func (c lockElection) runElection(ctx context.Context) error {
 		return regions.Term{Epoch: epoch, Electorate: terms[cluster].Electorate}
 	})
 	if err == nil && !quorum.Open {
-		quorum.Electorate, err = c.reconfigureQuorum(ctx, quorum.Electorate.WithEpoch(epoch), epoch)
+		quorum.LockQuorum, err = c.reconfigureQuorum(ctx, quorum.LockQuorum.WithEpoch(epoch), epoch)
 	}
 	if err != nil {
 		return err
@@ -79,10 +75,10 @@ func (c lockElection) runElection(ctx context.Context) error {
 // reconfigureQuorum rewrites the current quorum under the new epoch, and then moves it step by step to the topology's voters, as long as
 // this run holds a majority of each configuration.
 func (c lockElection) reconfigureQuorum(ctx context.Context, current regions.LockQuorum, epoch int) (regions.LockQuorum, error) {
-	for next, done := current, false; !done && c.hasMajority(regions.EffectiveLockQuorum{Electorate: next}, c.heldLeases); {
+	for next, done := current, false; !done && c.hasMajority(regions.EffectiveLockQuorum{LockQuorum: next}, c.heldLeases); {
 		current = next
 		next, done = current.NextTransition(regions.DeclaredLockVoters(c.Topology))
-		err := c.writeTerms(ctx, regions.EffectiveLockQuorum{Electorate: current}, func(string) regions.Term {
+		err := c.writeTerms(ctx, regions.EffectiveLockQuorum{LockQuorum: current}, func(string) regions.Term {
 			return regions.Term{Epoch: epoch, Electorate: current}
 		})
 		if err != nil || len(c.excludedRegions()) > 0 {

@@ -90,8 +90,7 @@ func (b stepBase) offerLeases(ctx context.Context, id regions.ReplicaID) {
 // mayLendLock is false if another step may write, or if the run holds the lock by rules that a drain does not follow.
 func (x *planExecution) mayLendLock() bool {
 	p := x.plan
-	return x.Lender != nil && x.runningSteps.Load() == 1 && p.Recovery == nil && len(p.Without)+len(p.Leavers) == 0 &&
-		x.lock.checkHeld() == nil
+	return x.runningSteps.Load() == 1 && p.Recovery == nil && len(p.Without)+len(p.Leavers) == 0 && x.lock.checkHeld() == nil
 }
 
 func evictionNeedingLock(v clusterSnapshot, now time.Time) (regions.ReplicaID, bool) {

@@ -48,7 +48,7 @@ func (c lockElection) runUnanimousElection(ctx context.Context) error {
 
 // requireAll makes the lock depend on each of these Leases.
 func (l *deploymentLock) requireAll(clusters []string, epoch int) {
-	l.setQuorum(regions.EffectiveLockQuorum{Electorate: regions.LockQuorum{Voters: clusters}}, epoch)
+	l.setQuorum(regions.EffectiveLockQuorum{LockQuorum: regions.LockQuorum{Voters: clusters}}, epoch)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unanimous = true
@@ -63,9 +63,6 @@ func (l *deploymentLock) isHeldBy(has func(cluster string) bool) bool {
 type resetLockStep struct{ stepBase }
 
 func (s resetLockStep) performStep(ctx context.Context) error {
-	if s.run.Fence == nil {
-		return nil
-	}
 	epoch := s.run.lock.currentEpoch()
 	term := regions.Term{Epoch: epoch, Electorate: regions.LockQuorum{Voters: regions.DeclaredLockVoters(s.run.Topology)}.WithEpoch(epoch)}
 	return s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {

@@ -10,7 +10,6 @@ import (
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -111,7 +110,7 @@ func (r memberClient) queryMembers(ctx context.Context, id regions.ReplicaID) (r
 		config.Recovery = nil
 	}
 	watched, _ := r.run.watchCache.latestSnapshot()
-	return planner.QueryMembers(r.run.Topology, config, func(hook kustomize.Hook) (string, error) {
+	return planner.QueryMembers(r.run.Topology, config, func(hook hooks.Hook) (string, error) {
 		result, err := r.databaseClient().runHook(ctx, id, hook)
 		if err == nil && result.ExitCode != 0 {
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, describeCommandFailure(result))
@@ -160,7 +159,7 @@ func (r memberClient) waitForMembers(ctx context.Context) (seen clusterSnapshot,
 
 // changeMembership runs a membership command in a remaining replica. If subject is set, {host} is its DNS name instead of that of the
 // executing replica. A failure that is transient, or whose outcome is unknown, yields a pendingError.
-func (r memberClient) changeMembership(ctx context.Context, seen clusterSnapshot, hook kustomize.Hook, subject *regions.ReplicaID,
+func (r memberClient) changeMembership(ctx context.Context, seen clusterSnapshot, hook hooks.Hook, subject *regions.ReplicaID,
 	members []string,
 ) error {
 	_, err := r.runMemberCommand(ctx, seen, hook, subject, members)
@@ -168,7 +167,7 @@ func (r memberClient) changeMembership(ctx context.Context, seen clusterSnapshot
 }
 
 // runMemberCommand is changeMembership that also returns the command's output.
-func (r memberClient) runMemberCommand(ctx context.Context, seen clusterSnapshot, hook kustomize.Hook, subject *regions.ReplicaID,
+func (r memberClient) runMemberCommand(ctx context.Context, seen clusterSnapshot, hook hooks.Hook, subject *regions.ReplicaID,
 	members []string,
 ) (string, error) {
 	return r.runMemberCommandIn(ctx, r.readyPeers(seen), hook, subject, members)
@@ -176,7 +175,7 @@ func (r memberClient) runMemberCommand(ctx context.Context, seen clusterSnapshot
 
 // runMemberCommandIn uses the first of the given replicas that accepts the command.
 func (r memberClient) runMemberCommandIn(
-	ctx context.Context, replicas []regions.ReplicaID, hook kustomize.Hook, subject *regions.ReplicaID, members []string,
+	ctx context.Context, replicas []regions.ReplicaID, hook hooks.Hook, subject *regions.ReplicaID, members []string,
 ) (string, error) {
 	if subject != nil {
 		hook = hook.WithPlaceholders(hooks.PlaceholderReplicaID, r.run.Topology.ExpandReplicaID(hooks.PlaceholderReplicaID, *subject))

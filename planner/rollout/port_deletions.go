@@ -17,7 +17,7 @@ type DeletionObserver interface {
 // waitForDeletion waits until none of the objects of the step's cluster is terminating. The API server acknowledges a delete at once, but
 // a finalizer can hold the object forever.
 func (b stepBase) waitForDeletion(ctx context.Context, refs ...regions.ObjectRef) error {
-	if b.run.Deletions == nil || len(refs) == 0 {
+	if len(refs) == 0 {
 		return nil
 	}
 	return withHintIfTimedOut(b.waiter().pollUntil(ctx, waitSpec{

@@ -122,6 +122,9 @@ type EvictionBlocker interface {
 type DNSServers interface {
 	// Lookup returns the addresses for a name. It fails if a server does not answer authoritatively, or if the servers disagree.
 	Lookup(ctx context.Context, name string) ([]string, error)
+	// LookupByViewer returns the addresses by viewer, which differ with load balancers. A viewer is the cluster of an in-cluster DNS
+	// server, or "" for the servers that all clusters share. It fails like Lookup, but compares only servers with the same viewer.
+	LookupByViewer(ctx context.Context, name string) (map[string][]string, error)
 	// Answers returns an error unless every ready pod of the cluster's DNS server serves the DNS zone and has read every cluster.
 	Answers(ctx context.Context, cluster string) error
 }
@@ -146,46 +149,46 @@ type Journal interface {
 	Append(journal.Entry) error
 }
 
-// Ports holds all of the engine's external dependencies.
+// Ports holds all of the engine's external dependencies. Every port is required.
 type Ports struct {
 	Observer     Observer
 	Objects      ObjectWriter
 	StatefulSets StatefulSets
-	Strategies   UpdateStrategySwitcher // required to update a sick replica before the higher ordinals
+	Strategies   UpdateStrategySwitcher
 	Pods         Pods
 	Records      StateConfigMaps
 	Leases       Leases
 	Evictions    EvictionBlocker
-	Fence        Fence // if nil, only the Leases exclude other runs
+	Fence        Fence
 	Authority    DNSServers
-	NewNames     DNSNameChecker // if nil, the name of a new member is checked only once its pod runs
+	NewNames     DNSNameChecker
 	Credentials  DNSCredentialIssuer
 	Certificates CertificateIssuer
-	Files        MountedCertificateChecker // if nil, the files in pods are not checked
-	HandingOn    CertificateDistributor    // required to distribute certificates from cert-manager
-	Own          UserCertificateReader     // if nil, a new member's certificates are not checked
-	Faults       FaultInjector             // required for drills
-	Removal      Destroyer                 // required to delete StatefulSets and PVCs
-	MemberLists  MemberLists               // required to write member lists
-	Volumes      VolumeRetainer            // required to retain volumes
-	Resizing     VolumeExpander            // required to expand volumes
-	Disposal     VolumeDiscarder           // required to delete retained volumes
-	Retention    RetainedPVManager         // if nil, a cancelled replacement leaves its PVs retained, and no removed cluster is recorded
-	Deletions    DeletionObserver          // if nil, no step waits for finalizers
-	Withdrawal   ClusterCleaner            // required to remove clusters
-	Workspaces   Workspaces                // required to restore
-	Attacher     VolumeAttacher            // required to restore
-	Services     LoadBalancerWriter        // required if the deployment has load balancers
-	Hairpin      HairpinChecker            // required for load balancers with a DNS server that all clusters share
-	Secrets      GeneratedSecrets          // required if the profile has generatedSecrets
-	Images       ImageRunner               // required if the profile has upgrade.imageCheck
-	Planner      Replanner                 // if nil, only the checks that run before each step are repeated
-	ConfigMaps   ConfigMapReader           // if nil, the run warns that it has not checked them
-	Proxies      ProxyReader               // required with spec.endpoints
-	Imports      Importer                  // required for an import
-	Accounts     AccountStore              // required with spec.roles
-	Webhooks     WebhookInstaller          // required with spec.evictionWebhook
-	Lender       LockLender                // if nil, node drains wait until the run has finished
+	Files        MountedCertificateChecker
+	HandingOn    CertificateDistributor
+	Own          UserCertificateReader
+	Faults       FaultInjector
+	Removal      Destroyer
+	MemberLists  MemberLists
+	Volumes      VolumeRetainer
+	Resizing     VolumeExpander
+	Disposal     VolumeDiscarder
+	Retention    RetainedPVManager
+	Deletions    DeletionObserver
+	Withdrawal   ClusterCleaner
+	Workspaces   Workspaces
+	Attacher     VolumeAttacher
+	Services     LoadBalancerWriter
+	Hairpin      HairpinChecker
+	Secrets      GeneratedSecrets
+	Images       ImageRunner
+	Planner      Replanner
+	ConfigMaps   ConfigMapReader
+	Proxies      ProxyReader
+	Imports      Importer
+	Accounts     AccountStore
+	Webhooks     WebhookInstaller
+	Lender       LockLender
 	Journal      Journal
 	Now          func() time.Time
 	// Clock drives the run's waits, and must agree with Now. If nil, the system clock is used.

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 
+	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/regions"
 )
 
@@ -53,11 +54,10 @@ type Workspaces interface {
 	// Stop deletes the pods of all the deployment's workspaces in a cluster, including those of earlier runs. It reports whether they
 	// are gone. Staging PVCs remain.
 	Stop(ctx context.Context, cluster string) (gone bool, err error)
-}
-
-// WorkspaceTester is an optional interface of Workspaces. Its tests run in a started workspace, before any replica is stopped.
-type WorkspaceTester interface {
-	// TestTools runs the commands of Export and Restore on an empty database.
+	// CopyVolume copies the data of the Source volume to the staging volume, replacing any earlier attempt. It needs a profile with an
+	// archive. The report has the data's generation and position, or a problem.
+	CopyVolume(ctx context.Context, w Workspace) (archive.Report, error)
+	// TestTools runs the commands of Export and Restore on an empty database. Both tests run before any replica is stopped.
 	TestTools(ctx context.Context, w Workspace) error
 	// TestSnapshot checks that the workspace's image can serve the loaded snapshot, which remains loaded.
 	TestSnapshot(ctx context.Context, w Workspace) error

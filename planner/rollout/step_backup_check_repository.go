@@ -16,7 +16,7 @@ import (
 type checkRepositoryStep struct{ stepBase }
 
 func newCheckRepositoryAction(b stepBase) stepAction {
-	if a := b.run.Profile.Archive; a == nil || a.Check == nil || b.run.Images == nil {
+	if a := b.run.Profile.Archive; a == nil || a.Check == nil {
 		return nil
 	}
 	return checkRepositoryStep{b}

@@ -141,7 +141,7 @@ func (c certificatesStep) pendingIssuance(states []regions.ClusterState, unusabl
 // presents proves nothing here, since it may be unchanged.
 func (c certificatesStep) reloadCABundle(ctx context.Context) error {
 	reload := c.run.Profile.Certificates.Reload
-	if !c.run.Topology.HasExternalCertificates() || c.run.Files == nil || len(reload) == 0 {
+	if !c.run.Topology.HasExternalCertificates() || len(reload) == 0 {
 		return nil
 	}
 	done := map[regions.ReplicaID]string{}

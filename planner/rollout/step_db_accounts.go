@@ -18,7 +18,7 @@ type AccountStore interface{ accounts.Store }
 type accountsStep struct{ stepBase }
 
 func newAccountsAction(b stepBase) stepAction {
-	if b.run.Accounts == nil || b.run.Secrets == nil || b.run.Profile.Configuration.AccountRules() == nil {
+	if b.run.Profile.Configuration.AccountRules() == nil {
 		return nil
 	}
 	return accountsStep{b}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -16,7 +16,7 @@ import (
 // disarmQuotaAlarmStep makes a database that exceeded its quota accept writes again, once every member has enough space.
 type disarmQuotaAlarmStep struct {
 	stepBase
-	space kustomize.QuotaHooks
+	space hooks.QuotaHooks
 }
 
 func newDisarmAlarmAction(b stepBase) stepAction {

@@ -24,7 +24,7 @@ type ProxyReader interface {
 type checkProxiesStep struct{ stepBase }
 
 func newCheckProxiesAction(b stepBase) stepAction {
-	if b.run.Topology.Spec.Endpoints == nil || b.run.Proxies == nil {
+	if b.run.Topology.Spec.Endpoints == nil {
 		return nil
 	}
 	return checkProxiesStep{b}
@@ -65,7 +65,7 @@ func hasAnswered(r leadership.Replica) bool { return r.Role != leadership.Unknow
 // waitUntilProxiesTrust waits until the cluster's proxies have loaded a changed CA bundle. They could not check a replica whose certificate
 // is from a CA that they lack.
 func (b stepBase) waitUntilProxiesTrust(ctx context.Context, trusted string) error {
-	if b.run.Topology.Spec.Endpoints == nil || b.run.Proxies == nil {
+	if b.run.Topology.Spec.Endpoints == nil {
 		return nil
 	}
 	seen, err := b.waitForRead(ctx, []string{b.step.Cluster})

@@ -21,7 +21,7 @@ type Importer interface {
 type importStep struct{ stepBase }
 
 func newImportAction(b stepBase) stepAction {
-	if b.run.Imports == nil || b.run.Profile.Import == nil || b.step.Payload.Import == nil {
+	if b.run.Profile.Import == nil || b.step.Payload.Import == nil {
 		return nil
 	}
 	return importStep{b}

@@ -48,7 +48,7 @@ func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state reg
 	for _, disk := range volumesOfReplica(state, id, change.Disks) {
 		pvc := disk.FindPVC(state)
 		bound := pvc != nil && !pvc.Terminating
-		if bound && disk.Volume != "" && r.run.Retention != nil {
+		if bound && disk.Volume != "" {
 			switch done, err := r.run.Retention.Restore(ctx, id.Cluster, disk); {
 			case errors.Is(err, ErrDenied):
 				r.emitNote(fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica %s): "+

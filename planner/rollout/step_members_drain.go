@@ -8,7 +8,6 @@ import (
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -136,7 +135,7 @@ func (b stepBase) queryRemainingData(ctx context.Context, seen clusterSnapshot, 
 }
 
 // runDrainCommand can pass the member's name as an argument, because the name has matched the replica's.
-func (b stepBase) runDrainCommand(ctx context.Context, seen clusterSnapshot, hook kustomize.Hook, member regions.DatabaseMember) (string,
+func (b stepBase) runDrainCommand(ctx context.Context, seen clusterSnapshot, hook hooks.Hook, member regions.DatabaseMember) (string,
 	error,
 ) {
 	hook = hook.WithPlaceholders(hooks.PlaceholderMemberName, member.Host)

@@ -19,7 +19,7 @@ type UserCertificateReader interface {
 func (j joinMemberStep) checkMemberCertificates(ctx context.Context, seen clusterSnapshot, promoting bool) error {
 	state := seen.states[j.step.Cluster]
 	pod := planner.FindPod(state, j.targetReplica())
-	if j.run.Own == nil || pod == nil || !planner.UsesUserCertificates(j.run.Topology, state, *pod) {
+	if pod == nil || !planner.UsesUserCertificates(j.run.Topology, state, *pod) {
 		return nil
 	}
 	certificate := j.run.Own.Own(ctx, pod.ID)

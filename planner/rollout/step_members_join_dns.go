@@ -15,9 +15,6 @@ type DNSNameChecker interface {
 
 // waitUntilNamesAreKnown precedes the addition of members. The other members could not reach a member whose name does not resolve.
 func (n dnsChecker) waitUntilNamesAreKnown(ctx context.Context, ids []regions.ReplicaID) error {
-	if n.run.NewNames == nil {
-		return nil
-	}
 	err := n.waiter().pollUntil(ctx, waitSpec{
 		clusters: n.run.activeClusters(), timeout: n.waitTimeout(), pollInterval: dnsServerPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, _ error) {

@@ -52,7 +52,7 @@ func (s deleteRetainedVolumesStep) deleteRecordedVolumes(ctx context.Context) er
 			}
 			var remaining []planner.VolumeToDelete
 			for _, disk := range pending {
-				awaited, err := s.discardVolume(ctx, seen, disk.GivenUp, retained)
+				awaited, err := s.discardVolume(ctx, seen, disk.RetainedVolumeRef, retained)
 				if err != nil {
 					return nil, err
 				}
@@ -112,7 +112,7 @@ func (s deleteRetainedVolumesStep) updateVolumeRecords(ctx context.Context, chan
 		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			for _, disk := range s.step.Payload.Discards {
 				if disk.Replica.Cluster == cluster {
-					change(r, disk.GivenUp)
+					change(r, disk.RetainedVolumeRef)
 				}
 			}
 			return nil

@@ -54,7 +54,7 @@ func (d dropTombstoneStep) performStep(ctx context.Context) error {
 // finishRemoval records the cluster's retained PVs, and deletes its other entries, which an interrupted removal may have left.
 func (d dropTombstoneStep) finishRemoval(ctx context.Context, seen clusterSnapshot, t regions.Tombstone) error {
 	removed := regions.ClusterRemovalRecord{Name: t.Name, Context: t.Context, Namespace: t.Namespace, UID: t.UID}
-	if d.step.Payload.CleanedUp && d.run.Retention != nil {
+	if d.step.Payload.CleanedUp {
 		state, err := d.run.Retention.Find(ctx, t.Name)
 		if err != nil {
 			return fmt.Errorf("cannot list the retained PVs in %s: %w", t.Name, err)

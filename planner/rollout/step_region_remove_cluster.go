@@ -52,7 +52,7 @@ func (w cleanUpClusterStep) performStep(ctx context.Context) error {
 	if err := w.deleteLeases(ctx); err != nil {
 		return err
 	}
-	return withHintIfDenied(w.deleteStateConfigMap(ctx, seen.states[w.step.Cluster]), hintIfDeleteDenied)
+	return withHintIfDenied(w.deleteStateConfigMap(ctx), hintIfDeleteDenied)
 }
 
 // isTombstoned reports whether the cluster was removed earlier. It is then not part of the run's topology or lock.
@@ -175,11 +175,10 @@ func (w cleanUpClusterStep) deleteEmptyStatefulSet(ctx context.Context, name str
 
 // deleteStateConfigMap keeps a minimal ConfigMap if PVCs were retained under their original names, because a re-added cluster would
 // otherwise start replicas on them. The same goes for retained PVs without a PVC, which nothing else in the namespace names.
-func (w cleanUpClusterStep) deleteStateConfigMap(ctx context.Context, state regions.ClusterState) (err error) {
-	if w.run.Retention != nil {
-		if state, err = w.run.Retention.Find(ctx, w.step.Cluster); err != nil {
-			return fmt.Errorf("cannot list the retained PVs in %s: %w", w.step.Cluster, err)
-		}
+func (w cleanUpClusterStep) deleteStateConfigMap(ctx context.Context) error {
+	state, err := w.run.Retention.Find(ctx, w.step.Cluster)
+	if err != nil {
+		return fmt.Errorf("cannot list the retained PVs in %s: %w", w.step.Cluster, err)
 	}
 	isLeft := func(k regions.RetainedVolume) bool { return k.Left }
 	if !state.Record.Exists || len(state.Retained) == 0 && !slices.ContainsFunc(state.Kept, isLeft) {
@@ -259,9 +258,6 @@ func (f deregisterClusterStep) performStep(ctx context.Context) error {
 // recordRemovedCluster records the cluster's retained PVs in every remaining cluster, before any of them drops it. It also copies the
 // earlier entries that a majority has, so that they survive when clusters are replaced one by one.
 func (f deregisterClusterStep) recordRemovedCluster(ctx context.Context, seen clusterSnapshot) error {
-	if f.run.Retention == nil {
-		return nil
-	}
 	known, _ := regions.RecordedClusterRemovals(seen.sortedStates())
 	removed, read, err := f.readRemovedCluster(ctx, seen)
 	switch {

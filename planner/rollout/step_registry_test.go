@@ -18,13 +18,13 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 	unimplemented := []planner.Kind{planner.KindDNS, planner.KindApprove}
 	topology := &regions.Topology{ProfileSource: &regions.ProfileSource{}}
 	x := &planExecution{RunConfig: RunConfig{Topology: topology, Profile: kustomize.Profile{
-		Hooks: kustomize.Hooks{
-			ClusterID: &kustomize.Hook{}, Replication: &kustomize.Replication{}, Who: &kustomize.Hook{},
-			Gate: &kustomize.Gate{}, Space: &kustomize.QuotaHooks{}, Placement: &kustomize.Placement{},
-			Handover: &kustomize.LeadershipTransfer{Move: kustomize.Hook{Argv: []string{"{target}"}}},
+		Hooks: hooks.Hooks{
+			ClusterID: &hooks.Hook{}, Replication: &hooks.Replication{}, Who: &hooks.Hook{},
+			Gate: &hooks.HealthCheck{}, Space: &hooks.QuotaHooks{}, Placement: &hooks.RangePlacementQuery{},
+			Handover: &hooks.LeadershipTransfer{Move: hooks.Hook{Argv: []string{"{target}"}}},
 		},
-		Members:       kustomize.Members{List: &kustomize.MemberTable{}, Drain: &hooks.Drain{}},
-		Upgrade:       kustomize.Upgrade{Finalization: &kustomize.Finalization{}, ImageCheck: &hooks.ImageCheck{}},
+		Members:       hooks.Members{List: &hooks.MemberTable{}, Drain: &hooks.Drain{}},
+		Upgrade:       hooks.Upgrade{Finalization: &hooks.Finalization{}, ImageCheck: &hooks.ImageCheck{}},
 		Configuration: &hooks.Configuration{Accounts: &hooks.Accounts{}},
 		Archive:       &hooks.Archive{Check: &hooks.Hook{}}, Scripts: &hooks.Scripts{},
 	}}}

@@ -11,24 +11,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// volumeCopier is the interface of Workspaces for a profile with an archive.
-type volumeCopier interface {
-	// CopyVolume copies the data of the Source volume to the staging volume, replacing any earlier attempt. The report has the data's
-	// generation and position, or a problem.
-	CopyVolume(ctx context.Context, w Workspace) (archive.Report, error)
-}
-
-var errCannotCopy = errors.New("the program that runs this plan cannot copy volumes")
-
 // copySurvivors copies each survivor's volume, and chooses the most recent one. The other copies are discarded at the start.
 func (s stageVolumesStep) copySurvivors(ctx context.Context, seen clusterSnapshot, all []Workspace) (data regions.RestoredData, _ error) {
-	copier, canCopy := s.run.Workspaces.(volumeCopier)
-	if !canCopy {
-		return data, errCannotCopy
-	}
 	sources := lists.Filter(s.ofMembers(all), func(w Workspace) bool { return w.Source != "" })
 	if empty := lists.Filter(s.ofMembers(all), func(w Workspace) bool { return w.Source == "" }); len(empty) > 0 {
-		if err := s.testWorkspaces(ctx, empty, "check that the staging volumes are empty", WorkspaceTester.TestTools); err != nil {
+		if err := s.testWorkspaces(ctx, empty, "check that the staging volumes are empty", Workspaces.TestTools); err != nil {
 			return data, err
 		}
 	}
@@ -37,7 +24,7 @@ func (s stageVolumesStep) copySurvivors(ctx context.Context, seen clusterSnapsho
 	group, groupCtx := s.run.Clock.GroupWithContext(ctx)
 	for i, w := range sources {
 		group.Go(func() (err error) {
-			if reports[i], err = copier.CopyVolume(groupCtx, w); err != nil {
+			if reports[i], err = s.run.Workspaces.CopyVolume(groupCtx, w); err != nil {
 				return hintedError{
 					fmt.Errorf("cannot copy the retained volume of %s: %w", w.Staged.Replica, err),
 					"re-run the command. " + skipVolumeHint(w.Staged.Replica),

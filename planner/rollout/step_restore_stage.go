@@ -47,7 +47,7 @@ func (s stageVolumesStep) performStep(ctx context.Context) (err error) {
 	if err = s.startWorkspaces(ctx, workspaces); err == nil {
 		switch {
 		case s.step.Payload.Trial:
-			err = s.testWorkspaces(ctx, workspaces, "run the database's tools", WorkspaceTester.TestTools)
+			err = s.testWorkspaces(ctx, workspaces, "run the database's tools", Workspaces.TestTools)
 		case s.run.Profile.Archive != nil:
 			data, err = s.copySurvivors(ctx, seen, workspaces)
 		default:
@@ -115,16 +115,11 @@ func (s stageVolumesStep) ofMembers(workspaces []Workspace) []Workspace {
 
 // testWorkspaces runs a test in all workspaces in parallel.
 func (s stageVolumesStep) testWorkspaces(ctx context.Context, all []Workspace, operation string,
-	test func(WorkspaceTester, context.Context, Workspace) error,
+	test func(Workspaces, context.Context, Workspace) error,
 ) error {
-	tester, ok := s.run.Workspaces.(WorkspaceTester)
-	if !ok {
-		s.emitNote("not checked whether the helper pods can " + operation)
-		return nil
-	}
 	s.reportWait("the helper pods to " + operation)
 	_, err := s.inAllIdentically(ctx, all, operation, func(ctx context.Context, w Workspace) (regions.SnapshotInfo, error) {
-		return regions.SnapshotInfo{}, test(tester, ctx, w)
+		return regions.SnapshotInfo{}, test(s.run.Workspaces, ctx, w)
 	})
 	return err
 }
@@ -146,7 +141,7 @@ func (s stageVolumesStep) fillStagingVolumes(ctx context.Context, seen clusterSn
 			return s.run.Workspaces.Load(ctx, w, from)
 		})
 	if err == nil && from == nil { // an export has already run the image on the data
-		err = s.testWorkspaces(ctx, members, "start the database on the snapshot", WorkspaceTester.TestSnapshot)
+		err = s.testWorkspaces(ctx, members, "start the database on the snapshot", Workspaces.TestSnapshot)
 	}
 	if err != nil {
 		return data, err

@@ -22,9 +22,6 @@ type GeneratedSecrets interface {
 type generatedSecretStep struct{ stepBase }
 
 func newGeneratedSecretAction(b stepBase) stepAction {
-	if b.run.Secrets == nil {
-		return nil
-	}
 	return generatedSecretStep{b}
 }
 

@@ -35,7 +35,7 @@ type ImageRun struct {
 type checkImageStep struct{ stepBase }
 
 func newCheckImageAction(b stepBase) stepAction {
-	if b.run.Profile.Upgrade.ImageCheck == nil || b.run.Images == nil {
+	if b.run.Profile.Upgrade.ImageCheck == nil {
 		return nil
 	}
 	return checkImageStep{b}

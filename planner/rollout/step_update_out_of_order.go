@@ -25,11 +25,8 @@ const restoreStrategyTimeout = 20 * time.Second
 type updateOutOfOrderStep struct{ updateReplicaStep }
 
 func newUpdateReplicaAction(b stepBase) stepAction {
-	switch {
-	case !b.step.Payload.OutOfOrder:
+	if !b.step.Payload.OutOfOrder {
 		return updateReplicaStep{b}
-	case b.run.Strategies == nil:
-		return nil
 	}
 	return updateOutOfOrderStep{updateReplicaStep{b}}
 }

@@ -31,7 +31,7 @@ const (
 type updateScriptsStep struct{ stepBase }
 
 func newUpdateScriptsAction(b stepBase) stepAction {
-	if b.run.Profile.Scripts == nil || b.run.ConfigMaps == nil {
+	if b.run.Profile.Scripts == nil {
 		return nil
 	}
 	return updateScriptsStep{b}

@@ -18,9 +18,6 @@ type WebhookInstaller interface {
 type webhookStep struct{ stepBase }
 
 func newWebhookAction(b stepBase) stepAction {
-	if b.run.Webhooks == nil {
-		return nil
-	}
 	return webhookStep{b}
 }
 

@@ -154,21 +154,3 @@ func isSystemOrTerminating(o *unstructured.Unstructured) bool {
 	}
 	return o.GetDeletionTimestamp() != nil
 }
-
-// ForgetLease deletes a Lease that has no holder.
-//
-// Deprecated: Use DeleteLease, which also deletes a Lease whose holder is dead.
-func (r objectRemover) ForgetLease(ctx context.Context, namespace, name string) error {
-	t, err := r.resolveRef(ctx, regions.ObjectRef{APIVersion: "coordination.k8s.io/v1", Kind: "Lease", Namespace: namespace, Name: name})
-	if err != nil {
-		return err
-	}
-	live, err := r.getLiveObject(ctx, t)
-	if err != nil || live == nil {
-		return err
-	}
-	if holder, _, _ := unstructured.NestedString(live.Object, "spec", "holderIdentity"); holder != "" {
-		return fmt.Errorf("cluster %s: %s is held by %s", r.name, t.ref, holder)
-	}
-	return r.deleteIfUnchanged(ctx, t, live)
-}

@@ -67,7 +67,6 @@ func layerRules() []layerRule {
 
 		{"internal/hooks", layerPure, []string{"internal/survival", "internal/shellscript"}},
 		{"internal/profiles", layerPure, []string{"internal/hooks"}},
-		{"kustomize/profiles", layerPure, []string{"internal/profiles"}},
 		{"internal/loadbalancer", layerPure, []string{"regions"}},
 		{"internal/replicas", layerPure, []string{"regions"}},
 		{"internal/quorum", layerPure, []string{"regions", "internal/hooks"}},

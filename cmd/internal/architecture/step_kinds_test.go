@@ -73,7 +73,7 @@ func TestStepKindsAreComparedOnlyInTables(t *testing.T) {
 	}
 	for _, s := range scanProductFiles(t) {
 		row, _ := findLayerRule(layerRules(), s.packageDir())
-		if row.kind == layerTestSupport || slices.Contains(stepKindTableFiles(), s.file) || s.file == "planner/deprecated.go" {
+		if row.kind == layerTestSupport || slices.Contains(stepKindTableFiles(), s.file) {
 			continue
 		}
 		body, err := os.ReadFile(repoRoot + "/" + s.file)

@@ -23,7 +23,7 @@ func TestTokensAreRequestedOnlyForKnownKinds(t *testing.T) {
 		}
 	}
 	assert.DeepEqual(t, files, []string{
-		"cmd/internal/session/dns_credentials.go", "regions/kube/deprecated.go", "regions/kube/dns_token_renewal.go",
+		"cmd/internal/session/dns_credentials.go", "regions/kube/dns_token_renewal.go",
 		"regions/kube/dns_tokens.go", "regions/kube/webhook_credentials.go",
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -71,7 +72,7 @@ const (
 )
 
 // BuildReport combines the observations of the reachable clusters. It returns nil if there are no replicas.
-func BuildReport(t *regions.Topology, hooks kustomize.Hooks, observations []ClusterObservation, unreachable []string) *Report {
+func BuildReport(t *regions.Topology, hooks hooks.Hooks, observations []ClusterObservation, unreachable []string) *Report {
 	r := &Report{}
 	profile, _ := kustomize.ProfileOf(t) // the profile of a valid topology loads
 	var states []regions.ClusterState

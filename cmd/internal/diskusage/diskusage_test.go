@@ -7,13 +7,14 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
 // newThreeClusterFixture returns a deployment with one replica in each of three clusters, and no usage data yet.
-func newThreeClusterFixture(t *testing.T, profile string) (*regions.Topology, kustomize.Hooks, []ClusterObservation) {
+func newThreeClusterFixture(t *testing.T, profile string) (*regions.Topology, hooks.Hooks, []ClusterObservation) {
 	t.Helper()
 	topology, problems := regions.Parse(fmt.Appendf(nil, `apiVersion: quorate.dev/v1alpha1
 kind: Topology

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
@@ -36,7 +36,7 @@ type QuotaRemediation struct {
 }
 
 // addRemediation sets the alarm and the remediation. clusterSamples holds the response of one member per cluster.
-func (r *Report) addRemediation(commands kustomize.QuotaRecoveryAdvice, all []regions.ReplicaID, clusterSamples []answers.QuotaUsage) {
+func (r *Report) addRemediation(commands hooks.QuotaRecoveryAdvice, all []regions.ReplicaID, clusterSamples []answers.QuotaUsage) {
 	raised := slices.DeleteFunc(slices.Clone(clusterSamples), func(m answers.QuotaUsage) bool { return !m.Alarm })
 	if 2*len(raised) > len(clusterSamples) {
 		r.Alarm = commands.Alarm

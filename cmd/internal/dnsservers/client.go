@@ -26,7 +26,6 @@ type Client struct {
 
 var (
 	_ rollout.DNSServers = Client{}
-	_ rollout.DNSViews   = Client{}
 )
 
 // lookupTimeout limits the lookup of one name on all external servers.

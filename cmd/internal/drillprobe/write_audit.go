@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/writeaudit"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/regions"
@@ -28,7 +28,7 @@ func (d Database) NewWriteAuditor(replica regions.ReplicaID) *writeaudit.Auditor
 	isLeaderKnown := false
 	return &writeaudit.Auditor{
 		Hooks: d.Profile.Hooks.Audit, Progress: d.Progress,
-		Exec: func(ctx context.Context, hook kustomize.Hook, argument string) (output string, err error) {
+		Exec: func(ctx context.Context, hook hooks.Hook, argument string) (output string, err error) {
 			isWrite := argument != ""
 			// A read would also succeed in a previous leader, and could miss writes there.
 			if d.Profile.Hooks.Audit.RunsOnLeader() && (!isLeaderKnown || !isWrite) {
@@ -75,7 +75,7 @@ func (d Database) findLeader(ctx context.Context, suspect regions.ReplicaID) (re
 	return id, nil
 }
 
-func (d Database) execHook(ctx context.Context, replica regions.ReplicaID, hook kustomize.Hook, argument string) (string, error) {
+func (d Database) execHook(ctx context.Context, replica regions.ReplicaID, hook hooks.Hook, argument string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
 	argv, err := hook.CommandFor(d.advertisedHost(ctx, replica), d.Profile.SeedPort, argument)

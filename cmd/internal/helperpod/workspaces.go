@@ -53,7 +53,7 @@ type Workspaces struct {
 
 var (
 	_ rollout.Workspaces      = (*Workspaces)(nil)
-	_ rollout.WorkspaceTester = (*Workspaces)(nil)
+	_ rollout.Workspaces = (*Workspaces)(nil)
 )
 
 // workspacePods are the pod that mounts the staging PVC and the pod that reads the source volume. They are the same, unless no node can

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -145,7 +145,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 		return "", err
 	}
 	tables := c.profile.Hooks.Gate.Tables
-	checksOthers, limit := slices.ContainsFunc(tables, func(t kustomize.HealthTable) bool { return !t.RunsOnEveryReplica() }), c.grace
+	checksOthers, limit := slices.ContainsFunc(tables, func(t hooks.HealthTable) bool { return !t.RunsOnEveryReplica() }), c.grace
 	if checksOthers {
 		limit *= slowFactor
 	}
@@ -156,7 +156,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 		return nil
 	})
 	if missed != nil && checksOthers {
-		table := tables[slices.IndexFunc(tables, func(t kustomize.HealthTable) bool { return !t.RunsOnEveryReplica() })]
+		table := tables[slices.IndexFunc(tables, func(t hooks.HealthTable) bool { return !t.RunsOnEveryReplica() })]
 		return "", c.withOutputOf(ctx, missed, remaining[0], table)
 	}
 	err := cmp.Or(c.target.SetRunningReplicas(ctx, c.pool, quorumSize), ctx.Err())
@@ -173,7 +173,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 }
 
 // withOutputOf adds a health table's current output to an error.
-func (c *checker) withOutputOf(ctx context.Context, err error, pod dbclient.Pod, table kustomize.HealthTable) error {
+func (c *checker) withOutputOf(ctx context.Context, err error, pod dbclient.Pod, table hooks.HealthTable) error {
 	if table.RunsOnLeader() {
 		search := dbclient.LeaderSearch{
 			Query: c.profile.Hooks.Handover.Ask, Replicas: lists.Map(c.voters(), func(p dbclient.Pod) regions.ReplicaID { return p.ID }),

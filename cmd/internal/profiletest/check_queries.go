@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/participation"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 )
 
@@ -19,7 +19,7 @@ type query struct {
 	key string
 	// capability is the name of a check that is reported even if the profile does not declare it.
 	capability string
-	hook       *kustomize.Hook
+	hook       *hooks.Hook
 	// parse is nil if a successful command may print anything.
 	parse func(stdout string) error
 	// target is the value of {target}.
@@ -59,7 +59,7 @@ func (c *checker) queries() []query {
 	return lists.Filter(all, func(q query) bool { return q.hook != nil || q.capability != "" })
 }
 
-func noQuorumQuery(key string, hook *kustomize.Hook) query {
+func noQuorumQuery(key string, hook *hooks.Hook) query {
 	return query{key: key, hook: hook, parse: func(stdout string) error {
 		if hook.IsAlreadyDone(stdout) {
 			return errors.New(`the output matches "alreadyDone", although the database has a quorum`)
@@ -160,7 +160,7 @@ func (c *checker) upgradeQueries() []query {
 }
 
 // queryWithValue is a command that must yield a value.
-func queryWithValue(key string, hook *kustomize.Hook) query {
+func queryWithValue(key string, hook *hooks.Hook) query {
 	return query{key: key, hook: hook, parse: func(stdout string) error {
 		if value, err := hook.Extract(stdout); err != nil || value == "" {
 			return errNoValue

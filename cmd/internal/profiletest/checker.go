@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -211,7 +212,7 @@ func (c *checker) exec(ctx context.Context, id regions.ReplicaID, argv []string)
 // invocation is one of the profile's commands, ready to run.
 type invocation struct {
 	key    string
-	hook   kustomize.Hook
+	hook   hooks.Hook
 	pod    dbclient.Pod
 	target string // the value of {target}
 	// inLeader replaces pod with the current leader.

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -84,7 +84,7 @@ func (w *Clusters) queryReplicationRules(ctx context.Context, state regions.Clus
 
 // hooksForCluster returns the commands that the replicas of one cluster can run. It avoids PlanInput, which reads the overlays, because
 // they may still be building.
-func (w *Clusters) hooksForCluster(state regions.ClusterState) kustomize.Hooks {
+func (w *Clusters) hooksForCluster(state regions.ClusterState) hooks.Hooks {
 	in := w.PartialInput
 	in.Topology, in.Profile, in.Observed = w.Topology, w.Profile, []planner.Observation{{Cluster: state.Cluster, State: state}}
 	return in.EffectiveProfile().Hooks

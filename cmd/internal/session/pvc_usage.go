@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -39,7 +39,7 @@ type kubeletResponse struct {
 
 // QueryDiskUsage queries disk usage from the database in every cluster and, where permitted, from the kubelets, all in parallel.
 func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observation) *diskusage.Report {
-	states, hooks := planner.ReachableStates(observed), w.PlanInput(observed).EffectiveProfile().Hooks
+	states, commands := planner.ReachableStates(observed), w.PlanInput(observed).EffectiveProfile().Hooks
 	if !regions.DatabaseHasData(w.Topology, states) {
 		return nil
 	}
@@ -53,13 +53,13 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 	// The monitor always does, because a member can also be partitioned while its API server is reachable.
 	var ownUsage [][]answers.QuotaUsage
 	if w.queryLimiter != nil {
-		ownUsage = w.collector().PartialQuotaUsage(ctx, hooks, states)
+		ownUsage = w.collector().PartialQuotaUsage(ctx, commands, states)
 	} else if w.stragglers != nil && len(states) < len(observed) {
-		ownUsage = collector.Collector{Database: w.databaseWithTimingGroup(sizeTimingGroup)}.OwnQuotaUsage(ctx, hooks, states)
+		ownUsage = collector.Collector{Database: w.databaseWithTimingGroup(sizeTimingGroup)}.OwnQuotaUsage(ctx, commands, states)
 	}
 	for i, state := range states {
 		group.Go(func() {
-			stored, _ := w.sizePrefetches.LoadAndDelete(sizeQueryKey(state.Cluster, hooks))
+			stored, _ := w.sizePrefetches.LoadAndDelete(sizeQueryKey(state.Cluster, commands))
 			prefetch, prefetched := stored.(sizePrefetch)
 			if prefetched {
 				defer prefetch.cancel() // or its timeout could count against a replica in the next refresh
@@ -67,12 +67,12 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 			var sizes sizeReading
 			switch {
 			case ownUsage != nil:
-				sizes = readDatabaseSizes(ctx, w.database(), kustomize.Hooks{Stores: hooks.Stores}, state)
+				sizes = readDatabaseSizes(ctx, w.database(), hooks.Hooks{Stores: commands.Stores}, state)
 				sizes.Members = ownUsage[i]
 			case prefetched:
 				sizes = prefetch.wait()
 			default:
-				sizes = readDatabaseSizes(ctx, w.database(), hooks, state)
+				sizes = readDatabaseSizes(ctx, w.database(), commands, state)
 			}
 			readings[i].Disks, readings[i].Members, readings[i].DatabaseProblem = sizes.Disks, sizes.Members, sizes.DatabaseProblem
 		})
@@ -84,7 +84,7 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 			unreachable = append(unreachable, o.Cluster)
 		}
 	}
-	return diskusage.BuildReport(w.Topology, hooks, readings, unreachable)
+	return diskusage.BuildReport(w.Topology, commands, readings, unreachable)
 }
 
 // sizeReading has only the fields that the database reports.
@@ -97,13 +97,13 @@ type sizePrefetch struct {
 }
 
 // sizeQueryKey identifies the size queries in one cluster.
-func sizeQueryKey(cluster string, hooks kustomize.Hooks) string {
+func sizeQueryKey(cluster string, commands hooks.Hooks) string {
 	words := []string{cluster}
-	if hooks.Stores != nil {
-		words = append(words, hooks.Stores.Show.Argv...)
+	if commands.Stores != nil {
+		words = append(words, commands.Stores.Show.Argv...)
 	}
-	if hooks.Space != nil {
-		words = append(words, hooks.Space.Show.Argv...)
+	if commands.Space != nil {
+		words = append(words, commands.Space.Show.Argv...)
 	}
 	return strings.Join(words, "\x00")
 }
@@ -117,15 +117,15 @@ func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.Clus
 	// The queries have timeouts and can outlive the observation, which may replace these fields of w.
 	snapshot := &Clusters{Deployment: w.Deployment, ByName: w.ByName, Scopes: w.Scopes, Log: w.Log, stragglers: w.stragglers}
 	snapshot.InterceptExec = w.InterceptExec
-	hooks, db := w.hooksForCluster(state), snapshot.database()
+	commands, db := w.hooksForCluster(state), snapshot.database()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	query := sync.OnceValue(func() sizeReading { return readDatabaseSizes(ctx, db, hooks, state) })
-	w.sizePrefetches.Store(sizeQueryKey(state.Cluster, hooks), sizePrefetch{wait: query, cancel: cancel})
+	query := sync.OnceValue(func() sizeReading { return readDatabaseSizes(ctx, db, commands, state) })
+	w.sizePrefetches.Store(sizeQueryKey(state.Cluster, commands), sizePrefetch{wait: query, cancel: cancel})
 	go query()
 }
 
-func readDatabaseSizes(ctx context.Context, db dbclient.Client, hooks kustomize.Hooks, state regions.ClusterState) sizeReading {
-	sizes, err := collector.Collector{Database: db}.ClusterSizes(ctx, hooks, state)
+func readDatabaseSizes(ctx context.Context, db dbclient.Client, commands hooks.Hooks, state regions.ClusterState) sizeReading {
+	sizes, err := collector.Collector{Database: db}.ClusterSizes(ctx, commands, state)
 	out := sizeReading{State: state, Disks: sizes.Disks, Members: sizes.Quotas}
 	if err != nil {
 		out.DatabaseProblem = err.Error()

@@ -108,7 +108,7 @@ func TestDocumentedPermissionsSufficeForClusterRemoval(t *testing.T) {
 				n.Resource == "statefulsets"
 		}))
 		for _, need := range needs {
-			assert.Assert(t, slices.Contains(granted, need.Right), "%s: %+v", name, need)
+			assert.Assert(t, slices.Contains(granted, need.Permission), "%s: %+v", name, need)
 		}
 	}
 }

@@ -1,4 +1,0 @@
-package atomicfile
-
-// Deprecated: Use [OSFiles].
-type Machine = OSFiles

@@ -1,4 +1,0 @@
-package tree
-
-// Deprecated: Use [ChecksumFileName].
-const ManifestName = ChecksumFileName
