@@ -17,8 +17,7 @@ type Snapshots struct {
 	Save Hook `yaml:"save"`
 	// Size is an optional query of the running replica {host}. Its value is the size of a snapshot in bytes.
 	Size *Hook `yaml:"size"`
-	// CountKeys is an optional command that prints the number of keys in {file}. It replaces the count of Status, unless the helper
-	// image is too old to run it.
+	// CountKeys is an optional command that prints the number of keys in {file}. It replaces the count of Status.
 	CountKeys *Hook `yaml:"countKeys"`
 	// Versions is optional. Without it, a version mismatch cannot be told from damaged data.
 	Versions *SnapshotVersions `yaml:"versions"`

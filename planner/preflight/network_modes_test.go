@@ -44,10 +44,6 @@ func TestNetworkModeFindings(t *testing.T) {
 			regions.NetworkFlat, func(a, _ *TargetCluster) { a.Probe = silentPeer() },
 			[]string{"network failed wrong-peer", "network-mode failed " + CodeUseOtherMode},
 		},
-		"an outdated pod accepts": {regions.NetworkFlat, func(a, _ *TargetCluster) {
-			a.Probe = silentPeer()
-			ExcuseOutdatedListeners(map[string]*ProbeReport{"one": a.Probe, "two": {Outdated: true}})
-		}, []string{"source-address warning not-checked"}},
 		"a load balancer accepts a replica": {regions.NetworkLoadBalancer, func(a, _ *TargetCluster) {
 			a.Probe = NewProbeReport("one", "p", []ProbeQuery{tcp}, []ProbeResult{accepted})
 		}, []string{"network warning unverified", "hairpin warning not-checked"}},

@@ -133,8 +133,8 @@ type ProbeReport struct {
 	Problem, Mend string
 	Doubt         bool
 	ProblemCode   string // the Finding.Code of Problem, if it has one
-	// FromReplica is true if a replica ran the checks, and Outdated if a probe image did that cannot identify peers.
-	FromReplica, Outdated bool
+	// FromReplica is true if a replica ran the checks.
+	FromReplica bool
 	// Hairpin are the connections to the pod's own load balancer.
 	Hairpin []NetworkPath
 	// Nodes are the connections to the nodes of other clusters, which are tested if pods are not routable. A refused one has no Error.
@@ -146,7 +146,11 @@ type ProbeReport struct {
 
 // NewProbeReport matches the results of a cluster's probe with its queries. A query without a result counts as failed.
 func NewProbeReport(cluster, pod string, queries []ProbeQuery, results []ProbeResult) *ProbeReport {
-	p := &ProbeReport{By: pod, Outdated: IsProbeOutdated(results)}
+	p := &ProbeReport{By: pod}
+	if IsProbeOutdated(results) {
+		p.Problem, p.Mend = "the probe image is from an older quorate version", useCurrentProbeHint
+		return p
+	}
 	for _, q := range queries {
 		a := q.ResultIn(results)
 		if q.Kind != QueryTCP {
@@ -159,7 +163,7 @@ func NewProbeReport(cluster, pod string, queries []ProbeQuery, results []ProbeRe
 		identity := slices.IndexFunc(queries, func(other ProbeQuery) bool {
 			return other.Kind == QueryIdentity && other.To == q.To && strings.HasPrefix(other.Target, q.Target+"/")
 		})
-		if identity >= 0 && path.Error == "" && !p.Outdated {
+		if identity >= 0 && path.Error == "" {
 			path.applyIdentity(queries[identity].ResultIn(results))
 		}
 		if q.To == cluster {
@@ -169,18 +173,6 @@ func NewProbeReport(cluster, pod string, queries []ProbeQuery, results []ProbeRe
 		}
 	}
 	return p
-}
-
-// ExcuseOutdatedListeners marks the connections to outdated probe pods as unverified instead of failed, because those pods never reply.
-// Nodes can have different images cached under one tag. reports is keyed by cluster.
-func ExcuseOutdatedListeners(reports map[string]*ProbeReport) {
-	for _, report := range reports {
-		for i := range report.Paths {
-			if path := &report.Paths[i]; path.WrongPeer && reports[path.To] != nil && reports[path.To].Outdated {
-				path.Error, path.WrongPeer = "", false
-			}
-		}
-	}
 }
 
 // NetworkPaths returns the probed connections of all clusters, in order.
@@ -261,9 +253,6 @@ func (ch *checker) checkTCPConnectivity(check string, p *ProbeReport) {
 	case unverified && t != nil && t.UsesLoadBalancers():
 		ch.addCodedFinding(Warning, check, CodeUnverified, "the load balancers of "+strings.Join(order, ", ")+" accept connections. That "+
 			"does not prove that they forward them, because a load balancer may accept connections without a backend", useCurrentProbeHint)
-	case p.Outdated:
-		ch.addCodedFinding(Warning, check, CodeUnverified, reached+", but the probe image is too old to check which pod accepted the "+
-			"connections", useCurrentProbeHint)
 	default:
 		ch.addFinding(OK, check, reached, "")
 	}

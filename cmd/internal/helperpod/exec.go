@@ -87,17 +87,12 @@ func (e *CommandError) isPermissionDenied() bool {
 	return fileAccessPattern.MatchString(e.Reason())
 }
 
-// isHelperTooOld reports whether spec.helperImage is a release without the command.
-func isHelperTooOld(err error) bool {
-	failed, ran := errors.AsType[*CommandError](err)
-	return ran && strings.HasPrefix(failed.Output, podtools.UnknownCommand)
-}
-
 // isCausedByData reports whether the command rejected its data, as opposed to its command line, or lacking a program, a permission,
 // memory, space or time.
 func (e *CommandError) isCausedByData() bool {
-	return e.ExitCode < podtools.ExitNotStarted && !e.isOutOfSpace() && e.usageError() == "" && !isHelperTooOld(e) &&
-		!e.isPermissionDenied() && !strings.Contains(e.Output, "out of memory") && !strings.Contains(e.Output, "cannot allocate memory")
+	return e.ExitCode < podtools.ExitNotStarted && !e.isOutOfSpace() && e.usageError() == "" && !e.isPermissionDenied() &&
+		!strings.HasPrefix(e.Output, podtools.UnknownCommand) &&
+		!strings.Contains(e.Output, "out of memory") && !strings.Contains(e.Output, "cannot allocate memory")
 }
 
 // Run runs a program of the database's image with an empty environment, and returns its standard output.

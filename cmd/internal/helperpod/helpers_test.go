@@ -91,8 +91,6 @@ type localCluster struct {
 	// tamper may replace the streams of a command, or skip the command by returning false.
 	tamper func(command string, s *kube.Streams) bool
 
-	// isFirstRelease limits the commands to those of the first release with helper pods.
-	isFirstRelease bool
 	// admit may deny a pod.
 	admit func(*corev1.Pod) error
 	// zones has the availability zone of each zonal PV. The staging PV is "pv".
@@ -140,14 +138,6 @@ func (c *localCluster) Attach(_ context.Context, request kube.ExecRequest, s kub
 			args[i] = strings.ReplaceAll(args[i], WorkDir, WorkDir+"-read")
 		}
 		args[i] = replacer.Replace(args[i])
-	}
-	if c.isFirstRelease {
-		switch args[0] {
-		case "size", "receive-at", "bolt-text", "bolt-count-live":
-			args[0] += "-missing"
-		case "send":
-			args = args[:2]
-		}
 	}
 	if c.tamper != nil && !c.tamper(args[0], &s) {
 		return 0, nil

@@ -97,9 +97,8 @@ func (s Snapshots) Status(ctx context.Context, file string) (regions.SnapshotInf
 	}
 	revision, revisionErr := s.captureNumber(status.Revision, output)
 	if count := s.Profile.Snapshots.CountKeys; count != nil {
-		if keys, err := s.runForNumber(ctx, *count, arguments); !isHelperTooOld(err) {
-			return regions.SnapshotInfo{Revision: revision, Keys: keys}, errors.Join(revisionErr, err)
-		}
+		keys, err := s.runForNumber(ctx, *count, arguments)
+		return regions.SnapshotInfo{Revision: revision, Keys: keys}, errors.Join(revisionErr, err)
 	}
 	keys, keysErr := s.captureNumber(status.Keys, output)
 	var internal int64

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -318,26 +317,22 @@ func TestEtcdImageRunsOlderDataAndNamesTheVersionOfNewerData(t *testing.T) {
 		f.useTrialTimeouts()
 		for _, writer := range lists.Difference(etcdDirs(t), []string{f.bin}) {
 			f.writeSource(t, writer)
-			// Without the version query, only the server can reject the data, which v3.5 does not do after a restore.
-			for _, isFirstRelease := range slices.Compact([]bool{false, variants.All && minor(f.bin) != "3.5"}) {
-				f.clusters["c1"].isFirstRelease = isFirstRelease
-				report, exportErr := f.Export(t.Context(), f.c1)
-				_, err := f.Load(t.Context(), f.c1, nil)
-				assert.NilError(t, err)
-				snapshotErr, data, image := f.TestSnapshot(t.Context(), f.c1), minor(writer), minor(f.bin)
-				namesVersion := func(err error) bool {
-					mismatch, is := errors.AsType[*VersionError](err)
-					return is && mismatch.Data == data && mismatch.Image == image
-				}
-				ok := snapshotErr == nil && exportErr == nil && report.SnapshotInfo == regions.SnapshotInfo{Revision: 2, Keys: 1}
-				switch {
-				case data > image:
-					ok = namesVersion(snapshotErr) && namesVersion(exportErr)
-				case data == "3.5" && image == "3.7": // it runs the snapshot, but panics on the write-ahead log
-					ok = snapshotErr == nil && (namesVersion(exportErr) || isFirstRelease && isHelperTooOld(exportErr))
-				}
-				assert.Check(t, ok, "data %s, older helper %t: %+v, %v, %v", data, isFirstRelease, report, exportErr, snapshotErr)
+			report, exportErr := f.Export(t.Context(), f.c1)
+			_, err := f.Load(t.Context(), f.c1, nil)
+			assert.NilError(t, err)
+			snapshotErr, data, image := f.TestSnapshot(t.Context(), f.c1), minor(writer), minor(f.bin)
+			namesVersion := func(err error) bool {
+				mismatch, is := errors.AsType[*VersionError](err)
+				return is && mismatch.Data == data && mismatch.Image == image
 			}
+			ok := snapshotErr == nil && exportErr == nil && report.SnapshotInfo == regions.SnapshotInfo{Revision: 2, Keys: 1}
+			switch {
+			case data > image:
+				ok = namesVersion(snapshotErr) && namesVersion(exportErr)
+			case data == "3.5" && image == "3.7": // it runs the snapshot, but panics on the write-ahead log
+				ok = snapshotErr == nil && namesVersion(exportErr)
+			}
+			assert.Check(t, ok, "data %s: %+v, %v, %v", data, report, exportErr, snapshotErr)
 		}
 	})
 }

@@ -83,16 +83,12 @@ type sourceError struct{ error }
 
 func (e sourceError) Unwrap() error { return e.error }
 
-// fileSize also reports whether the helper image can start a transfer at an offset. If not, the size is 0.
-func (p *Pod) fileSize(ctx context.Context, path string) (size int64, canSeek bool, err error) {
+func (p *Pod) fileSize(ctx context.Context, path string) (int64, error) {
 	output, err := p.runTool(ctx, stallTimeout, "the transfer", []string{"size", path})
-	if isHelperTooOld(err) {
-		return 0, false, nil
+	if err != nil {
+		return 0, err
 	}
-	if err == nil {
-		size, err = strconv.ParseInt(output, 10, 64)
-	}
-	return size, true, err
+	return strconv.ParseInt(output, 10, 64)
 }
 
 // UploadFile streams a local snapshot to a file in the pod, and verifies the digest that the pod computed. It resumes after a broken
@@ -129,14 +125,11 @@ func (p *Pod) upload(ctx context.Context, path string, want File, open uploadSou
 
 // uploadRest sends the bytes that the pod lacks, and returns their offset.
 func (p *Pod) uploadRest(ctx context.Context, path string, size int64, open uploadSource) (int64, error) {
-	offset, canSeek, err := p.fileSize(ctx, path)
+	offset, err := p.fileSize(ctx, path)
 	if err != nil {
 		return 0, err
 	}
-	args := []string{"receive", path, fmt.Sprint(size)}
-	if canSeek {
-		args = []string{"receive-at", path, fmt.Sprint(offset), fmt.Sprint(size - offset)}
-	}
+	args := []string{"receive-at", path, fmt.Sprint(offset), fmt.Sprint(size - offset)}
 	ctx, t := startTransfer(ctx)
 	defer t.stop()
 	_, err = p.exec(ctx, "the upload", args, transferReader{t, io.LimitReader(open(ctx, offset), size-offset)}, &outputBuffer{})
@@ -174,22 +167,14 @@ func (p *Pod) download(ctx context.Context, path string, to io.Writer, offset, s
 
 // downloadRest writes the bytes from an offset, and returns the offset that it has reached.
 func (p *Pod) downloadRest(ctx context.Context, path string, to io.Writer, offset, size int64) (int64, error) {
-	_, canSeek, err := p.fileSize(ctx, path)
-	if err != nil {
-		return offset, err
-	}
 	ctx, t := startTransfer(ctx)
 	defer t.stop()
 	received, acknowledge := context.WithCancel(ctx)
 	defer acknowledge()
 	var stderr outputBuffer
-	writer := &transferWriter{transfer: t, to: to, skip: offset, missing: size - offset, onComplete: acknowledge}
-	args, streams := []string{"send", path}, kube.Streams{Out: writer, Err: &stderr}
-	if canSeek {
-		args, writer.skip = append(args, fmt.Sprint(offset)), 0
-		streams.In = io.MultiReader(blockingReader(received.Done()), strings.NewReader("\n"))
-	}
-	code, err := p.stream(ctx, args, streams)
+	writer := &transferWriter{transfer: t, to: to, missing: size - offset, onComplete: acknowledge}
+	acknowledgement := io.MultiReader(blockingReader(received.Done()), strings.NewReader("\n"))
+	code, err := p.stream(ctx, []string{"send", path, fmt.Sprint(offset)}, kube.Streams{In: acknowledgement, Out: writer, Err: &stderr})
 	missing, writeErr := writer.close()
 	switch offset = size - missing; {
 	case writeErr != nil || missing <= 0:
@@ -268,13 +253,12 @@ func (r transferReader) Read(p []byte) (int, error) {
 // transferWriter counts what it writes. The exec client only logs write errors, and may write after it has returned.
 type transferWriter struct {
 	transfer
-	mutex sync.Mutex
-	to    io.Writer
-	// skip is the number of leading bytes that an earlier attempt has written, and missing the number still to write.
-	skip, missing int64
-	onComplete    func()
-	err           error
-	closed        bool
+	mutex      sync.Mutex
+	to         io.Writer
+	missing    int64 // the number of bytes still to write
+	onComplete func()
+	err        error
+	closed     bool
 }
 
 func (w *transferWriter) Write(p []byte) (int, error) {
@@ -284,13 +268,11 @@ func (w *transferWriter) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	w.watchdog.Stop() // a slow consumer is not a stalled connection
-	skipped := min(w.skip, int64(len(p)))
-	if _, w.err = w.to.Write(p[skipped:]); w.err != nil {
+	if _, w.err = w.to.Write(p); w.err != nil {
 		w.cancel(w.err)
 	}
 	w.watchdog.Reset(stallTimeout)
-	w.skip -= skipped
-	if w.missing -= int64(len(p)) - skipped; w.missing <= 0 {
+	if w.missing -= int64(len(p)); w.missing <= 0 {
 		w.onComplete()
 	}
 	return len(p), nil

@@ -94,11 +94,6 @@ func TestTransferResumesAlthoughEveryConnectionBreaks(t *testing.T) {
 	forEachTransfer(t, func(c *localCluster) { limit += 111; c.cutTransfers(1000, limit) }, succeeds)
 }
 
-func TestTransferRestartsWithAnOlderHelperImage(t *testing.T) {
-	t.Parallel()
-	forEachTransfer(t, func(c *localCluster) { c.isFirstRelease = true; c.cutTransfers(2, 40_000) }, succeeds)
-}
-
 func TestTransferWithoutProgressFails(t *testing.T) {
 	t.Parallel()
 	forEachTransfer(t, func(c *localCluster) { c.cutTransfers(1000, 0) }, func(t *testing.T, err error) {

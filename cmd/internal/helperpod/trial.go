@@ -106,7 +106,7 @@ func (s Snapshots) withVersionCheck(ctx context.Context, file string, use func()
 		return use()
 	}
 	output, dataErr := s.run(ctx, versions.Data, hooks.SnapshotArguments{File: file})
-	if dataErr != nil && !isHelperTooOld(dataErr) {
+	if dataErr != nil {
 		return dataErr
 	}
 	data := firstGroup(versions.Data.Value, output)

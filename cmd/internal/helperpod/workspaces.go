@@ -52,7 +52,7 @@ type Workspaces struct {
 }
 
 var (
-	_ rollout.Workspaces      = (*Workspaces)(nil)
+	_ rollout.Workspaces = (*Workspaces)(nil)
 	_ rollout.Workspaces = (*Workspaces)(nil)
 )
 

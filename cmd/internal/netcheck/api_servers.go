@@ -106,7 +106,7 @@ func (p *networkProber) checkAPIServers(ctx context.Context, pod *probePod, repo
 func (s apiServer) evaluate(from string, results []preflight.ProbeResult, now time.Time) preflight.NetworkPath {
 	path := preflight.NetworkPath{From: from, To: s.cluster, Target: s.address, Error: s.tcpQuery().ResultIn(results).Error}
 	switch handshake := s.tlsQuery().ResultIn(results); {
-	case path.Error != "", preflight.IsProbeOutdated(results):
+	case path.Error != "":
 	case handshake.Error != "":
 		path.Error = "the TLS handshake failed: " + handshake.Error
 	default:

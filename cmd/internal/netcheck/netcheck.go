@@ -173,7 +173,6 @@ func (p *networkProber) checkFromProbePods(ctx context.Context) (found map[strin
 		}
 		return p.checkFromProbePod(ctx, running[cluster], running)
 	}))
-	preflight.ExcuseOutdatedListeners(found)
 	p.checkNodeRoutes(found, func(cluster string, queries []preflight.ProbeQuery) *preflight.ProbeReport {
 		return p.runChecks(ctx, running[cluster], queries)
 	})

@@ -86,7 +86,7 @@ func TestProbeFindings(t *testing.T) {
 		"sidecar": {inClusterDNS, func(n *fakeNetwork) { n.source = "127.0.0.6" }, inBothClusters("source-address warning not-checked")},
 		"older image": {
 			inClusterDNS, func(n *fakeNetwork) { n.outdated = true },
-			inBothClusters("network warning unverified", "source-address warning not-checked", "api-servers ok unverified"),
+			inBothClusters("network failed "),
 		},
 		"load balancers":              {sharedDNS + withLB, func(n *fakeNetwork) { n.source = "10.201.0.9" }, nil},
 		"no hairpin":                  {sharedDNS + withLB, blockHairpin, inBothClusters("hairpin failed no-hairpin")},

@@ -75,12 +75,10 @@ func send(s streams, args []string) error {
 		return err
 	}
 	defer func() { _ = file.Close() }()
-	if len(args) > 1 {
-		if err := seek(file, args[1]); err != nil {
-			return err
-		}
+	if err := seek(file, args[1]); err != nil {
+		return err
 	}
-	if _, err = io.Copy(s.out, file); err != nil || len(args) == 1 {
+	if _, err = io.Copy(s.out, file); err != nil {
 		return err
 	}
 	acknowledged := make(chan struct{})
@@ -126,32 +124,6 @@ func receiveAt(s streams, args []string) error {
 
 // StreamEnded starts the error of a command whose standard input ended early.
 const StreamEnded = "the stream ended after"
-
-// receive stores a number of bytes from standard input, and prints their size and digest. It does not wait for the end of the input,
-// which some proxies do not forward.
-func receive(s streams, args []string) error {
-	size, err := strconv.ParseInt(args[1], 10, 64)
-	if err != nil {
-		return err
-	}
-	hash := sha256.New()
-	partial := args[0] + ".partial"
-	if err := errors.Join(os.MkdirAll(filepath.Dir(partial), 0o700), os.RemoveAll(partial), os.RemoveAll(args[0])); err != nil {
-		return err
-	}
-	written, err := writeFile(partial, io.TeeReader(io.LimitReader(s.in, size), hash))
-	if err == nil && written != size {
-		err = fmt.Errorf("%s %d of %d bytes", StreamEnded, written, size)
-	}
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(partial))
-	}
-	if err := os.Rename(partial, args[0]); err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(s.out, "%d sha256:%x", size, hash.Sum(nil))
-	return err
-}
 
 // writeFile creates a file, and flushes it to disk.
 func writeFile(path string, from io.Reader) (size int64, err error) {

@@ -12,7 +12,6 @@ import (
 const Name = "helper"
 
 // Protocol is the argument of install that identifies the commands and their output. Increase it with every incompatible change.
-// A new command is compatible if its caller handles UnknownCommand, because spec.helperImage may be an earlier release.
 const Protocol = "1"
 
 // UnknownCommand starts the error for a command that was added in a later release.
@@ -57,10 +56,9 @@ func commands() map[string]command {
 		"serve":           {"[NAME=VALUE...] -- COMMAND...", 2, serveChild},
 		"certificate":     {"DIRECTORY USER", 2, writeCertificate},
 		"digest":          {"FILE", 1, printDigest},
-		"send":            {"FILE [OFFSET]", 1, send},
+		"send":            {"FILE OFFSET", 2, send},
 		"size":            {"FILE", 1, printSize},
 		"receive-at":      {"FILE OFFSET LENGTH", 3, receiveAt},
-		"receive":         {"FILE SIZE", 2, receive},
 		"copy":            {"FROM TO [REQUIRED-PATTERN...]", 2, copyDirectory},
 		"move":            {"FROM TO KEEP", 3, moveDirectory},
 		"empty":           {"DIRECTORY...", 1, emptyDirectories},
