@@ -48,10 +48,10 @@ func (ps *planState) isMajorityRunning() bool {
 	return 2*len(lists.Filter(members, func(m regions.Member) bool { return !ps.isStopped(m.ID) })) > len(members)
 }
 
-// Lifecycle returns the database's stage when the plan was built. Promise.InForce takes precedence, because a Go program may set it.
+// Lifecycle returns the database's stage when the plan was built. A decoded plan has no Stage, and stores only Promise.InForce.
 func (p *Plan) Lifecycle() lifecycle.Stage {
 	switch {
-	case p.Promise.InForce != p.Stage.IsNew():
+	case p.Stage != lifecycle.Unknown:
 		return p.Stage
 	case p.Promise.InForce:
 		return lifecycle.Unknown

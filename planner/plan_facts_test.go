@@ -20,7 +20,6 @@ func TestLifecycleOfPlansFromGoPrograms(t *testing.T) {
 		"new":                         {lifecycle.CannotServe, false, true, lifecycle.CannotServe},
 		"decoded, installed":          {lifecycle.Unknown, true, true, lifecycle.Unknown},
 		"decoded, new":                {lifecycle.Unknown, false, true, lifecycle.CannotServe},
-		"new, but InForce was set":    {lifecycle.CannotServe, true, true, lifecycle.Unknown},
 		"a literal with only steps":   {lifecycle.Unknown, false, false, lifecycle.MayServe},
 		"a literal that sets InForce": {lifecycle.Unknown, true, false, lifecycle.Unknown},
 	} {

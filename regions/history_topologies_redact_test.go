@@ -78,23 +78,6 @@ func TestTopologyHistoryRedactsSecrets(t *testing.T) {
 	}
 }
 
-// An older quorate trusts only text whose digest is the ID, so it must never accept text with RedactedValue.
-func TestOlderVersionsRejectRedactedTopologies(t *testing.T) {
-	t.Parallel()
-	text := topologyWithPatches(t, secretPatchYAML("a", testPassword), secretPatchYAML("b", testPassword))
-	for name, kept := range map[string]TopologyHistory{"new": "", "cleaned": legacyTopologyHistory(t, text)} {
-		kept, err := kept.WithTopology(text)
-		assert.NilError(t, err)
-		known, err := kept.decompress()
-		assert.NilError(t, err)
-		for _, entry := range known.entries {
-			found := decodeTopologyEntry(entry)
-			assert.Assert(t, strings.Contains(found.Text, RedactedValue), name)
-			assert.Assert(t, sha256Digest(found.Text) != found.ID, name)
-		}
-	}
-}
-
 // The ID cannot verify an entry that was redacted later, so the majority decides. Tampered text is ignored.
 func TestRedactedLegacyTopologyNeedsMajority(t *testing.T) {
 	t.Parallel()

@@ -221,7 +221,6 @@ func TestIndexedPatchesTestTheContainerName(t *testing.T) {
 	assert.NilError(t, err)
 	const test = "- op: test\n  path: /spec/template/spec/containers/0/name\n  value: db\n"
 	patch := result.Files["base/clusters/use1/patch-statefulset-db.yaml"]
-	before, after, found := strings.Cut(string(patch), test)
+	before, _, found := strings.Cut(string(patch), test)
 	assert.Assert(t, found && !strings.Contains(before, "op:"), string(patch))
-	assert.Equal(t, string(adopt.StripJSONPatchTestOps(patch)), before+after)
 }

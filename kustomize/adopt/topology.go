@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,17 +48,6 @@ func formatSurvivalGoal(t *regions.Topology, db detectedDatabase) string {
   # the database's replication settings (such as zone configurations) also meet it.
   survive: {%sfailure: %s, voters: %d}
 `, model, s.Failure, s.Voters)
-}
-
-// StripScaleInProtection returns an existing topology without spec.scaleInProtection and its comment, which earlier versions wrote.
-func StripScaleInProtection(existing []byte) []byte {
-	return regexp.MustCompile("(?m)^  #.*\n  scaleInProtection: enabled\n").ReplaceAll(existing, nil)
-}
-
-// StripJSONPatchTestOps returns a generated file without the JSON patch operations that test the name of a container or volume, which
-// earlier versions did not write.
-func StripJSONPatchTestOps(generated []byte) []byte {
-	return regexp.MustCompile(`(?m)^(- op: test\n  path: .*\n  value: .*| +- \{op: test, .*)\n`).ReplaceAll(generated, nil)
 }
 
 func formatTopology(clusters []clusterInventory, statefulSets []string, db detectedDatabase, o Options, name, survive string) string {

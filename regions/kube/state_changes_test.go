@@ -26,11 +26,8 @@ func TestStateRoundTripsRunChanges(t *testing.T) {
 	same, err := encodeState(record, written)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, same, written)
-	kept := updateAsLegacyVersion(t, written, func(*legacyState) {})
-	assert.Equal(t, kept["changes.json"], written["changes.json"])
 }
 
-// Drill notes have their own key, because an older quorate drops unknown fields from drills.json.
 func TestStateRoundTripsDrillNotes(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{

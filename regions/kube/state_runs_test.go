@@ -1,9 +1,6 @@
 package kube
 
 import (
-	"encoding/json"
-	"maps"
-	"slices"
 	"testing"
 	"time"
 
@@ -13,47 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// legacyState is the state ConfigMap's content as of commit 9edf4ca.
-type legacyState struct {
-	inventory []regions.ObjectRef
-	clusters  map[string]string
-	database  struct {
-		IntentRun     string              `json:"intentRun,omitempty"`
-		IntentReplica string              `json:"intentReplica,omitempty"`
-		ClusterID     string              `json:"clusterID,omitempty"`
-		Installed     string              `json:"installed,omitempty"`
-		Zone          string              `json:"zone,omitempty"`
-		Slots         []regions.ReplicaID `json:"slots,omitempty"`
-		Unverified    string              `json:"unverified,omitempty"`
-		Released      []string            `json:"released,omitempty"`
-	}
-}
-
-// updateAsLegacyVersion updates the data as commit 9edf4ca does: it rewrites the keys that it knows, and preserves the others.
-func updateAsLegacyVersion(t *testing.T, stored map[string]string, edit func(*legacyState)) map[string]string {
-	t.Helper()
-	var record legacyState
-	for key, into := range map[string]any{
-		"inventory.json": &record.inventory, "clusters.json": &record.clusters, "database.json": &record.database,
-	} {
-		assert.NilError(t, json.Unmarshal([]byte(stored[key]), into))
-	}
-	edit(&record)
-	inventory := append([]regions.ObjectRef{}, record.inventory...)
-	slices.SortFunc(inventory, regions.ObjectRef.Compare)
-	data := maps.Clone(stored)
-	for key, from := range map[string]any{
-		"inventory.json": slices.Compact(inventory), "clusters.json": record.clusters, "database.json": record.database,
-	} {
-		encoded, err := json.MarshalIndent(from, "", " ")
-		assert.NilError(t, err)
-		data[key] = string(encoded)
-	}
-	return data
-}
-
-// Neither this version nor commit 9edf4ca loses what the other has recorded.
-func TestRunHistorySurvivesOlderQuorateVersion(t *testing.T) {
+func TestRunHistoryIsAddedToStateOfCommit9edf4ca(t *testing.T) {
 	t.Parallel()
 	previous := map[string]string{ // as written by that commit
 		"inventory.json": "[\n {\n  \"apiVersion\": \"v1\",\n  \"kind\": \"Service\",\n  \"namespace\": \"bank\",\n  \"name\": " +
@@ -81,12 +38,8 @@ func TestRunHistorySurvivesOlderQuorateVersion(t *testing.T) {
 	})
 	assert.Equal(t, len(data), len(previous)+1)
 
-	data = updateAsLegacyVersion(t, data, func(record *legacyState) {
-		assert.Equal(t, record.database.ClusterID, "id")
-		record.database.Unverified = "20260302T100000Z-6a7b8c"
-	})
 	data = update(data, func(record *regions.StateConfigMap) {
-		assert.Equal(t, record.Database.Unverified, "20260302T100000Z-6a7b8c")
+		assert.Equal(t, record.Database.ClusterID, "id")
 		runs, err := record.Runs.List()
 		assert.NilError(t, err)
 		assert.DeepEqual(t, runs, []regions.RunRecord{run})

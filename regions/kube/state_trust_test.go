@@ -23,6 +23,4 @@ func TestStateRoundTripsTrustedCAs(t *testing.T) {
 	again, err := encodeState(record, map[string]string{})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, again, stored)
-	kept := updateAsLegacyVersion(t, stored, func(previous *legacyState) { previous.database.ClusterID = "other" })
-	assert.Equal(t, kept["trust.json"], stored["trust.json"])
 }

@@ -149,17 +149,3 @@ func TestRefusalCodesAreDocumented(t *testing.T) {
 		t.Errorf("only %d refusals were found", count)
 	}
 }
-
-// The messages and alerts of released versions name these pages and sections.
-func TestReleasedLinksResolve(t *testing.T) {
-	all := readMarkdownFiles(t)
-	links, err := os.ReadFile("testdata/released-links.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for link := range strings.FieldsSeq(string(links)) {
-		if page, anchor, _ := strings.Cut(link, "#"); all[page] == "" || !markdownAnchors(all[page])[anchor] {
-			t.Errorf("%s no longer exists", link)
-		}
-	}
-}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -95,7 +93,6 @@ func (a adoptCmd) adopt(ctx context.Context, o adoptOptions) error {
 	if err != nil {
 		return err
 	}
-	a.acceptOlderVersionFiles(o.dir, result.Files)
 	if err := writeAdoptedFiles(o.dir, result.Files); err != nil {
 		return failure.InvalidInput(err)
 	}
@@ -114,19 +111,6 @@ func (a adoptCmd) adopt(ctx context.Context, o adoptOptions) error {
 	}
 	a.printExpansionCommands(o, result.ScaledDown)
 	return nil
-}
-
-// acceptOlderVersionFiles accepts files that an earlier version of quorate wrote, so that re-running adopt in their directory still works.
-func (a adoptCmd) acceptOlderVersionFiles(dir string, files map[string][]byte) {
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		path := filepath.Join(dir, name)
-		existing, err := os.ReadFile(path)
-		current := adopt.StripScaleInProtection(existing)
-		if err == nil && (adopt.EqualExceptCommentText(current, files[name]) ||
-			adopt.EqualExceptCommentText(current, adopt.StripJSONPatchTestOps(files[name]))) {
-			files[name] = existing
-		}
-	}
 }
 
 // generateFiles reads the running database from the clusters and returns the files to write.

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 )
 
-// Scale-in protection is the default, so adopt omits it. It still accepts a directory that an earlier version wrote with it.
+// Scale-in protection is the default, so adopt omits it. A re-run accepts only unchanged files.
 func TestAdoptOmitsScaleInProtection(t *testing.T) {
 	t.Parallel()
 	server := startAPIServer(t, readOnlyAPIServer{emptyAPIServer{"par1", "paris", "v1.35.0"}, &atomic.Int32{}})
@@ -38,22 +38,7 @@ func TestAdoptOmitsScaleInProtection(t *testing.T) {
 	assert.NilError(t, err)
 	assert.Assert(t, !bytes.Contains(text, []byte("scaleInProtection")))
 
-	released := bytes.Replace(text, []byte("\n  dns:"), []byte("\n  # Removing replicas…\n  scaleInProtection: enabled\n  dns:"), 1)
-	assert.Assert(t, len(released) > len(text))
-	assert.NilError(t, os.WriteFile(path, released, 0o600))
 	adopt(0)
-	text, err = os.ReadFile(path)
-	assert.NilError(t, err)
-	assert.Equal(t, string(text), string(released))
-
-	// Earlier versions also worded their comments differently.
-	for _, file := range []string{path, filepath.Join(dir, "base", "kustomization.yaml")} {
-		text, err = os.ReadFile(file)
-		assert.NilError(t, err)
-		assert.NilError(t, os.WriteFile(file, bytes.ReplaceAll(text, []byte("# "), []byte("# Earlier: ")), 0o600))
-	}
-	adopt(0)
-
-	assert.NilError(t, os.WriteFile(path, append(released, "# edited\n"...), 0o600))
+	assert.NilError(t, os.WriteFile(path, append(text, "# edited\n"...), 0o600))
 	adopt(10)
 }

@@ -1,4 +1,0 @@
-# How this StatefulSet differs in cluster use1.
-- op: replace
-  path: /spec/template/spec/containers/0/args/0
-  value: --region=use1

@@ -1,5 +1,0 @@
-# What spread.yaml changes in the base, in every cluster.
-apiVersion: kustomize.config.k8s.io/v1alpha1
-kind: Component
-patches:
-  - path: statefulset.yaml
