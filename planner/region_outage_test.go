@@ -104,7 +104,7 @@ func TestUpdateProceedsDuringOutageIfQuorumHolds(t *testing.T) {
 	}
 }
 
-// A run needs the lock in a majority of regions, unless --without excludes a region.
+// A run needs the lock in a majority of regions, unless --exclude-region excludes a region.
 func TestUnreachableMajorityIsRefused(t *testing.T) {
 	t.Parallel()
 	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", "us: use1*3; eu: euw1*3"))

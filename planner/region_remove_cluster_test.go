@@ -37,7 +37,7 @@ func (c *memberFixture) setLayoutRemovingClusters(layout string, extra ...string
 	}
 }
 
-// excludeUnreachableRegion makes a cluster unreachable and passes its region to --without.
+// excludeUnreachableRegion makes a cluster unreachable and passes its region to --exclude-region.
 func (c *memberFixture) excludeUnreachableRegion(region, cluster string) {
 	c.clusters[cluster].unreachable = "no route"
 	first := c.editInput

@@ -12,8 +12,8 @@ import (
 func (b Baseline) OverrideFlags() []string {
 	out := allowRemovalFlags(b.AllowRemoval)
 	for flag, given := range map[string]bool{
-		"--again": b.Again, "--expect-nodes": b.ExpectNodes, "--leave-claims": b.LeaveClaims, "--new-ca": b.NewCA,
-		"--new-disks": b.NewDisks, "--restart-to-grow": b.RestartToGrow, "--gitops-suspended": b.GitOpsSuspended,
+		"--reapply": b.Again, "--expect-nodes": b.ExpectNodes, "--keep-pvc-names": b.LeaveClaims, "--new-ca": b.NewCA,
+		"--new-volumes-only": b.NewDisks, "--restart-to-expand": b.RestartToGrow, "--gitops-suspended": b.GitOpsSuspended,
 		"--skip-data-volume-checks": b.SkipDataVolumeChecks, "--allow-voting-change": b.AllowVotingChange,
 	} {
 		if given {
@@ -24,7 +24,7 @@ func (b Baseline) OverrideFlags() []string {
 		out = append(out, "--force-manager "+ShellQuote(manager))
 	}
 	if b.LoseDisk != (regions.ReplicaID{}) {
-		out = append(out, "--lose-disk "+ShellQuote(b.LoseDisk.String()))
+		out = append(out, "--discard-volume "+ShellQuote(b.LoseDisk.String()))
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(b.Rebuilt)) {
 		out = append(out, "--rebuilt "+ShellQuote(cluster))

@@ -21,8 +21,8 @@ func TestSavedPlanListsOverrideFlags(t *testing.T) {
 		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2},
 	}
 	assert.DeepEqual(t, all.OverrideFlags(), []string{
-		"--again", "--expect-nodes", "--force-manager 'a; reboot'", "--force-manager helm", "--leave-claims", "--lose-disk use1/bank-2",
-		"--new-ca", "--rebuilt euw1", "--rebuilt use1",
+		"--discard-volume use1/bank-2", "--expect-nodes", "--force-manager 'a; reboot'", "--force-manager helm", "--keep-pvc-names",
+		"--new-ca", "--reapply", "--rebuilt euw1", "--rebuilt use1",
 	})
 }
 

@@ -90,7 +90,7 @@ func TestAdoptIntoChecksNetworkBeforeWriting(t *testing.T) {
 		{3, 12, "--probe-image=quorate.test/quorate:test", "eux1, network"},
 	} {
 		run, dir, _ := startPodNetworkClusters(t, objects, c.n)
-		output := run(c.code, strings.Fields("adopt --zone bank.example.com --cluster usw1=usw1@us-west1 --into use1=use1@us-east1 "+
+		output := run(c.code, strings.Fields("adopt --dns-zone bank.example.com --cluster usw1=usw1@us-west1 --into use1=use1@us-east1 "+
 			"--into eux1=eux1@europe-west1 "+c.flags)...)
 		assert.Check(t, strings.Contains(output, c.want), output)
 		_, err := os.Stat(filepath.Join(dir, "adopted"))

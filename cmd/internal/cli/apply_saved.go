@@ -40,15 +40,15 @@ func (a *app) checkOverrides(file string, saved planner.Baseline) error {
 		return err
 	}
 	given := &a.session.PlanOptions
-	passed := overrideFlags(planner.Baseline{
+	passed := planner.Baseline{
 		ForceManagers: given.ForceManagers, Again: given.Again && saved.Again, NewCA: given.NewCA, ExpectNodes: given.ExpectNodes,
 		Rebuilt: given.Rebuilt, LoseDisk: given.LoseDisk, LeaveClaims: given.LeaveClaims, NewDisks: given.NewDisks,
 		RestartToGrow: given.RestartToGrow, GitOpsSuspended: given.GitOpsSuspended, SkipDataVolumeChecks: given.SkipDataVolumeChecks,
 		CleanUp: given.CleanUp, DropTombstones: given.DropTombstones, AllowVotingChange: given.AllowVotingChange,
-	})
-	all := overrideFlags(saved)
+	}.OverrideFlags()
+	all := saved.OverrideFlags()
 	saved.AllowRemoval = nil // the planner checks that flag, because an approved removal resumes without it
-	required := overrideFlags(saved)
+	required := saved.OverrideFlags()
 	isIn := func(list []string) func(string) bool {
 		return func(flag string) bool { return slices.Contains(list, flag) }
 	}

@@ -2,8 +2,8 @@ package cli
 
 import "testing"
 
-// Until the override flags are repeated, no program named in the topology may run. For compatibility, `apply --again FILE` is accepted
-// even if the plan was saved without that flag.
+// Until the override flags are repeated, no program named in the topology may run. `apply --reapply FILE` is accepted even if
+// the plan was saved without that flag.
 func TestSavedPlanOverridesMustBeRepeated(t *testing.T) {
 	t.Parallel()
 	s := newBackupCommandFixture(t)
@@ -20,13 +20,13 @@ func TestSavedPlanOverridesMustBeRepeated(t *testing.T) {
 		{"--new-ca", "--new-ca", ExitUnsafe},
 		{"", "--new-ca", ExitInvalid},
 		{"", "--rebuilt par1", ExitInvalid},
-		{"", "--lose-disk par1/db-0", ExitInvalid},
-		{"--again --expect-nodes", "", ExitInvalid},
-		{"--again --expect-nodes", "--again", ExitInvalid},
-		{"--again --expect-nodes", "--expect-nodes", ExitInvalid},
-		{"--again --expect-nodes", "--expect-nodes --again", ExitUnsafe},
+		{"", "--discard-volume par1/db-0", ExitInvalid},
+		{"--reapply --expect-nodes", "", ExitInvalid},
+		{"--reapply --expect-nodes", "--reapply", ExitInvalid},
+		{"--reapply --expect-nodes", "--expect-nodes", ExitInvalid},
+		{"--reapply --expect-nodes", "--expect-nodes --reapply", ExitUnsafe},
 		{"", "--expect-nodes", ExitInvalid},
-		{"", "--again", ExitUnsafe},
+		{"", "--reapply", ExitUnsafe},
 	} {
 		if code, _, stderr, _ := s.runQuorate("plan -o DIR/db.plan " + test.saved); code != ExitOK {
 			t.Fatalf("plan %s: exit %d\n%s", test.saved, code, stderr)

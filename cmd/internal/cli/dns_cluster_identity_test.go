@@ -192,7 +192,7 @@ func TestDNSServeVerifiesUIDOfRecoveredCluster(t *testing.T) {
 // recorded UID, and never creates one in another cluster.
 func TestDNSSyncVerifiesUIDOfLeaseCluster(t *testing.T) {
 	t.Parallel()
-	s := startWithUnreachableCluster(t, "dns", "sync", "--home", "par2")
+	s := startWithUnreachableCluster(t, "dns", "sync", "--lease-cluster", "par2")
 	logged := func(turn sync.ElectionEvent) func() bool {
 		return func() bool {
 			return strings.Contains(s.output.String(), describeElectionEvent(turn, "par2", "", "", ""))

@@ -143,3 +143,22 @@ func flagValueHint(flag *pflag.Flag, value string) string {
 	}
 	return "see `quorate drill run --help`"
 }
+
+// storedDrillFields maps the fields of drill files to their flags, where the names differ.
+func storedDrillFields() map[string]string {
+	return map[string]string{
+		"ask": "probe", "at-most": "max-replicas", "lasts": "duration", "recover": "max-recovery-time", "writes-lost": "max-lost-writes",
+		"watch": "observe",
+	}
+}
+
+func drillFieldForFlag(flag string) string {
+	for field, name := range storedDrillFields() {
+		if name == flag {
+			return field
+		}
+	}
+	return flag
+}
+
+func flagForDrillField(field string) string { return cmp.Or(storedDrillFields()[field], field) }

@@ -75,7 +75,7 @@ func TestApplyHelpListsEveryOverrideFlag(t *testing.T) {
 	apply, _, err := newCommandTree().Find([]string{"apply"})
 	assert.NilError(t, err)
 	var want []string
-	for _, flag := range overrideFlags(basis) {
+	for _, flag := range basis.OverrideFlags() {
 		name := strings.Fields(flag)[0]
 		assert.Equal(t, "--"+apply.Flag(name[2:]).Name, name)
 		want = append(want, name)

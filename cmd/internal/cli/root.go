@@ -92,7 +92,7 @@ func (a *app) rootCommand() *cobra.Command {
 		explainCommand(a), importCommand(a), tokensCommand(a), passwordCommand(a),
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples
-	addFlagAliases(root)
+	shadowOutputFlag(root)
 	refuseRepeatedTargets(root)
 	shellCompleter{a}.registerCompletions(root)
 	return root

@@ -247,7 +247,7 @@ func (a *adoptedDeployment) podUIDsByCluster() map[string]string {
 func (a *adoptedDeployment) checkAdoption() {
 	a.t.Helper()
 	args := append([]string{
-		"adopt", "--name", a.settings.Name, "--zone", a.settings.Name + ".db.example.com", "--output-dir", a.dir,
+		"adopt", "--name", a.settings.Name, "--dns-zone", a.settings.Name + ".db.example.com", "--output-dir", a.dir,
 	}, a.adoptFlags...)
 	for _, cluster := range clusterNames {
 		args = append(args, "--cluster", cluster+"="+cluster+"@"+map[string]string{

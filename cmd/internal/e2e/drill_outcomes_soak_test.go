@@ -86,7 +86,7 @@ func TestDrillPassesFailsAndAborts(t *testing.T) {
 	all := [][]string{
 		// The duration is long enough that the injected failure must be renewed.
 		{"region-loss", "--lose", "us-east1", "--duration", "22s", "--probe", "pod:cockroach version", "--report", reportFile},
-		{"zone-loss", "--lose", "us-east1-a", "--lasts", "10s"}, // the alias of --duration
+		{"zone-loss", "--lose", "us-east1-a", "--duration", "10s"},
 		{"replica-loss", "--lose", "use1/drilled-0"},
 		{"partition", "--lose", "us-east1", "--duration", "10s"},
 		{"dns-loss", "--lose", "us-east1", "--duration", "10s"},

@@ -38,7 +38,7 @@ func TestPVCExpansionKilledAfterEachWrite(t *testing.T) {
 			var flags, restarted []string
 			if test.detaches {
 				d.configureSimulatedCSIDriver("usw1", "resize", "detached")
-				flags = []string{"--restart-to-grow"} // the alias of --restart-to-expand
+				flags = []string{"--restart-to-expand"}
 				restarted = []string{"usw1/" + d.settings.Name + "-0", "usw1/" + d.settings.Name + "-1"}
 			}
 			if test.saved {

@@ -54,7 +54,7 @@ func TestRegionExpansionOfDefaultHelmChart(t *testing.T) {
 	s.installDefaultChart()
 	const cronJobs = "testdata/adopt/helm-self-signer.yaml"
 	s.kubectl("usw1", "", "apply", "-f", cronJobs)
-	refused := s.expectExit(12, "adopt", "--zone", s.dnsZone(), "--output-dir", s.dir, "--namespace", s.namespace, "--skip-probe",
+	refused := s.expectExit(12, "adopt", "--dns-zone", s.dnsZone(), "--output-dir", s.dir, "--namespace", s.namespace, "--skip-probe",
 		"--cluster", "usw1=usw1@us-west1", "--into", "use1=use1@us-east1", "--into", "euw1=euw1@europe-west1")
 	assert.Assert(t, strings.Contains(refused.stderr, "bank-cockroachdb-rotate-self-signer-client"), refused.stderr)
 

@@ -154,7 +154,7 @@ func (s expansionScenario) waitForThreePods(condition func(corev1.Pod) bool) {
 // adoptForExpansion adopts the database and makes the three-region topology the current one.
 func (s expansionScenario) adoptForExpansion() {
 	s.t.Helper()
-	r := s.expectExit(0, "adopt", "--name", s.settings.Name, "--zone", s.dnsZone(), "--output-dir", s.dir, "--namespace", s.namespace,
+	r := s.expectExit(0, "adopt", "--name", s.settings.Name, "--dns-zone", s.dnsZone(), "--output-dir", s.dir, "--namespace", s.namespace,
 		"--cluster", "usw1=usw1@us-west1", "--into", "use1=use1@us-east1", "--into", "euw1=euw1@europe-west1", "--skip-probe",
 		"--replicas", "usw1=2", "--replicas", "use1=2", "--replicas", "euw1=1", "--auto-approve")
 	assert.Assert(s.t, strings.Contains(r.stderr, "spread.yaml --allow-removal usw1 --kubeconfig "), r.stderr)

@@ -49,8 +49,8 @@ func TestAutomaticAndManualRollback(t *testing.T) {
 	assert.DeepEqual(t, readNotifiedEvents(t, notificationsFile), []session.NotificationEvent{session.NotifyFailed, session.NotifyDone})
 	assert.DeepEqual(t, d.planRefusalCodes(), []string{"taken-back"})
 	d.expectExit(12, "apply", "--auto-approve")
-	d.expectExit(0, "release", "--auto-approve", "use1")                // does not apply the topology file
-	d.expectExit(0, "release", "--auto-approve", "use1", "--take-back") // the alias of --undo
+	d.expectExit(0, "release", "--auto-approve", "use1") // does not apply the topology file
+	d.expectExit(0, "release", "--auto-approve", "use1", "--undo")
 	assert.DeepEqual(t, d.planRefusalCodes(), []string{"taken-back"})
 	d.settings.Image = "v25.4.0" // the original image
 	d.expectSteadyState()
