@@ -128,7 +128,7 @@ func dependsOnDatabaseQueries(p *Plan) bool {
 // profileApprovalDrift reports the clusters that have lost their approval since the plan was saved. The saved plan does not show the
 // commands that it would approve there.
 func (s *SavedPlan) profileApprovalDrift(in Input, fresh *Plan) []Drift {
-	if !in.Profile.MatchesDigest(s.Basis.Profile) {
+	if in.Profile.Digest() != s.Basis.Profile {
 		return nil // a changed profile is reported elsewhere
 	}
 	unreviewed := lists.Difference(fresh.ClustersApprovingProfile(), s.ClustersApprovingProfile())

@@ -25,6 +25,8 @@ type SavedPlan struct {
 	Basis Baseline `json:"basis"`
 	// Checksum covers the document with this field left empty. It detects corruption and edits, but is not a signature.
 	Checksum string `json:"checksum"`
+	// predatesHooks is set if the plan was saved with an earlier version of the profile, which the current one only extends.
+	predatesHooks bool
 }
 
 // Baseline has the inputs of a saved plan that must not change before it is applied.
@@ -133,21 +135,12 @@ func newClusterBaseline(s *targetCluster) ClusterBaseline {
 	return out
 }
 
+// renderedDigests returns the digests of objects, which cover quantities by value.
 func renderedDigests(desired []map[string]any) []RenderedDigest {
-	return comparableDigests(nil, desired)
-}
-
-// comparableDigests returns the digests of objects, which cover quantities by value. Earlier versions digested them as written; if
-// a saved plan has that digest for an object, it is returned instead.
-func comparableDigests(saved []RenderedDigest, desired []map[string]any) []RenderedDigest {
 	out := []RenderedDigest{}
 	for _, object := range desired {
 		object = withoutSecretValues(object)
-		digest := RenderedDigest{RefOf(object), digestOf(object)}
-		if !slices.Contains(saved, digest) {
-			digest.Digest = digestOf(regions.QuantitiesForDigest(object))
-		}
-		out = append(out, digest)
+		out = append(out, RenderedDigest{RefOf(object), digestOf(regions.QuantitiesForDigest(object))})
 	}
 	slices.SortFunc(out, func(a, b RenderedDigest) int { return a.Object.Compare(b.Object) })
 	return out
@@ -218,6 +211,7 @@ func DecodeSaved(data []byte) (*SavedPlan, error) {
 	if err := verifyChecksum(data, s.Checksum); err != nil {
 		return nil, err
 	}
+	redactSecrets(s.Basis.Topology) // plans saved up to commit 15f7125 contain the values
 	return &SavedPlan{Plan: plan, Basis: *s.Basis, Checksum: s.Checksum}, nil
 }
 

@@ -29,12 +29,14 @@ func (m Drift) String() string {
 }
 
 // OfflineDrift returns the drift in the topology, the profile and the rendered overlays, in that order. It contacts no cluster.
-func (s *SavedPlan) OfflineDrift(in Input) []Drift {
+func (s *SavedPlan) OfflineDrift(in Input) []Drift { return s.migrated(in).offlineDrift(in) }
+
+func (s *SavedPlan) offlineDrift(in Input) []Drift {
 	var out []Drift
-	for _, f := range diffObjects(s.Basis.redactedTopology(), redactedTopology(cmp.Or(in.FileTopology, in.Topology))) {
+	for _, f := range diffObjects(s.Basis.Topology, redactedTopology(cmp.Or(in.FileTopology, in.Topology))) {
 		out = append(out, Drift{Code: "topology", Message: "topology: " + f.String()})
 	}
-	if !in.Profile.MatchesDigest(s.Basis.Profile) && !s.usesEarlierCompatibleProfile(in) {
+	if in.Profile.Digest() != s.Basis.Profile {
 		out = append(out, Drift{
 			Code: "profile", Message: fmt.Sprintf("profile \"%s\" has changed (different quorate version, or the profile was edited)",
 				in.Profile.Name),
@@ -47,7 +49,7 @@ func (s *SavedPlan) OfflineDrift(in Input) []Drift {
 	for _, c := range in.Topology.OrderedClusters() {
 		if saved := s.findClusterBaseline(c.Name); saved != nil {
 			out = append(out, overlayDrift(c.Name, lists.Filter(saved.Objects, isCompared),
-				lists.Filter(comparableDigests(saved.Objects, in.Desired[c.Name]), isCompared))...)
+				lists.Filter(renderedDigests(in.Desired[c.Name]), isCompared))...)
 		}
 	}
 	return out
@@ -96,9 +98,10 @@ func overlayDrift(cluster string, before, after []RenderedDigest) []Drift {
 //
 // The plan carries the saved plan's digest, because that is what was reviewed.
 func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
+	s = s.migrated(in)
 	in = SeparateTombstonedClusters(s.Basis.withOptions(in))
 	in.savedPlan = s.Plan
-	drift := s.OfflineDrift(in)
+	drift := s.offlineDrift(in)
 	fresh := Build(in)
 	ps := newPlanState(in)
 	for _, cluster := range ps.clusters {
@@ -120,7 +123,7 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 		drift = append(drift, s.objectDrift(change)...)
 	}
 	drift = append(drift, s.disruptionDrift(fresh, in)...)
-	drift = append(drift, slices.Concat(s.hookDrift(fresh, in), s.volumeDrift(fresh), s.tombstoneDrift(fresh))...)
+	drift = append(drift, slices.Concat(s.hookDrift(fresh), s.volumeDrift(fresh), s.tombstoneDrift(fresh))...)
 	drift = slices.Concat(drift, s.loadBalancerDrift(fresh), s.savedSettingDrift(fresh, ps))
 	drift = append(drift, s.profileApprovalDrift(in, fresh)...)
 	if drift = append(drift, s.clusterRemovalDrift(fresh)...); len(drift) == 0 { // otherwise the cause of a removal is already reported

@@ -20,12 +20,6 @@ func redactedTopology(t *regions.Topology) map[string]any {
 	return out
 }
 
-// redactedTopology returns the saved topology without the values of Secrets, which plans saved up to commit 15f7125 contain.
-func (b Baseline) redactedTopology() map[string]any {
-	redactSecrets(b.Topology)
-	return b.Topology
-}
-
 // redactSecrets removes the Secret values from all patches in JSON-like data.
 func redactSecrets(v any) {
 	switch v := v.(type) {

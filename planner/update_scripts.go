@@ -128,6 +128,6 @@ func notePendingPodRestarts(ps *planState, b *planBuilder) {
 func (b Baseline) hasOtherScripts(in Input) bool {
 	return in.Profile.HasBuiltinManifests() && slices.ContainsFunc(b.Clusters, func(c ClusterBaseline) bool {
 		isScripts := func(o RenderedDigest) bool { return in.isScriptsObject(o.Object) }
-		return !slices.Equal(lists.Filter(c.Objects, isScripts), lists.Filter(comparableDigests(c.Objects, in.Desired[c.Name]), isScripts))
+		return !slices.Equal(lists.Filter(c.Objects, isScripts), lists.Filter(renderedDigests(in.Desired[c.Name]), isScripts))
 	})
 }
