@@ -175,16 +175,3 @@ func (ps *planState) runningWorkload(p *pool) *manifest.Workload {
 		"spec":     map[string]any{"template": p.live.Revisions[at].Template, "volumeClaimTemplates": claims},
 	}, ps.ConfigMaps[p.cluster.name])
 }
-
-// RunningConfigMaps returns, by cluster, the ConfigMaps that configure the running database. Before it plans a full restart, the caller
-// reads them into Input.ConfigMaps.
-func RunningConfigMaps(in Input) map[string][]string {
-	in.ConfigMaps = nil
-	ps, out := newPlanState(in), map[string][]string{}
-	for _, p := range ps.everyPool() {
-		if w := ps.runningWorkload(p); w != nil {
-			out[p.cluster.name] = lists.SortedUnique(append(out[p.cluster.name], w.MissingConfigMaps()...))
-		}
-	}
-	return out
-}

@@ -20,13 +20,6 @@ type ClusterUIDMismatch struct {
 	Empty bool `json:"empty,omitempty"`
 }
 
-// WrongClusters returns a wrong-cluster refusal for each cluster that is not the recorded one, in rollout order. The first apply records
-// every cluster's UID (that of namespace kube-system) in all clusters, so any readable state ConfigMap reveals a wrong context. Two
-// contexts may point to the same Kubernetes cluster, but not to the same namespace. Pass only the states of reachable clusters.
-func WrongClusters(t *regions.Topology, states []regions.ClusterState) []Refusal {
-	return Input{Topology: t}.wrongClusterRefusals(states)
-}
-
 // WrongClusters checks the reachable clusters, except those that the user declared rebuilt (Input.Rebuilt).
 func (in Input) WrongClusters() []Refusal {
 	return in.wrongClusterRefusals(in.reachableStates())

@@ -78,10 +78,6 @@ func (ps *planState) expansionRefusals(s *targetCluster) []Refusal {
 	return ps.offlineExpansionRefusals(s, small)
 }
 
-// InfeasibleSizeHint is the earlier wording of InfeasibleSizeAdvice, kept for API compatibility.
-const InfeasibleSizeHint = "set a size in the topology that the driver supports and run `quorate apply`; or fix the cause, wait up to " +
-	"five minutes for the resizer to retry, and re-run; or move to new disks: `quorate apply --new-disks`, then `quorate replace --all`"
-
 // InfeasibleSizeAdvice returns the next step after a CSI driver has rejected a size as infeasible.
 func InfeasibleSizeAdvice() string {
 	return "set a size in the topology that the driver supports and run `quorate apply`. Alternatively, fix the cause of the storage " +
@@ -114,9 +110,6 @@ func (ps *planState) offlineExpansionRefusals(s *targetCluster, small []regions.
 		Hint: RestartToExpandAdvice(),
 	}}
 }
-
-// RestartToGrowHint is the earlier wording of RestartToExpandAdvice, kept for API compatibility.
-const RestartToGrowHint = "to go on with one restart at a time: quorate apply --restart-to-grow"
 
 // RestartToExpandAdvice returns the next step if volumes cannot be expanded while they are mounted.
 func RestartToExpandAdvice() string {

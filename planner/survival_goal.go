@@ -10,11 +10,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CurrentFaultTolerance returns the failures that the database tolerates now. Replicas that are not ready or are unreachable count as down.
-func CurrentFaultTolerance(t *regions.Topology, states []regions.ClusterState) regions.FaultTolerance {
-	return FaultToleranceWithRules(nil, t, states)
-}
-
 // FaultToleranceWithRules is like CurrentFaultTolerance, but uses the replication rules that the database reported, if any.
 func FaultToleranceWithRules(rules []regions.ReplicationRule, t *regions.Topology, states []regions.ClusterState) regions.FaultTolerance {
 	members := regions.ObservedMembership(t, states, regions.SurplusCountsAsMember)

@@ -75,9 +75,3 @@ func SupportsDataChecks(profile string) bool {
 	facts, _ := profiles.Of(profile)
 	return facts.Topology.DataChecks
 }
-
-// ProfileUsesMemberList reports whether a profile's replicas start with a list of all members (spec.membership).
-func ProfileUsesMemberList(profile string) bool {
-	facts, _ := profiles.Of(profile)
-	return facts.Members.ListedIn != ""
-}

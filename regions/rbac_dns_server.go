@@ -1,17 +1,9 @@
 package regions
 
-import "strings"
-
 // PerClusterDNSAccount returns the name of the ServiceAccount with which the DNS server of the holder cluster watches another cluster.
 // Deployment and cluster names contain no dots, so the name is unique.
 func PerClusterDNSAccount(deployment, holder string) string {
 	return DNSServerName(deployment) + "." + holder
-}
-
-// ClusterOfDNSAccount returns the cluster whose DNS server uses this ServiceAccount exclusively. It returns false for other accounts, such
-// as the legacy shared one.
-func ClusterOfDNSAccount(deployment, account string) (holder string, own bool) {
-	return strings.CutPrefix(account, DNSServerName(deployment)+".")
 }
 
 // PerClusterDNSAccountRBAC returns a holder's ServiceAccount and its RBAC in the watched cluster. They are created with the first token,

@@ -226,12 +226,6 @@ func recordedTopologyText(states []ClusterState, id string) string {
 	return majorityRedactedText(states, id)
 }
 
-// FindRollbackOf returns the rollback that reverted the StatefulSets with this digest, or nil if there is none or they were re-applied
-// since.
-func FindRollbackOf(states []ClusterState, stsDigest string, now time.Time) *KnownRun {
-	return quorumOfAllHistories(states).FindRollbackOf(states, stsDigest, now)
-}
-
 // FindRollbackOf is like the function of the same name, but decides by majority. Without a majority either way, it returns the latest
 // rollback that any cluster recorded, with Doubt set.
 func (v StateQuorum) FindRollbackOf(states []ClusterState, stsDigest string, now time.Time) *KnownRun {

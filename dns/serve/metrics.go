@@ -12,10 +12,6 @@ import (
 	"github.com/prometheus/common/expfmt"
 )
 
-// SetDrift sets the metric for how many record sets in an external DNS zone differ from the desired state. It stays 0 unless the caller
-// publishes this server's records elsewhere.
-func (s *Server) SetDrift(sets int) { s.drift.Store(int64(sets)) }
-
 // Metrics returns a handler that serves Prometheus metrics. Counters are summed at scrape time, so queries need no lock.
 func (s *Server) Metrics() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -38,7 +34,7 @@ func (s *Server) metricFamilies() []*dto.MetricFamily {
 			newSample(float64(len(view.Records)))),
 		newGaugeFamily("quorate_dns_zone_names", "Number of DNS names defined by the topology.", newSample(float64(len(view.Names)))),
 		newGaugeFamily("quorate_dns_drift_record_sets", "Number of record sets in an external DNS zone that differ from the desired state.",
-			newSample(float64(s.drift.Load()))), newGaugeFamily("quorate_dns_tcp_connections", "Number of open TCP connections.",
+			newSample(0)), newGaugeFamily("quorate_dns_tcp_connections", "Number of open TCP connections.",
 			newSample(float64(s.tcpConnectionCount()))),
 	})
 	if saved := s.lastSavedUnix.Load(); saved != 0 {

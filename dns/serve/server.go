@@ -69,7 +69,6 @@ type Server struct {
 	lastSavedUnix      atomic.Int64    // 0 if never saved
 	initialViewChanged <-chan struct{} // closed when the first view is replaced
 	serving            chan struct{}   // closed when queries are being answered
-	drift              atomic.Int64
 
 	mu             sync.Mutex // guards the fields below, and serializes zone updates
 	topology       *regions.Topology

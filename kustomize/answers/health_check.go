@@ -27,15 +27,6 @@ type HealthResponse struct {
 	Outputs []Output
 }
 
-// EvaluateHealth returns the problems that the health check commands of all clusters show. The check passes if there are none. hosts are
-// the stable DNS names of the expected replicas, and port is the profile's SeedPort.
-//
-// Unparsable output fails the check, including a missing column or a NULL count. A failed command also fails it, but its output is still
-// evaluated for details.
-func EvaluateHealth(gate hooks.HealthCheck, port int, answers []HealthResponse, hosts []string) []string {
-	return EvaluateHealthExcluding(gate, port, answers, hosts, nil)
-}
-
 // EvaluateHealthForScaleUp is EvaluateHealthExcluding before a replica is added. It ignores missing data copies, which the new replica
 // may resolve.
 func EvaluateHealthForScaleUp(gate hooks.HealthCheck, port int, answers []HealthResponse, hosts, unavailable []string) []string {

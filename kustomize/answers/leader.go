@@ -84,10 +84,3 @@ func ownMemberID(query hooks.LeaderQuery, row tableRow, source querySource) (str
 	}
 	return id, nil
 }
-
-// ReadLeader returns a replica's member ID and that of its leader, which may be the same. self is non-empty on success. leader is empty
-// if the replica has no leader. The query must have a Member column; ReadLeadership supports any query.
-func ReadLeader(query hooks.LeaderQuery, stdout string) (self string, leader string, err error) {
-	status, err := ReadLeadership(query, stdout, "", 0)
-	return status.Member, status.Leader, err
-}

@@ -17,8 +17,6 @@ import (
 const (
 	CertRotatorWarning = "can reissue certificates that the other clusters do not accept, and then restarts every replica without " +
 		"checking the quorum"
-	CertRotatorRenewalHint = "then renew the certificates yourself, including those of clients, and do not run `helm upgrade` again " +
-		"(docs/guides/adopting.md, \"If Helm installed it\")"
 )
 
 // RotatorNextSteps is printed instead of CertRotatorRenewalHint, as separate sentences after the command that deletes the CronJobs.

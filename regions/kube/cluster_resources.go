@@ -73,11 +73,6 @@ func (s clusterInspector) ReadResources(ctx context.Context, namespace string, n
 	return resources, err
 }
 
-// Ground is an alias of ReadResources, kept for compatibility.
-func (s clusterInspector) Ground(ctx context.Context, namespace string, now func() time.Time) (regions.Ground, error) {
-	return s.ReadResources(ctx, namespace, now)
-}
-
 // listIfPermitted lists a resource. If that is forbidden, it stores the resource's name in forbidden instead of failing.
 func listIfPermitted[T any](
 	ctx context.Context, c *connection, what string, forbidden *string, into *T, list func(context.Context, metav1.ListOptions) (*T, error),

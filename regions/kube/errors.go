@@ -194,6 +194,3 @@ func (e *NotManagedError) Error() string {
 		"is not needed, delete it manually and re-run the command", e.Cluster, e.Object, ManagerQuorate,
 		cmp.Or(regions.SafeLine(strings.Join(e.Managers, ", ")), "none"))
 }
-
-// ManagedBy returns the field managers, for callers that match this error through an interface.
-func (e *NotManagedError) ManagedBy() []string { return e.Managers }

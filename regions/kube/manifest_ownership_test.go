@@ -131,7 +131,7 @@ func TestDeleteChecksOwnershipAndResourceVersion(t *testing.T) {
 	applyAsManager(t, c, resolved.object.Object, "kubectl", false)
 	err = c.Delete(t.Context(), ref)
 	foreign, ok := errors.AsType[*NotManagedError](err)
-	if !ok || !slices.Equal(foreign.ManagedBy(), []string{"kubectl"}) || !strings.Contains(err.Error(), "kubectl") {
+	if !ok || !slices.Equal(foreign.Managers, []string{"kubectl"}) || !strings.Contains(err.Error(), "kubectl") {
 		t.Errorf("%v, want NotOurs", err)
 	}
 	if live, err := c.getLiveObject(t.Context(), resolved); err != nil || live == nil {
