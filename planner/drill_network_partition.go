@@ -49,7 +49,8 @@ func (r Drill) refuseIneffectivePartition(ps *planState, b *planBuilder) {
 	commands := ps.Profile.Hooks
 	if detectable := map[Fault]bool{
 		FaultIsolate: commands.Serves != nil, FaultAPI: commands.Connects != nil,
-		FaultDNS: commands.Gate != nil && (commands.Connects != nil || slices.ContainsFunc(commands.Gate.Tables, hooks.HealthTable.ListsPeers)),
+		FaultDNS: commands.Gate != nil && (commands.Connects != nil ||
+			slices.ContainsFunc(commands.Gate.Tables, hooks.HealthTable.ListsPeers)),
 	}; !detectable[r.Fault] {
 		b.addRefusal(Refusal{
 			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile \"" + ps.Profile.Name +

@@ -74,7 +74,8 @@ func RollbackDigest(t *regions.Topology, desired map[string][]map[string]any) st
 		digest = digestOf([]any{digest, *t.Spec.EvictionWebhook})
 	}
 	if a := t.Spec.Archive; a != nil { // runs.json stores the digest, so these bytes are fixed
-		return digestOf([]any{digest, fmt.Sprintf("%v %v {%v %s %d %d}", t.Spec.Parameters, t.Spec.ClientAuthentication, a.Repository, a.Secret,
+		return digestOf([]any{digest, fmt.Sprintf("%v %v {%v %s %d %d}", t.Spec.Parameters, t.Spec.ClientAuthentication, a.Repository,
+			a.Secret,
 			a.RetentionDays, a.Processes)})
 	}
 	if len(t.Spec.Parameters)+len(t.Spec.ClientAuthentication) == 0 {

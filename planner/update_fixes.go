@@ -77,7 +77,8 @@ func (ps *planState) membersToRestartForFixes() []replica {
 
 // whyRestartForFixesIsDeferred returns an empty reason if the member may restart now.
 func (ps *planState) whyRestartForFixesIsDeferred(r replica) (reason, until string) {
-	uncompared := regions.SafeLine(ps.describeFailedQuery(evidence.Configuration))                          // the step depends on that query
+	// the step depends on that query
+	uncompared := regions.SafeLine(ps.describeFailedQuery(evidence.Configuration))
 	if obstacle := cmp.Or(ps.DefaultsDeferredBy, ps.upgradeRestartObstacle(), uncompared); obstacle != "" { // they share one restart
 		return obstacle, upgradeRestartCondition
 	}

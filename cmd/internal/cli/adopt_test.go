@@ -87,7 +87,8 @@ func TestAdoptRefusesWithoutWritePermissions(t *testing.T) {
 		random: strings.NewReader(strings.Repeat("x", 1<<10)), interrupts: &session.InterruptDispatcher{},
 	}
 	code := p.runCommandLine(t.Context(), []string{
-		"adopt", "--cluster", "par1=par1@paris", "--dns-zone", "shop.db.example.com", "--dns-authority", "127.0.0.1:1", "-o", dir, "--auto-approve",
+		"adopt", "--cluster", "par1=par1@paris", "--dns-zone", "shop.db.example.com", "--dns-authority", "127.0.0.1:1", "-o", dir,
+		"--auto-approve",
 		"--kubeconfig", kubeconfig, "--state-dir", t.TempDir(),
 	})
 	assert.Equal(t, code, ExitUnsafe, "%s%s", &out, &stderr)

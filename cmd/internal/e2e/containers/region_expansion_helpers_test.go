@@ -172,7 +172,8 @@ func (s *expansionScenario) adoptAndStartDNSServer() {
 	s.t.Helper()
 	address := s.externalDNSServerAddress()
 	args := []string{
-		"adopt", "--kubeconfig", s.sandbox.kubeconfig, "--namespace", s.settings.Name, "--dns-zone", s.dnsZone(), "--dns-authority", address,
+		"adopt", "--kubeconfig", s.sandbox.kubeconfig, "--namespace", s.settings.Name, "--dns-zone", s.dnsZone(), "--dns-authority",
+		address,
 		"--name", s.settings.Name, "--output-dir", s.dir, "--probe-image", "quorate.test/quorate:test", "--auto-approve",
 	}
 	for i, c := range s.settings.Clusters {
