@@ -91,7 +91,7 @@ linters:
         - pattern: ^time\.(Now|Since|Until|After|AfterFunc|Tick|NewTimer|NewTicker)$
           msg: a pure package has no clock; take the time as a value
     depguard:
-      # Shows violations in editors. The tests in cmd/internal/architecture enforce these rules and others.
+      # Shows violations in editors. The tests in cmd/devtools/architecture enforce these rules and others.
       rules:
         pure:
           list-mode: lax

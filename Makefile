@@ -151,7 +151,7 @@ PKG :=
 RUN :=
 test: export TEST_PKG := $(value PKG)
 test: export TEST_RUN := $(value RUN)
-test: ## run the tests that need only Go, including full rollouts in the simulator; with Python, also those of the PostgreSQL scripts. PKG=./planner/fleet and RUN=Drain select Go tests
+test: ## run the tests that need only Go, including full rollouts in the simulator; with Python, also those of the PostgreSQL scripts. PKG=./planner/simulator and RUN=Drain select Go tests
 ifeq ($(value PKG)$(value RUN),)
 	@echo 'Skipping tests that need clusters, containers or DNS servers; `make test-all` includes them.'
 	@.ci/stages test-python test-unit
@@ -171,7 +171,7 @@ test-python: ## run the unit tests of the PostgreSQL profile's scripts (needs Py
 
 .PHONY: test-wide test-safety
 test-safety: ## try every safety check on every operation, and follow its advice; part of `make test-wide`
-	@. .ci/lib.sh; QUORATE_SAMPLE=wide go_test 'safety all' -timeout 20m -run '^Test(EveryCheck|AdviceAfter)' ./planner/fleet
+	@. .ci/lib.sh; QUORATE_SAMPLE=wide go_test 'safety all' -timeout 20m -run '^Test(EveryCheck|AdviceAfter)' ./planner/simulator
 
 test-wide: ## rerun the tests that `make test` only samples, with more seeds, crash points and variants
 	@.ci/test-wide

@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -40,7 +40,7 @@ func (r *baseReader) readManifest(file string, names inheritedSettings) {
 
 // parseYAMLDocuments returns all documents, including empty ones. It rejects recursive aliases, so walking the nodes terminates.
 func parseYAMLDocuments(data []byte) ([]*yaml.Node, error) {
-	if err := yamlalias.Check(data); err != nil {
+	if err := yamlnode.Check(data); err != nil {
 		return nil, err
 	}
 	dec := yaml.NewDecoder(bytes.NewReader(data))

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // webhookTemplates are the manifests of the eviction webhook. They are executed with webhookValues.

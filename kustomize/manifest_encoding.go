@@ -14,15 +14,15 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
 // diagnoseInvalidYAML explains a syntax error caused by the encoding, a Markdown code fence, an invisible character or a tab, and
 // limits aliases. Other errors are left to kustomize, as is JSON, for which it may use another parser.
 func diagnoseInvalidYAML(text []byte) (regions.SyntaxError, bool) {
-	if e, exceeded := errors.AsType[yamlalias.LimitError](yamlalias.Check(text)); exceeded {
-		return regions.SyntaxError{Line: e.Line, Message: yamlalias.Message, Hint: yamlalias.Hint}, true
+	if e, exceeded := errors.AsType[yamlnode.LimitError](yamlnode.Check(text)); exceeded {
+		return regions.SyntaxError{Line: e.Line, Message: yamlnode.Message, Hint: yamlnode.Hint}, true
 	}
 	_, suspect := regions.DiagnoseText(text, 0)
 	if !suspect && !bytes.Contains(text, []byte("\t")) || utf8.Valid(text) && json.Valid(text) {

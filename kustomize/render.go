@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
-	"quorate.dev/quorate/internal/scripts"
+	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/regions"
 )
 

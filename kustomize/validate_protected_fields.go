@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
 

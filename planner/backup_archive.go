@@ -3,10 +3,10 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/internal/lifecycle"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
 )
 
 // This file plans the first backup of a generation, and the restore from an archive (decision 42).

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
 )
 

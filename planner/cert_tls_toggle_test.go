@@ -3,10 +3,10 @@ package planner
 import (
 	"testing"
 
-	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
 )
 
 // Only the TLS level of the running pods counts, so reverting to it is not refused.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
 )
 

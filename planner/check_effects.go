@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/disruption"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
 )
 

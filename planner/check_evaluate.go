@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"quorate.dev/quorate/internal/disruption"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/safety/disruption"
+	"quorate.dev/quorate/planner/safety/evidence"
 )
 
 func findCheck(name string) safetyCheck {

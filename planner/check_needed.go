@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/participation"
+	"quorate.dev/quorate/planner/database/participation"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -28,13 +28,13 @@ func (b *planBuilder) membersAt(s Step) regions.Membership {
 
 // toleranceEvidence returns the queries on which a plan's fault tolerance depends.
 func (ps *planState) toleranceEvidence() []evidence.Kind {
-	return slices.Concat(onlyIf(ps.stage.IsInstalled() && answers.VoterCountHook(ps.Profile.Hooks) != nil, evidence.Replication),
+	return slices.Concat(onlyIf(ps.stage.IsInstalled() && dboutput.VoterCountHook(ps.Profile.Hooks) != nil, evidence.Replication),
 		onlyIf(PlacementQuery(ps.Input) != nil, evidence.Placement))
 }
 
 // replicationEvidence is needed by a database that places its own voters even if the profile cannot supply it, so that the plan warns.
 func (ps *planState) replicationEvidence() []evidence.Kind {
-	return onlyIf(answers.VoterCountHook(ps.Profile.Hooks) != nil || ps.placesVoters(), evidence.Replication)
+	return onlyIf(dboutput.VoterCountHook(ps.Profile.Hooks) != nil || ps.placesVoters(), evidence.Replication)
 }
 
 func (ps *planState) placesVoters() bool {

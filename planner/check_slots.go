@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/planner/safety/evidence"
 )
 
 func slotsEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {

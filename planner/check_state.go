@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"quorate.dev/quorate/internal/disruption"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/safety/disruption"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -1,8 +1,8 @@
 package planner
 
 import (
-	"quorate.dev/quorate/internal/disruption"
-	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/planner/safety/disruption"
+	"quorate.dev/quorate/planner/safety/evidence"
 )
 
 // safetyCheck is one row of the table of safety checks. The planner evaluates it for every step that has one of the effects, unless an

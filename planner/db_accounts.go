@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/accounts"
-	"quorate.dev/quorate/internal/dbconfig"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/accounts"
+	"quorate.dev/quorate/planner/database/dbconfig"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/dbconfig"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/dbconfig"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -5,17 +5,17 @@ import (
 	"maps"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
 // Headroom is the database's disk usage and load before replicas are stopped or removed. It is zero if no data moves, or if it was not
 // queried.
 type Headroom struct {
-	Disks   []answers.Disk
+	Disks   []dboutput.Disk
 	Problem string // why it is unknown
 }
 

@@ -1,8 +1,8 @@
 package planner
 
 import (
-	"quorate.dev/quorate/internal/dbimport"
-	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/planner/database/dbimport"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

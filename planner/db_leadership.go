@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/leadership"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // PossiblyRunningReplicas returns the members whose database process may be running.
@@ -18,16 +18,16 @@ func PossiblyRunningReplicas(states []regions.ClusterState) []regions.ReplicaID 
 
 // PossibleQuorumReason explains why the database may have a quorum. It is empty only if every cluster is reachable, and every running pod
 // reported that there is no quorum.
-func PossibleQuorumReason(p kustomize.Profile, unreachable []string, running []regions.ReplicaID, statuses []answers.QuorumStatus) string {
+func PossibleQuorumReason(p kustomize.Profile, unreachable []string, running []regions.ReplicaID, statuses []dboutput.QuorumStatus) string {
 	switch {
 	case len(unreachable) > 0:
 		return "replicas may be serving in " + strings.Join(unreachable, ", ") + ", which cannot be reached"
-	case len(running) > 0 && !answers.SupportsQuorumQuery(p.Hooks):
+	case len(running) > 0 && !dboutput.SupportsQuorumQuery(p.Hooks):
 		return fmt.Sprintf("replicas are running, and profile \"%s\" has no quorum check", p.Name)
 	}
 	var reasons []string
 	for _, id := range running {
-		at := slices.IndexFunc(statuses, func(a answers.QuorumStatus) bool { return a.Replica == id })
+		at := slices.IndexFunc(statuses, func(a dboutput.QuorumStatus) bool { return a.Replica == id })
 		switch {
 		case at < 0:
 			reasons = append(reasons, id.String()+" is running and was not queried")
@@ -49,11 +49,11 @@ func PossibleQuorumReason(p kustomize.Profile, unreachable []string, running []r
 func ReplicasToQueryForQuorum(in Input) []regions.ReplicaID {
 	ps := newPlanState(in)
 	states, unreachable := ps.splitByReachability()
-	if !ps.stage.IsInstalled() && answers.SupportsQuorumQuery(ps.Profile.Hooks) && len(ps.outdatedReplicaIDs()) > 0 &&
+	if !ps.stage.IsInstalled() && dboutput.SupportsQuorumQuery(ps.Profile.Hooks) && len(ps.outdatedReplicaIDs()) > 0 &&
 		ps.isMajorityRunning() {
 		return PossiblyRunningReplicas(states) // for refuseServingDatabase
 	}
-	if !ps.stage.IsInstalled() || !answers.SupportsQuorumQuery(ps.Profile.Hooks) || len(unreachable) > 0 ||
+	if !ps.stage.IsInstalled() || !dboutput.SupportsQuorumQuery(ps.Profile.Hooks) || len(unreachable) > 0 ||
 		len(ps.poolsWithMissingMembers()) == 0 ||
 		ps.newPlanBuilder().hasQuorum() {
 		return nil

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -61,7 +61,7 @@ func (ps *planState) currentQuota(p *pool, ordinal int) int64 {
 		return quota
 	}
 	host := ps.currentHostname(p.replicaID(ordinal))
-	if at := slices.IndexFunc(ps.Space, func(m answers.QuotaUsage) bool { return m.Host == host && m.Quota > 0 }); at >= 0 {
+	if at := slices.IndexFunc(ps.Space, func(m dboutput.QuotaUsage) bool { return m.Host == host && m.Quota > 0 }); at >= 0 {
 		return ps.Space[at].Quota
 	}
 	return regions.QuantityBytes(ps.Profile.Topology.DataQuota.Default)
@@ -72,17 +72,17 @@ func (ps *planState) raisesQuota() bool {
 }
 
 func (ps *planState) hasQuotaAlarm() bool {
-	return slices.ContainsFunc(ps.Space, func(m answers.QuotaUsage) bool { return m.Alarm })
+	return slices.ContainsFunc(ps.Space, func(m dboutput.QuotaUsage) bool { return m.Alarm })
 }
 
 // overQuotaMember is a member that has too little free space under the quota that it has after the plan.
 type overQuotaMember struct {
-	answers.QuotaUsage
+	dboutput.QuotaUsage
 	planned bool // the quota comes from the desired template, not from a replica that the plan skips
 }
 
 // OverQuotaMessage describes a member that has too little free space under its quota.
-func OverQuotaMessage(m answers.QuotaUsage) string {
+func OverQuotaMessage(m dboutput.QuotaUsage) string {
 	const mebibyte = 1 << 20
 	if m.Quota == 0 {
 		return "the quota of " + regions.SafeValue(m.Host) + " is unknown: neither the member nor its pod template reports it"

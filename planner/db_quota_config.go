@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -64,16 +64,16 @@ func quotaInContainer(profile kustomize.Profile, container map[string]any) (valu
 
 // WithConfiguredQuotas fills in the quota of members whose version does not report it, from the template that their pod runs.
 func WithConfiguredQuotas(
-	t *regions.Topology, profile kustomize.Profile, members []answers.QuotaUsage, states ...regions.ClusterState,
-) []answers.QuotaUsage {
-	if !slices.ContainsFunc(members, func(m answers.QuotaUsage) bool { return m.Quota == 0 }) {
+	t *regions.Topology, profile kustomize.Profile, members []dboutput.QuotaUsage, states ...regions.ClusterState,
+) []dboutput.QuotaUsage {
+	if !slices.ContainsFunc(members, func(m dboutput.QuotaUsage) bool { return m.Quota == 0 }) {
 		return members
 	}
 	out := slices.Clone(members)
 	for _, state := range states {
 		for _, pod := range state.AllPods() {
 			host := CurrentHostname(t, state, pod.ID)
-			if at := slices.IndexFunc(out, func(m answers.QuotaUsage) bool { return m.Host == host && m.Quota == 0 }); at >= 0 {
+			if at := slices.IndexFunc(out, func(m dboutput.QuotaUsage) bool { return m.Host == host && m.Quota == 0 }); at >= 0 {
 				out[at].Quota = configuredQuota(t, profile, templateOfPod(state, pod))
 			}
 		}

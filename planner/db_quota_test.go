@@ -8,8 +8,8 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -49,7 +49,7 @@ func newQuotaChangeInput(t *testing.T, quota, size string, alarm bool) planner.I
 			moveQuotaFromImageTagToFlag(revision.Template)
 		}
 		if id := (regions.ReplicaID{Cluster: o.Cluster, Pool: "bank"}); size != "" {
-			in.Space = append(in.Space, answers.QuotaUsage{
+			in.Space = append(in.Space, dboutput.QuotaUsage{
 				Host: planner.Hostname(in.Topology, id), Size: regions.QuantityBytes(size), Quota: 1 << 30, Alarm: alarm,
 			})
 		}

@@ -3,9 +3,9 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/planner/database/quorum"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

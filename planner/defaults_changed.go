@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // A running deployment may lack the default of a setting that its topology omits. Only an apply introduces such a default. Every other

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/endpoints"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/endpoints"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -3,10 +3,10 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/disruption"
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // evictionRequest is the restart of one replica, whose pod the API server deletes.

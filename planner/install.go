@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
 )
 
 const codeInitUnfinished = "init-unfinished"

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // checkLoadBalancerAnnotations refuses annotations that cannot work, unless the deployment already has them.

@@ -6,8 +6,8 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // LoadBalancerSettleTime is how long an updated Service selects no pod, so that a controller that replaces the load balancer can report

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // checkNetworkMode refuses a network mode that the deployment cannot use, or cannot switch to.

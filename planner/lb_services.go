@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/loadbalancer"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // A replica's load balancer Service is created before its pod and deleted after it. This file plans both; lb_changes.go plans the changes

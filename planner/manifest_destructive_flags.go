@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

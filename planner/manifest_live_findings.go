@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
 

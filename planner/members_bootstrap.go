@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // mayBootstrap reports whether replicas with empty volumes may bootstrap the database: no database is known to exist, and every cluster

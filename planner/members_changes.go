@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // membershipChanges has the ordinals of a pool whose membership an apply changes, or cannot repair.

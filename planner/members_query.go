@@ -8,15 +8,15 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // ReadMembers parses the output of the profile's member list command, and matches members to replicas by address. The states identify
 // replicas whose hostnames differ from those in the topology.
 func ReadMembers(t *regions.Topology, cfg hooks.MemberTable, out string, all ...regions.ClusterState) (regions.DatabaseMembers, error) {
-	members, err := answers.ReadMembers(cfg, out)
+	members, err := dboutput.ReadMembers(cfg, out)
 	clusters := regions.ClusterNames(t)
 	if cfg.AddressValue != "" {
 		for i, m := range members {

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // RemovalCheck is the result of the database's own dry run of a removal. It is zero if the dry run passed or was not needed.
@@ -25,7 +25,7 @@ type RemovalCheck struct {
 // CheckRemoval dry-runs the removal of the members that a plan for this input would remove or, if replaced is not empty, of the members
 // of those replicas. The input must have the member list (WithMembers). exec runs a command in a replica's container.
 func CheckRemoval(
-	in Input, replaced []regions.ReplicaID, exec func(id regions.ReplicaID, argv []string, timeout time.Duration) answers.Output,
+	in Input, replaced []regions.ReplicaID, exec func(id regions.ReplicaID, argv []string, timeout time.Duration) dboutput.Output,
 ) RemovalCheck {
 	profile := in.EffectiveProfile()
 	cfg := profile.Members
@@ -93,7 +93,7 @@ func removalTargets(in Input, replaced []regions.ReplicaID) (targets []regions.R
 }
 
 // errorSummary returns the start of a command's error output as one line.
-func errorSummary(out answers.Output) string {
+func errorSummary(out dboutput.Output) string {
 	const maxLines = 3
 	text := cmp.Or(out.Failure, strings.TrimSpace(out.Stderr), strings.TrimSpace(out.Stdout), fmt.Sprint("exit code ", out.ExitCode))
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // This file plans the steps that a profile puts before the removal of a member: draining it, and stopping its pod.

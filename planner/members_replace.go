@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // BuildReplace builds the plan that gives one replica an empty volume and adds it as a new member, and does nothing else. The old member

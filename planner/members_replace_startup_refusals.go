@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // This file has the refusals of a replacement that apply only to profiles with members.startupState.

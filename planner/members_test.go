@@ -9,8 +9,8 @@ import (
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -263,7 +263,7 @@ func TestMembershipChangeRefusals(t *testing.T) {
 		{"no room", "no-room", "cockroachdb", func(c *memberFixture) {
 			c.setLayout(threeMemberLayout, "survive: {failure: none}")
 			c.editInput = func(in *planner.Input) {
-				in.Room.Disks = []answers.Disk{
+				in.Room.Disks = []dboutput.Disk{
 					{Host: "bank-1.use1.bank.example.com", Used: 9e9}, {Host: "bank-0.use1.bank.example.com", Free: 1e9},
 				}
 			}

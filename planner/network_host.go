@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/hostnetwork"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/kustomize/hostnetwork"
 	"quorate.dev/quorate/regions"
 )
 

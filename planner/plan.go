@@ -10,8 +10,8 @@ package planner
 
 import (
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
 )
 
 // FormatVersion is the version of the plan's JSON document. Readers reject an unknown major version; minor versions only add fields.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // RunEstimate tells the user how long a run takes, what it waits for, and how to undo it. The run does not depend on it.
@@ -93,7 +93,7 @@ func (p *Plan) EstimateRemaining(finished map[string]bool, running map[string]ti
 	return p.estimateDuration(time.Duration(p.Outlook.Length.Start)*time.Second, p.Outlook.Length.Seen, finished, running)
 }
 
-// estimateDuration sums the step durations along the critical path. A rehearsal gives about the same result (tested in planner/fleet),
+// estimateDuration sums the step durations along the critical path. A rehearsal gives about the same result (tested in planner/simulator),
 // but takes minutes with many replicas.
 func (p *Plan) estimateDuration(start time.Duration, measured bool, finished map[string]bool, running map[string]time.Duration,
 ) DurationEstimate {

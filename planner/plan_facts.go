@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/disruption"
-	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
 )
 
 // This file gathers the evidence for the database's lifecycle stage, and the facts that classify a step.
@@ -35,7 +35,7 @@ func (ps *planState) awaitsInitCommand() bool {
 	}
 	run, replica := ps.recordedInitAttempt()
 	return ps.Profile.Hooks.Init != nil && run+replica == "" && !slices.ContainsFunc(ps.clusterStates, mayHaveData) &&
-		!slices.ContainsFunc(ps.Quorum, func(s answers.QuorumStatus) bool { return s.Serves })
+		!slices.ContainsFunc(ps.Quorum, func(s dboutput.QuorumStatus) bool { return s.Serves })
 }
 
 // wasProvisionedEmpty needs no permission to read PVs: provisioners name a new PV after the UID of its PVC.

@@ -5,7 +5,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/lifecycle"
+	"quorate.dev/quorate/regions/lifecycle"
 )
 
 func TestLifecycleOfPlansFromGoPrograms(t *testing.T) {

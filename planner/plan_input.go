@@ -4,15 +4,15 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/accounts"
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbconfig"
-	"quorate.dev/quorate/internal/diagnosis"
-	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/participation"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/accounts"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbconfig"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/database/diagnosis"
+	"quorate.dev/quorate/planner/database/leadership"
+	"quorate.dev/quorate/planner/database/participation"
 	"quorate.dev/quorate/regions"
 )
 
@@ -111,7 +111,7 @@ type Input struct {
 	// DataVersion is the version of the database's data, such as 26.2, if it was queried (see DataVersionQuery).
 	DataVersion string
 	// Space has the members' data sizes according to a majority of clusters, if they were queried (see DataSizeQuery).
-	Space []answers.QuotaUsage
+	Space []dboutput.QuotaUsage
 	// Hashes has the ready members' hashes of their data, if they were queried.
 	Hashes map[regions.ReplicaID]string
 	// Backup describes the latest backup, if rollout.requireBackup is set.
@@ -127,7 +127,7 @@ type Input struct {
 	// RemovalCheck is the result of the database's dry run, if members are removed or replaced (CheckRemoval).
 	RemovalCheck RemovalCheck
 	// Quorum has the replicas' quorum reports, if they were queried (see ReplicasToQueryForQuorum).
-	Quorum []answers.QuorumStatus
+	Quorum []dboutput.QuorumStatus
 	// Reports has what each running replica reports about itself, if the replicas were queried.
 	Reports []regions.ReplicaReport
 	// Leadership has the replicas' roles and, for a switchover, its target, if they were queried.

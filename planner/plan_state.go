@@ -3,11 +3,11 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // planState is the desired and observed state from which a plan is built. Operations do not modify it.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // ReadinessBlocker explains why a replica does not meet a condition yet, or returns "" if it does. The rules are stricter than those of

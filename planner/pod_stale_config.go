@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
-	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/internal/scripts"
+	"quorate.dev/quorate/kustomize/manifest"
+	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // StaleConfig is a ConfigMap or Secret that has changed, or will change, while pods that use it keep running.

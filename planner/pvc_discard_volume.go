@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // reReplicationTimeout is enough to copy several terabytes to an empty volume over a slow link.

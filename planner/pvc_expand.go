@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // A PVC's request can be raised, but a StatefulSet's volumeClaimTemplates are immutable (kubernetes/kubernetes#68737). The PVCs are

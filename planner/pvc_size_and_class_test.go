@@ -12,8 +12,8 @@ import (
 	"gotest.tools/v3/assert"
 	appsv1 "k8s.io/api/apps/v1"
 
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -289,7 +289,7 @@ func TestVolumeChangeRefusals(t *testing.T) {
 		"replace with too much data": {func(s *volumeFixture) {
 			s.prepareStorageClassMigration()
 			s.editInput = func(in *planner.Input) {
-				in.Room.Disks = []answers.Disk{{Host: planner.Hostname(s.topology, mustParseReplicaID(s, "euw1/bank-0")), Used: 21 << 30}}
+				in.Room.Disks = []dboutput.Disk{{Host: planner.Hostname(s.topology, mustParseReplicaID(s, "euw1/bank-0")), Used: 21 << 30}}
 			}
 		}, "no-room"},
 	} {

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
-	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // No member's repair waits for a read replica (decision 47). An apply therefore removes read replicas first, updates the ready ones just

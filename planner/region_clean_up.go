@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // ChangesTombstones reports whether the plan only cleans up tombstoned clusters or drops their tombstones.

@@ -9,8 +9,8 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -106,7 +106,7 @@ func TestEvacuationRequiresHeadroom(t *testing.T) {
 			text += fmt.Sprintf("%s:26257,1000000000000,%s000000000,300000000000,%s\n", planner.Hostname(w.topology, r.ID), test.available,
 				test.busy)
 		}
-		volumes, err := answers.ReadDisks(*hook, text)
+		volumes, err := dboutput.ReadDisks(*hook, text)
 		assert.NilError(t, err)
 		in.Room = planner.Headroom{Disks: volumes, Problem: test.problem}
 		p := planner.BuildEvacuate(in, planner.Evacuation{Region: w.topology.RegionOf("use1"), Unavailable: test.acceptsOutage})

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // clustersToForceRemove returns the removed clusters that may have members that will never run again.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -22,7 +22,7 @@ func newDeploymentWithLostQuorum(t *testing.T, profile string) *fakeDeployment {
 }
 
 // buildWithQuorumAnswers builds the plan after querying the replicas for quorum. With a nil answer, none is queried.
-func (w *fakeDeployment) buildWithQuorumAnswers(answer func(regions.ReplicaID) answers.QuorumStatus) *planner.Plan {
+func (w *fakeDeployment) buildWithQuorumAnswers(answer func(regions.ReplicaID) dboutput.QuorumStatus) *planner.Plan {
 	in := w.buildInput()
 	for _, id := range planner.ReplicasToQueryForQuorum(in) {
 		if answer != nil {
@@ -35,23 +35,23 @@ func (w *fakeDeployment) buildWithQuorumAnswers(answer func(regions.ReplicaID) a
 // Quorum loss must be certain: either no pod is running, or every running pod reports it.
 func TestReplicasStartInParallelOnlyWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	none := func(id regions.ReplicaID) answers.QuorumStatus { return answers.QuorumStatus{Replica: id} }
+	none := func(id regions.ReplicaID) dboutput.QuorumStatus { return dboutput.QuorumStatus{Replica: id} }
 	loseLastCluster := func(w *fakeDeployment) { delete(w.clusters["use1"].statefulSets, "bank"); w.addLeftoverPVCs("use1", 3) }
 	for name, test := range map[string]struct {
 		change   func(*fakeDeployment)
-		answer   func(regions.ReplicaID) answers.QuorumStatus // nil: not queried
+		answer   func(regions.ReplicaID) dboutput.QuorumStatus // nil: not queried
 		together bool
 	}{
 		"every pod reports no quorum": {answer: none, together: true},
 		"not queried":                 {},
-		"one command was refused": {answer: func(id regions.ReplicaID) answers.QuorumStatus {
+		"one command was refused": {answer: func(id regions.ReplicaID) dboutput.QuorumStatus {
 			if id.Ordinal == 1 {
-				return answers.QuorumStatus{Replica: id, Problem: "forbidden"}
+				return dboutput.QuorumStatus{Replica: id, Problem: "forbidden"}
 			}
 			return none(id)
 		}},
-		"one pod reports a quorum": {answer: func(id regions.ReplicaID) answers.QuorumStatus {
-			return answers.QuorumStatus{Replica: id, Serves: id.Ordinal == 2}
+		"one pod reports a quorum": {answer: func(id regions.ReplicaID) dboutput.QuorumStatus {
+			return dboutput.QuorumStatus{Replica: id, Serves: id.Ordinal == 2}
 		}},
 		"no pod runs": {change: loseLastCluster, together: true},
 		"no pod runs in the reachable " +

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // This file decides which replicas are sick. A plan restarts those first, and without waiting for the health check that they fail.

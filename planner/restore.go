@@ -3,8 +3,8 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
 

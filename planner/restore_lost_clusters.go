@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
 

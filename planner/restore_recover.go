@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -59,7 +59,7 @@ func serves(r regions.ReplicaReport) bool { return r.Serves }
 
 // survivorsServe reports whether a replica in the remaining clusters has a quorum. Without a quorum check, all must be ready.
 func (ps *planState) survivorsServe() bool {
-	if !answers.SupportsQuorumQuery(ps.Profile.Hooks) {
+	if !dboutput.SupportsQuorumQuery(ps.Profile.Hooks) {
 		return !slices.ContainsFunc(ps.desiredReplicas(), func(id regions.ReplicaID) bool { return !ps.isReady(id) })
 	}
 	return slices.ContainsFunc(ps.survivorReports(), serves)

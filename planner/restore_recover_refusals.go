@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/database/quorum"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -97,7 +97,7 @@ func (r *recoveryPlanner) refuseReadyLostReplicas(ps *planState, b *planBuilder)
 			at := slices.IndexFunc(ps.Reports, func(report regions.ReplicaReport) bool { return report.Replica == pod.ID })
 			switch {
 			case !pod.IsUp() || quorum.IsOnFailedNode(l.State, pod):
-			case !answers.SupportsQuorumQuery(ps.Profile.Hooks):
+			case !dboutput.SupportsQuorumQuery(ps.Profile.Hooks):
 				b.addRefusal(Refusal{
 					Code: codeHasQuorum, Cluster: l.Name, Hint: hintChooseSide,
 					Message: fmt.Sprintf("%s is ready, so its cluster is not lost, and it may be accepting writes", pod.ID),

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // requireSnapshotOfOtherSide selects the replica whose snapshot saves the data of the side that the user gives up, and refuses if that

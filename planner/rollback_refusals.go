@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

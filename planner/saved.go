@@ -11,8 +11,8 @@ import (
 	"regexp"
 	"slices"
 
-	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
 )
 
 // SavedVersion is the format version of a saved plan: a plan document with two more fields, which readers of 1.0 ignore.

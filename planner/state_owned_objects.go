@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // OwnedObjects returns the inventory objects that belong to the deployment and may be deleted. The inventory is untrusted: anyone with

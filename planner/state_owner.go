@@ -1,6 +1,6 @@
 package planner
 
-import "quorate.dev/quorate/internal/evidence"
+import "quorate.dev/quorate/planner/safety/evidence"
 
 type ownerRequest struct{}
 

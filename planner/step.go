@@ -3,8 +3,8 @@ package planner
 import (
 	"time"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbimport"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // recreateStatefulSets recreates, without deleting their pods, the StatefulSets whose volumeClaimTemplates differ from the topology. It

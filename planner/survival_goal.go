@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
 

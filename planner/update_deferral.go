@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // An upgrade restart is one that only a new version of quorate calls for. The user has not asked for it, so it is deferred unless the

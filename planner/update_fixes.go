@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"quorate.dev/quorate/internal/dbconfig"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/scripts"
+	"quorate.dev/quorate/kustomize/scripts"
+	"quorate.dev/quorate/planner/database/dbconfig"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/lifecycle"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/lifecycle"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 func (progress *restartProgress) refuseIfUnsafe(ps *planState, b *planBuilder) {

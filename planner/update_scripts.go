@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/scripts"
+	"quorate.dev/quorate/kustomize/scripts"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

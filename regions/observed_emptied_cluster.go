@@ -1,8 +1,8 @@
 package regions
 
 import (
-	"quorate.dev/quorate/internal/lifecycle"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions/lifecycle"
 )
 
 // DatabaseHasData reports whether the database is known to have data: it is recorded as initialised or installed, or a replica is up. If

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // RedactedValue replaces each Secret value in a recorded topology. It is a constant, because even a digest would allow guessing a weak
@@ -59,7 +59,7 @@ func (p Patch) hasRedactedValues() bool {
 // parseSecretValues fails if the patch is not YAML, or if its aliases expand too far.
 func (p Patch) parseSecretValues() (parsedPatch, error) {
 	var out parsedPatch
-	if err := yamlalias.Check([]byte(p.Patch)); err != nil {
+	if err := yamlnode.Check([]byte(p.Patch)); err != nil {
 		return out, err
 	}
 	decoder := yaml.NewDecoder(strings.NewReader(p.Patch))

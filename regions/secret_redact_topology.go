@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // RedactSecrets returns a topology's text with the Secret values in its patches redacted, and whether it had any. Text without such
@@ -96,7 +96,7 @@ type topologyPatches struct {
 // parseInlinePatches also accepts an invalid topology, because the state ConfigMap may contain any text.
 func parseInlinePatches(text string) (topologyPatches, error) {
 	data := ToUTF8([]byte(text))
-	if err := yamlalias.Check(data); err != nil {
+	if err := yamlnode.Check(data); err != nil {
 		return topologyPatches{}, fmt.Errorf("cannot read the topology: %w", err)
 	}
 	var doc yaml.Node

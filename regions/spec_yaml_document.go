@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // maxFileSize is the size limit of a topology file, in bytes.
@@ -23,8 +23,8 @@ func readSingleDocument(data []byte, file string, f *problemCollector) *yaml.Nod
 		return nil
 	}
 	data = ToUTF8(data)
-	if e, exceeded := errors.AsType[yamlalias.LimitError](yamlalias.Check(data)); exceeded {
-		f.errorAt(sourcePosition{line: e.Line}, "", codeTooManyAliases, yamlalias.Hint, yamlalias.Message)
+	if e, exceeded := errors.AsType[yamlnode.LimitError](yamlnode.Check(data)); exceeded {
+		f.errorAt(sourcePosition{line: e.Line}, "", codeTooManyAliases, yamlnode.Hint, yamlnode.Message)
 		return nil
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(data))

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/atomicfile"
 )
 
 // State persists the last known records, so that a restarted server can answer for an unreachable cluster.

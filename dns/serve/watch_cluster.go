@@ -10,8 +10,8 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // clusterWatcher combines the watches on one Source: its EndpointSlices and, if needed, its load balancer Services.

@@ -25,8 +25,8 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 func loadBalancerTopology() *regions.Topology {

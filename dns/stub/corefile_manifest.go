@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -102,7 +102,7 @@ func (f CorefileSource) WithCorefile(corefile string) (string, error) {
 
 // parseYAMLDocuments also accepts JSON. Node positions are relative to the whole text.
 func parseYAMLDocuments(text string) ([]*yaml.Node, error) {
-	if err := yamlalias.Check([]byte(text)); err != nil {
+	if err := yamlnode.Check([]byte(text)); err != nil {
 		return nil, err
 	}
 	var out []*yaml.Node

@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 const eksCorefileKey = "corefile"
@@ -64,7 +64,7 @@ func corefileFromValues(text string) (corefile string, given bool, err error) {
 }
 
 func parseEKSValues(text string) (map[string]any, error) {
-	if err := yamlalias.Check([]byte(text)); err != nil {
+	if err := yamlnode.Check([]byte(text)); err != nil {
 		return nil, fmt.Errorf("cannot read the configuration values: %w", err)
 	}
 	var values map[string]any

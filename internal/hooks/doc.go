@@ -5,6 +5,6 @@
 // Start with Hook in hook.go, which is one command, and Hooks in hooks.go, which lists the commands by purpose. Decode, in
 // definition.go, is the only decoder of profile.yaml. command.go encodes HTTP requests and sidecar commands as argument vectors.
 //
-// The package is pure: it runs no command. Package kustomize/answers parses tabular output, and package kustomize re-exports the
+// The package is pure: it runs no command. Package planner/database/dboutput parses tabular output, and package kustomize re-exports the
 // types for other modules.
 package hooks

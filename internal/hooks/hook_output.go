@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// This file matches a hook's regular expressions against its output. Package kustomize/answers parses structured output.
+// This file matches a hook's regular expressions against its output. Package planner/database/dboutput parses structured output.
 
 // IsAlreadyDone reports whether the output matches AlreadyDone.
 func (h Hook) IsAlreadyDone(output string) bool {

@@ -2,7 +2,7 @@
 //
 //	profile.yaml  ports, hooks, health check and Facts; decoded by internal/hooks
 //	base/         templates shared by all clusters; absent if the user provides the base
-//	packed/       the scripts of base/ in compressed form, and their loader; see internal/scripts
+//	packed/       the scripts of base/ in compressed form, and their loader; see kustomize/scripts
 //	overlay/      templates of one cluster's overlay
 //	endpoints/    templates of the proxies that spec.endpoints adds to an overlay
 //	readreplicas/ templates of the StatefulSet that a cluster's readReplicas adds to its overlay

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/kustomize/api/types"
 
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // loadLog holds the files that one build loads, whichever field or plugin refers to them, and limits their YAML aliases. All paths are
@@ -18,7 +18,7 @@ type loadLog struct {
 	substitutes    map[string][]byte // loaded instead of the files' contents
 	files          map[string][]byte
 	kustomizations map[string]*types.Kustomization // by directory
-	budget         yamlalias.Budget
+	budget         yamlnode.Budget
 	err            error // kept, because kustomize nests or discards a loader's errors
 }
 

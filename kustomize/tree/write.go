@@ -18,7 +18,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
-	"quorate.dev/quorate/atomicfile"
+	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )

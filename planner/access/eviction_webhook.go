@@ -1,8 +1,8 @@
 package access
 
 import (
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 func (b *requirementsBuilder) addWebhookReads() {

@@ -1,6 +1,6 @@
 package access
 
-import "quorate.dev/quorate/internal/drains"
+import "quorate.dev/quorate/regions/drains"
 
 // addProfileTest adds the permissions to install, change and delete a deployment in a scratch namespace (cmd/internal/profiletest). The
 // namespace and the objects have random names, so all permissions are cluster-wide.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // API groups.

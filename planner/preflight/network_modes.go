@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hostnetwork"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/kustomize/hostnetwork"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // MountedCertificateChecker checks which certificate files have reached a replica. A kubelet takes about a minute to update a mounted

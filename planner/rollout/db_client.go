@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/internal/quorum"
-	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // databaseClient runs the profile's hooks in replicas, and records the database's identity.
@@ -107,14 +107,14 @@ func firstReadyReplica(state regions.ClusterState) (regions.ReplicaID, bool) {
 }
 
 // execInReplica runs argv in a replica's container, with its own timeout.
-func (d databaseClient) execInReplica(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (answers.Output,
+func (d databaseClient) execInReplica(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (dboutput.Output,
 	error,
 ) {
 	return d.client().Run(ctx, id, argv, timeout)
 }
 
 // runHook runs one of the profile's commands in a replica, against the replica itself.
-func (d databaseClient) runHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) (answers.Output, error) {
+func (d databaseClient) runHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) (dboutput.Output, error) {
 	return d.client().RunHook(ctx, dbclient.Pod{ID: id, Host: d.advertisedHost(id)}, hook)
 }
 
@@ -123,13 +123,13 @@ func (d databaseClient) client() dbclient.Client {
 }
 
 // execInPod sends a command through the Pods port, adding the database's cluster name if the command requires it.
-func (d databaseClient) execInPod(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+func (d databaseClient) execInPod(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error) {
 	if d.run.Profile.Members.ClusterName.RequiredBy(argv) {
 		seen, _ := d.run.watchCache.latestSnapshot()
 		if planner.FindPod(seen.states[id.Cluster], id) == nil { // in the first step of a run, the watch may not have reported yet
 			var err error
 			if seen, err = d.run.observeAll(ctx, []string{id.Cluster}); err != nil {
-				return answers.Output{}, err
+				return dboutput.Output{}, err
 			}
 		}
 		argv = planner.WithClusterName(d.run.Profile, seen.states[id.Cluster], id, argv)
@@ -208,18 +208,18 @@ func (d databaseClient) updateDatabaseRecord(ctx context.Context, change func(*r
 }
 
 // queryLeaderStatus returns a replica's own member ID and that of the leader it follows.
-func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.ReplicaID) (answers.Leadership, error) {
+func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.ReplicaID) (dboutput.Leadership, error) {
 	hook := d.run.Profile.Hooks.Handover.Ask
 	result, err := d.runHook(ctx, id, hook.Hook)
 	if err != nil {
-		return answers.Leadership{}, pendingError(fmt.Sprintf("%s to report whether it is the leader (retrying after an error: %v)", id,
+		return dboutput.Leadership{}, pendingError(fmt.Sprintf("%s to report whether it is the leader (retrying after an error: %v)", id,
 			err))
 	}
 	if result.ExitCode != 0 {
-		return answers.Leadership{}, fmt.Errorf("%w: exit code %d: %s", errLeaderQueryFailed, result.ExitCode,
+		return dboutput.Leadership{}, fmt.Errorf("%w: exit code %d: %s", errLeaderQueryFailed, result.ExitCode,
 			lastLine(result.Stderr+result.Stdout))
 	}
-	return answers.ReadLeadership(hook, result.Stdout, d.advertisedHost(id), d.run.Profile.SeedPort)
+	return dboutput.ReadLeadership(hook, result.Stdout, d.advertisedHost(id), d.run.Profile.SeedPort)
 }
 
 // readAndRunQueryHook is runQueryHook with a fresh read of the clusters.

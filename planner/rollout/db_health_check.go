@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -100,7 +100,7 @@ func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (miss
 		return unreachable, false
 	}
 	states := v.sortedStates()
-	byCluster := make([][]answers.HealthResponse, len(states))
+	byCluster := make([][]dboutput.HealthResponse, len(states))
 	group := g.run.Clock.Group()
 	for i, state := range states {
 		group.Go(func() error {
@@ -110,13 +110,13 @@ func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (miss
 	}
 	_ = group.Wait() // the goroutines return no errors
 	reported, expected, optional := slices.Concat(byCluster...), g.expectedHosts(v), g.optionalHosts(v)
-	missing = answers.EvaluateHealthExcluding(g.healthRules(), g.run.Profile.SeedPort, reported, expected, optional)
+	missing = dboutput.EvaluateHealthExcluding(g.healthRules(), g.run.Profile.SeedPort, reported, expected, optional)
 	fullyReplicated = len(missing) == 0
 	if !fullyReplicated && g.policy.allowUnderReplicated {
-		missing = answers.EvaluateHealthForScaleUp(g.healthRules(), g.run.Profile.SeedPort, reported, expected, optional)
+		missing = dboutput.EvaluateHealthForScaleUp(g.healthRules(), g.run.Profile.SeedPort, reported, expected, optional)
 	}
 	if space := g.run.Profile.Hooks.Space; space != nil && len(missing) > 0 &&
-		len(answers.EvaluateHealthExcluding(g.healthRules().AllowingQuotaAlarm(), g.run.Profile.SeedPort, reported, expected,
+		len(dboutput.EvaluateHealthExcluding(g.healthRules().AllowingQuotaAlarm(), g.run.Profile.SeedPort, reported, expected,
 			optional)) == 0 {
 		missing = []string{"the database to accept writes again: " + planner.QuotaExhaustedMessage(*space)}
 	}
@@ -177,7 +177,7 @@ func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id 
 		check.Tables[i].RunOn = hooks.RunOnOneReplicaPerCluster
 	}
 	responses, _ := db.client().QueryHealth(ctx, check, nil, id.Cluster, []dbclient.Pod{{ID: id, Host: db.advertisedHost(id)}})
-	if len(answers.EvaluateHealthExcluding(check, g.run.Profile.SeedPort, responses, g.expectedHosts(v), g.optionalHosts(v))) > 0 {
+	if len(dboutput.EvaluateHealthExcluding(check, g.run.Profile.SeedPort, responses, g.expectedHosts(v), g.optionalHosts(v))) > 0 {
 		g.run.recordHealthCheck(false) // only a check of all clusters clears this
 		return false
 	}
@@ -186,7 +186,7 @@ func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id 
 
 // queryCluster runs the health check's commands in a cluster. It returns nothing for a cluster that should have no replicas. Ready
 // replicas that may be down are queried too, because one of them can be the leader.
-func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterState) []answers.HealthResponse {
+func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterState) []dboutput.HealthResponse {
 	db, check, hosts := g.databaseClient(), *g.run.Profile.Hooks.Gate, planner.CurrentHostnames(g.run.Topology, state)
 	var required, optional []dbclient.Pod
 	for _, id := range planner.ExpectedMembers(state) {
@@ -199,11 +199,11 @@ func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterSt
 		}
 	}
 	if len(required) == 0 && len(g.run.expectedDown.requiredReplicas(state)) > 0 {
-		return []answers.HealthResponse{{Cluster: state.Cluster, Problem: "no replica is ready"}}
+		return []dboutput.HealthResponse{{Cluster: state.Cluster, Problem: "no replica is ready"}}
 	}
 	pods := slices.Concat(required, optional)
 	responses, _ := db.client().QueryHealth(ctx, check, g.run.Profile.Hooks.Handover, state.Cluster, pods) // they include the errors
-	return lists.Filter(responses, func(r answers.HealthResponse) bool { return r.Host != "" || len(required) > 0 })
+	return lists.Filter(responses, func(r dboutput.HealthResponse) bool { return r.Host != "" || len(required) > 0 })
 }
 
 // isEnabled reports whether the profile has a health check and the database is initialised.

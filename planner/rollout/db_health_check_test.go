@@ -8,8 +8,8 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -45,6 +45,7 @@ hooks:
 	g, v := healthChecker{stepBase: stepBase{run: x}}, clusterSnapshot{states: map[string]regions.ClusterState{"e1": state}}
 
 	responses := g.queryCluster(t.Context(), state)
-	assert.DeepEqual(t, answers.EvaluateHealthExcluding(*d.Hooks.Gate, 0, responses, g.expectedHosts(v), g.optionalHosts(v)), []string(nil))
+	assert.DeepEqual(t, dboutput.EvaluateHealthExcluding(*d.Hooks.Gate, 0, responses, g.expectedHosts(v), g.optionalHosts(v)),
+		[]string(nil))
 	assert.Check(t, g.isHealthyFrom(t.Context(), v, state.Pods[0].ID), "a follower cannot run the table, which is no sign of a partition")
 }

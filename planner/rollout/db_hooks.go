@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,7 +24,7 @@ var errNoReadyReplica = errors.New("no replica is ready")
 
 // execOnFirstReady runs a hook that has the same result on every replica in the first ready one, in rollout order. target replaces
 // {target}.
-func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot, hook hooks.Hook, target string) (answers.Output,
+func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot, hook hooks.Hook, target string) (dboutput.Output,
 	error,
 ) {
 	for _, cluster := range d.run.activeClusters() {
@@ -34,11 +34,11 @@ func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot,
 		}
 		argv, err := hook.CommandFor(d.advertisedHost(id), d.run.Profile.SeedPort, target)
 		if err != nil {
-			return answers.Output{}, err
+			return dboutput.Output{}, err
 		}
 		return d.execInReplica(ctx, id, argv, hook.TimeoutDuration())
 	}
-	return answers.Output{}, errNoReadyReplica
+	return dboutput.Output{}, errNoReadyReplica
 }
 
 // runQueryHook runs a read-only hook and returns its output.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -74,24 +74,24 @@ func (h leadershipTransfer) transferUntilFollower(ctx context.Context, seen clus
 
 // queryTargetStatus returns false if the target has stopped or does not respond to its own client, since it then has no leadership to
 // transfer.
-func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterSnapshot) (status answers.Leadership, serves bool,
+func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterSnapshot) (status dboutput.Leadership, serves bool,
 	err error,
 ) {
 	target := h.target
 	if !seen.replica(target).RunsDatabase() {
-		return answers.Leadership{}, false, nil
+		return dboutput.Leadership{}, false, nil
 	}
 	status, err = h.databaseClient().queryLeaderStatus(ctx, target)
 	if errors.Is(err, errLeaderQueryFailed) {
 		h.emitNote(fmt.Sprintf("skipping the leadership transfer: %s is running but does not report whether "+
 			"it is the leader: %v", target, err))
-		return answers.Leadership{}, false, nil
+		return dboutput.Leadership{}, false, nil
 	}
 	return status, err == nil, err
 }
 
 // transferToBestCandidate tries each of leaderCandidates until one becomes the leader, if the database can name the successor.
-func (h leadershipTransfer) transferToBestCandidate(ctx context.Context, seen clusterSnapshot, status answers.Leadership) error {
+func (h leadershipTransfer) transferToBestCandidate(ctx context.Context, seen clusterSnapshot, status dboutput.Leadership) error {
 	if h.run.Profile.Hooks.Handover.IsStepDown() {
 		return h.stepDown(ctx, seen)
 	}
@@ -117,7 +117,7 @@ func (h leadershipTransfer) transferToBestCandidate(ctx context.Context, seen cl
 }
 
 // tryCandidate transfers leadership to a replica, provided that it follows the current leader.
-func (h leadershipTransfer) tryCandidate(ctx context.Context, seen clusterSnapshot, status answers.Leadership,
+func (h leadershipTransfer) tryCandidate(ctx context.Context, seen clusterSnapshot, status dboutput.Leadership,
 	id regions.ReplicaID,
 ) error {
 	candidate, err := h.databaseClient().queryLeaderStatus(ctx, id)

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -21,8 +21,8 @@ func (q quorumChecker) describePossibleQuorum(ctx context.Context) string {
 	v := q.run.observeReachable(ctx, q.run.plan.ReachableClusters())
 	unreachable := slices.Concat(q.run.plan.UnreachableOrTerminating(), slices.Sorted(maps.Keys(v.errs)))
 	running := q.excludeStartedByRun(planner.PossiblyRunningReplicas(v.sortedStates()))
-	var reported []answers.QuorumStatus
-	if len(unreachable) == 0 && answers.SupportsQuorumQuery(q.run.Profile.Hooks) {
+	var reported []dboutput.QuorumStatus
+	if len(unreachable) == 0 && dboutput.SupportsQuorumQuery(q.run.Profile.Hooks) {
 		reported = q.databaseClient().client().Quorum(ctx, q.run.Profile.Hooks, running, q.runReadOnlyHook)
 	}
 	return planner.PossibleQuorumReason(q.run.Profile, unreachable, running, reported)
@@ -34,11 +34,11 @@ func (q quorumChecker) excludeStartedByRun(running []regions.ReplicaID) []region
 	return slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return q.run.startedByRun[id] })
 }
 
-func (q quorumChecker) runReadOnlyHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) answers.Output {
+func (q quorumChecker) runReadOnlyHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) dboutput.Output {
 	argv := hook.Command(q.databaseClient().advertisedHost(id), q.run.Profile.SeedPort)
 	result, err := q.databaseClient().execInReplica(ctx, id, argv, hook.TimeoutDuration())
 	if err != nil {
-		return answers.FailedOutput(argv, describeClusterError(err))
+		return dboutput.FailedOutput(argv, describeClusterError(err))
 	}
 	return result
 }

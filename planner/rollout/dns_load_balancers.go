@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 func (n dnsChecker) lookupByViewer(ctx context.Context, name string) (map[string][]string, error) {

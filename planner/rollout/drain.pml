@@ -5,7 +5,7 @@
  * A run or a drain sees that no replica is down, and then takes one down. An admitted eviction happens within WINDOW ticks of its request,
  * or never. The model checks that two replicas are never down, and that no other run holds the Lease while it is lent.
  *
- * The corresponding Go code is internal/drains/lease.go, and lock_lending.go and eviction.go in this directory. A run's check of its
+ * The corresponding Go code is regions/drains/lease.go, and lock_lending.go and eviction.go in this directory. A run's check of its
  * Lease and its write are one step here; lock.pml covers the gap between them.
  */
 

@@ -17,11 +17,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/rollout/journal"
+	"quorate.dev/quorate/planner/safety/ownership"
 	"quorate.dev/quorate/regions"
 )
 

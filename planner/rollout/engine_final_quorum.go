@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // NoQuorumError is the error of a run that completed its steps, but unexpectedly ended without a confirmed quorum.

@@ -6,7 +6,7 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 type stepResult struct {

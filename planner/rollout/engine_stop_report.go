@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // StoppedError is the error of a run that did not complete its plan: the cause, the state of the clusters, and what to do next. Nothing is

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // waiter implements a step's waits. Every wait reports what it waits for, and has a timeout.

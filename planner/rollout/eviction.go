@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/drains"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // EvictionRequests are a client's repeated requests to evict one pod. The webhook keeps each open for a few seconds.

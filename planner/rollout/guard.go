@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/disruption"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/disruption"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/disruption"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 const (

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // blockersInSnapshot returns what the safety checks must know about the action, and why the targets may not be taken down. The targets

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/collector"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/collector"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

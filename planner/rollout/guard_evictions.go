@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sync"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // expectedDown is the set of replicas that the run is about to add, remove or replace. They may be down or missing from the database, and

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/loadbalancer"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // A replica can be ready, and healthy over its outgoing connections, while its load balancer has not registered it yet. An accepted TCP

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // checkTemplateUnchanged fails if another client has changed a pool's pod template since planning, because the next pod would be created

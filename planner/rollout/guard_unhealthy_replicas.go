@@ -4,9 +4,9 @@ import (
 	"context"
 	"maps"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // unhealthyReplicas returns, with a reason for each, the replicas that are down, have a wrong DNS record, or are about to be restarted by

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/regions"
 )
 

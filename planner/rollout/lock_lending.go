@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // LockLender lets a run lend its Leases to a node drain (decision 50).

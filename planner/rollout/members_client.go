@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/internal/replicas"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // memberClient reads and changes the database's member list, always through replicas that are not being added, removed or replaced.
@@ -211,7 +211,7 @@ func (r memberClient) runMemberCommandIn(
 
 // describeCommandFailure returns the last few lines of a command's output, without JSON logs. The very last line may only say that it
 // failed.
-func describeCommandFailure(result answers.Output) string {
+func describeCommandFailure(result dboutput.Output) string {
 	const shown = 3
 	var lines []string
 	for line := range strings.Lines(cmp.Or(strings.TrimSpace(result.Stderr), result.Stdout)) {

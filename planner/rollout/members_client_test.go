@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 )
 
 // CockroachDB's last lines only say that a command failed, and etcdctl prints JSON logs before its error.
@@ -14,7 +14,7 @@ func TestCommandFailureIncludesCause(t *testing.T) {
 			"ERROR: Cannot decommission nodes.\nFailed running \"node decommission\"\n",
 		"too many learner members": "{\"level\":\"warn\"}\nError: etcdserver: too many learner members in cluster\n",
 	} {
-		got := describeCommandFailure(answers.Output{Stdout: "id,is_live\n3,true\n", Stderr: stderr, ExitCode: 1})
+		got := describeCommandFailure(dboutput.Output{Stdout: "id,is_live\n3,true\n", Stderr: stderr, ExitCode: 1})
 		if !strings.Contains(got, cause) || strings.ContainsAny(got, "{\n") {
 			t.Errorf("got %q", got)
 		}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -127,7 +127,7 @@ func (s stepBase) checkMemberAddress(seen clusterSnapshot, id regions.ReplicaID,
 		}
 		config.Key, config.KeyValue = config.Member, members.ForReplica(id)[0].ID
 	}
-	return answers.CheckMemberAddress(config, list, s.databaseClient().declaredHost(id), s.run.Profile.SeedPort)
+	return dboutput.CheckMemberAddress(config, list, s.databaseClient().declaredHost(id), s.run.Profile.SeedPort)
 }
 
 // execOnAnyPeer runs a hook with {host} set to the subject's stable DNS name and {target} to member. It tries one replica of each cluster

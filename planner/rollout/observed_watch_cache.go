@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // watchCache holds the latest watched state of all clusters.

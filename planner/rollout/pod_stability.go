@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // stabilityTimer measures how long no pod has changed.

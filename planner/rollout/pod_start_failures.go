@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // startFailureTracker remembers since when each pod has been failing to start. Some failures are transient, such as a registry outage, so

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // startupProgressInterval is the time between two runs of hooks.startupProgress in one replica, and the delay of the first.

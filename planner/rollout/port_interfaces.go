@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/rollout/journal"
 	"quorate.dev/quorate/regions"
 )
 
@@ -93,8 +93,8 @@ type ExecResult struct {
 }
 
 // Output converts the result for package answers, which parses database output.
-func (r ExecResult) Output() answers.Output {
-	return answers.Output{Stdout: r.Stdout, Stderr: r.Stderr, ExitCode: r.ExitCode}
+func (r ExecResult) Output() dboutput.Output {
+	return dboutput.Output{Stdout: r.Stdout, Stderr: r.Stderr, ExitCode: r.ExitCode}
 }
 
 // StateConfigMaps updates quorate's state ConfigMap in each cluster.

@@ -3,7 +3,7 @@ package rollout
 import (
 	"context"
 
-	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
 

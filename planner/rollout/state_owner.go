@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
+	"quorate.dev/quorate/planner/safety/ownership"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 	"quorate.dev/quorate/regions"
 )
 

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // minHealthEventInterval keeps short-lived states out of the output.

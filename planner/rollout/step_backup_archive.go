@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/regions"
 )
 

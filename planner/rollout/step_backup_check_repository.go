@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
 

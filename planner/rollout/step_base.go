@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 // stepBase is embedded by every stepAction, and provides defaults for its optional methods.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/regions"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/dbconfig"
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbconfig"
+	"quorate.dev/quorate/planner/database/diagnosis"
 	"quorate.dev/quorate/regions"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // disarmCorruptionStep clears a corruption alarm after the corrupt member has been removed.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -35,28 +35,28 @@ func (s disarmQuotaAlarmStep) isAlreadyDone(ctx context.Context) (bool, string) 
 		return false, ""
 	}
 	members, missing := s.queryMemberSizes(ctx, v)
-	return len(missing) == 0 && !slices.ContainsFunc(members, answers.HasQuotaAlarm), "the alarm is not active"
+	return len(missing) == 0 && !slices.ContainsFunc(members, dboutput.HasQuotaAlarm), "the alarm is not active"
 }
 
 // queryMemberSizes queries one replica of every cluster, and lists the members whose size is unknown.
-func (s disarmQuotaAlarmStep) queryMemberSizes(ctx context.Context, v clusterSnapshot) (members []answers.QuotaUsage, missing []string) {
+func (s disarmQuotaAlarmStep) queryMemberSizes(ctx context.Context, v clusterSnapshot) (members []dboutput.QuotaUsage, missing []string) {
 	states := v.sortedStates()
-	reported := make([][]answers.QuotaUsage, len(states))
+	reported := make([][]dboutput.QuotaUsage, len(states))
 	group := s.run.Clock.Group()
 	for i, state := range states {
 		if id, found := firstReadyReplica(state); found {
 			group.Go(func() error {
 				// unparsable output reports no members
-				reported[i], _ = answers.ReadQuotaUsage(s.space, s.quorumChecker().runReadOnlyHook(ctx, id, s.space.Show).Stdout)
+				reported[i], _ = dboutput.ReadQuotaUsage(s.space, s.quorumChecker().runReadOnlyHook(ctx, id, s.space.Show).Stdout)
 				return nil
 			})
 		}
 	}
 	_ = group.Wait() // the goroutines return no errors
-	members, missing = planner.WithConfiguredQuotas(s.run.Topology, s.run.Profile, answers.MajorityQuotaUsage(reported), states...),
+	members, missing = planner.WithConfiguredQuotas(s.run.Topology, s.run.Profile, dboutput.MajorityQuotaUsage(reported), states...),
 		v.describeUnreachable(s.run.activeClusters())
 	for _, host := range s.healthChecker().expectedHosts(v) {
-		if !slices.ContainsFunc(members, func(m answers.QuotaUsage) bool { return m.Host == host }) {
+		if !slices.ContainsFunc(members, func(m dboutput.QuotaUsage) bool { return m.Host == host }) {
 			missing = append(missing, "member "+host+" to report its database size")
 		}
 	}
@@ -73,10 +73,10 @@ func (s disarmQuotaAlarmStep) performStep(ctx context.Context) error {
 				return nil, err
 			}
 			members, missing := s.queryMemberSizes(ctx, v)
-			if len(missing) > 0 || !slices.ContainsFunc(members, answers.HasQuotaAlarm) {
+			if len(missing) > 0 || !slices.ContainsFunc(members, dboutput.HasQuotaAlarm) {
 				return missing, nil
 			}
-			if at := slices.IndexFunc(members, func(m answers.QuotaUsage) bool { return !m.HasQuotaHeadroom(m.Quota) }); at >= 0 {
+			if at := slices.IndexFunc(members, func(m dboutput.QuotaUsage) bool { return !m.HasQuotaHeadroom(m.Quota) }); at >= 0 {
 				return nil, fmt.Errorf("%s, so the database still rejects writes: %s", planner.OverQuotaMessage(members[at]),
 					planner.QuotaExhaustedMessage(s.space))
 			}

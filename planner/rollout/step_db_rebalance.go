@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -67,7 +67,7 @@ func (s *rebalanceProgress) checkProgress(ctx context.Context, _ clusterSnapshot
 	stdout, err := s.databaseClient().readAndRunQueryHook(ctx, hook)
 	var now regions.RangePlacement
 	if err == nil {
-		now, err = answers.ReadPlacement(hook, stdout)
+		now, err = dboutput.ReadPlacement(hook, stdout)
 	}
 	if err != nil {
 		s.missing = []string{fmt.Sprintf("the database to report the placement of its voting replicas (retrying after an error: %v)", err)}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -35,7 +35,7 @@ func (r setReplicationFactorStep) queryReplicationFactor(ctx context.Context) (v
 	stdout, err := r.databaseClient().readAndRunQueryHook(ctx, config.Show)
 	var rules []regions.ReplicationRule
 	if err == nil {
-		rules, err = answers.ReadReplication(*config, stdout)
+		rules, err = dboutput.ReadReplication(*config, stdout)
 	}
 	if err != nil {
 		return 0, fmt.Sprintf("the database to report its replication factor (retrying after an error: %v)", err), err

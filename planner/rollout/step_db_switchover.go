@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/regions"
 )
 

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/endpoints"
-	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/endpoints"
+	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/internal/dbimport"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/regions"
 )
 

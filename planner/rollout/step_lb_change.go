@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // verifyNewPath waits until the step's replica has been reached from another cluster and the database is healthy.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // loadBalancerPollInterval is how often a step re-reads the Services of its cluster.

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // admitMemberStep is the join step of a profile with members.startupState. It lets one replica start with an empty volume, waits until

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // cancelRemovalStep cancels a removal or a replacement that an earlier run started.

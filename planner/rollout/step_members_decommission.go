@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // runRemoveCommand runs the profile's removal command for the members and returns its output. Once all of them are leaving, it skips the

@@ -7,8 +7,8 @@ import (
 	"math"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // drainMemberStep moves a member's data to the other members. The member keeps its vote.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // forceRemoveMembersStep removes the members of removed clusters from the database without writing to those clusters.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // writeMemberListStep writes one cluster's member list, which replicas with empty volumes read at startup.

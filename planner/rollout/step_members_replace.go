@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // runGuardedReplacement runs an action on a replica that is being replaced. If that takes the replica down, it is guarded like a restart.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // requireQuorumToDiscard returns a pendingError while the database has no quorum and one of these volumes may be intact, since it could

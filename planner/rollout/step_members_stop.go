@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // stopMemberStep stops a pool's highest replica before its member is removed. The member still counts towards the quorum, so the step is

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
 

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/regions"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // stopReplicasStep stops all replicas of a cluster. It first sets their PVs to Retain, because a PVC may be deleted with its pod. The

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/sharedsecret"
+	"quorate.dev/quorate/planner/database/sharedsecret"
 	"quorate.dev/quorate/regions"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // setPartitionStep moves a partition without restarting a serving replica. It raises the partition to pin all pods, or lowers it so that

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/disruption"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // updateReplicaStep updates one replica by lowering its pool's partition to its ordinal.

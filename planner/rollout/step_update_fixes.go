@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbconfig"
 )
 
 // restartPodStep deletes a member's pod, unless the member reports that it has the fixes in its scripts and needs no other restart.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/internal/scripts"
+	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // UpdateStrategySwitcher lets a run update one pod of a StatefulSet before those with higher ordinals.

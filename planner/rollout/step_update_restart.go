@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"quorate.dev/quorate/internal/disruption"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
 )
 

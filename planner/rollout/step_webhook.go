@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // WebhookInstaller issues the credentials of the eviction webhooks. They never pass through the engine.

@@ -15,7 +15,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"quorate.dev/quorate/internal/redact"
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // loadKubeconfig reads a kubeconfig or a list of them, or the default ones if the path is empty. source names the files, for messages.
@@ -75,7 +75,7 @@ func loadWithAliasLimit(rules *clientcmd.ClientConfigLoadingRules) (*clientcmdap
 		case err != nil: // the loader reports it
 		case info.Mode().IsRegular():
 			data, _ := os.ReadFile(file)
-			if err := yamlalias.Check(data); err != nil {
+			if err := yamlnode.Check(data); err != nil {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}
 		case info.Mode().Type() == fs.ModeNamedPipe && len(files) == 1: // it cannot be read twice
@@ -90,7 +90,7 @@ func loadWithAliasLimit(rules *clientcmd.ClientConfigLoadingRules) (*clientcmdap
 }
 
 func parseKubeconfig(data []byte) (*clientcmdapi.Config, error) {
-	if err := yamlalias.Check(data); err != nil {
+	if err := yamlnode.Check(data); err != nil {
 		return nil, err
 	}
 	return clientcmd.Load(data)

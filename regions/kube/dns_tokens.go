@@ -11,8 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // requestedTokenLifetime may be shortened by the API server (kube-apiserver --service-account-max-token-expiration).

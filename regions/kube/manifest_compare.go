@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // compareConcurrency limits concurrent comparisons in one cluster. Round trips dominate, so it exceeds the size of a typical overlay. A

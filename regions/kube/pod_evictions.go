@@ -16,9 +16,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // evictionBlocker blocks evictions of a deployment's pods by updating the status of the existing PodDisruptionBudgets. An additional PDB

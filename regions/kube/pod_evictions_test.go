@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // installDatabaseWithPDB installs three replicas and a PDB with maxUnavailable 1.

@@ -19,9 +19,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // WebhookPathKey is the Secret key of the random URL path at which the webhook accepts requests. Only the API server knows it, so other

@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // ReadWebhookLocalState returns the webhook's registration, its admissions and the members' pods.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 // copyDocsPage copies a real page from docs, so that the tests also check its markers.

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 // The waits that the benchmark's topology configures.

@@ -5,8 +5,8 @@ import (
 	"io"
 
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/collector"
 	"quorate.dev/quorate/regions"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )

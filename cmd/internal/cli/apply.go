@@ -12,11 +12,11 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/terraform"
-	"quorate.dev/quorate/internal/endpoints"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
 

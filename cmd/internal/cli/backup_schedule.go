@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/uploader"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -179,7 +179,7 @@ func (a *app) readUploader(ctx context.Context, file, kubeconfigSecret string, w
 			warnInvisibleCharacter(a.err, file, data)
 			return spec, nil
 		}
-		if !hasErrorType[yamlalias.LimitError](err) {
+		if !hasErrorType[yamlnode.LimitError](err) {
 			err = explainYAMLError(err, data)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/jobfiles"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 )
 
 var invalidKeyCharacters = regexp.MustCompile(`[^-._a-zA-Z0-9]`)

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/jobfiles"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
 

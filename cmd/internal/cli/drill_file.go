@@ -17,7 +17,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -33,7 +33,7 @@ func resolveDrillArg(cmd *cobra.Command, argument string) (string, error) {
 			strings.Join(drillTypeNames(), ", ")), "see `quorate drill run --help`")
 	}
 	data = regions.ToUTF8(data)
-	if err := yamlalias.Check(data); err != nil {
+	if err := yamlnode.Check(data); err != nil {
 		return "", fmt.Errorf("%s: %w", argument, err)
 	}
 	name, err := parseDrillFile(data, cmd.LocalNonPersistentFlags())

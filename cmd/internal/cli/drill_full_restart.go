@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -17,7 +17,7 @@ import (
 const flagSkipBackupCheck = "skip-backup-check"
 
 // domainDeployment is the scope of a drill that affects every replica.
-const domainDeployment fleet.FailureDomain = "deployment"
+const domainDeployment simulator.FailureDomain = "deployment"
 
 // allReplicasTarget is the target that reports and the drill history show for a full restart.
 const allReplicasTarget = "all replicas"
@@ -49,8 +49,8 @@ func (o drillOptions) validateSchedule() error {
 	return nil
 }
 
-func wholeDeploymentFailure(t *regions.Topology) fleet.Failure {
-	return fleet.Failure{
+func wholeDeploymentFailure(t *regions.Topology) simulator.Failure {
+	return simulator.Failure{
 		Part: domainDeployment, Name: t.Metadata.Name,
 		Replicas: lists.Map(t.Replicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
 	}

@@ -15,9 +15,9 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/restoredrill"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/regions"
 )
 

@@ -14,9 +14,9 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/writeaudit"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/drill/writeaudit"
+	"quorate.dev/quorate/planner/simulator"
 )
 
 type drillOptions struct {
@@ -234,10 +234,10 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 }
 
 // resolveTarget returns the failure to inject, and enforces --max-replicas.
-func (a drillCmd) resolveTarget(ctx context.Context, name string, o drillOptions) (fleet.Failure, error) {
+func (a drillCmd) resolveTarget(ctx context.Context, name string, o drillOptions) (simulator.Failure, error) {
 	declared, err := a.session.ReadTopology(ctx)
 	if err != nil {
-		return fleet.Failure{}, err
+		return simulator.Failure{}, err
 	}
 	loss, err := findDrillTarget(declared.Topology, name, o.target)
 	if err == nil && o.maxReplicas > 0 && len(loss.Replicas) > o.maxReplicas {
@@ -252,7 +252,7 @@ func (a drillCmd) resolveTarget(ctx context.Context, name string, o drillOptions
 
 // newWriteAuditor returns an auditor that writes through an unaffected replica or, in a full restart, the first one. It returns nil
 // if there are no test writes.
-func newWriteAuditor(w *session.Clusters, loss fleet.Failure, o drillOptions) *writeaudit.Auditor {
+func newWriteAuditor(w *session.Clusters, loss simulator.Failure, o drillOptions) *writeaudit.Auditor {
 	for _, r := range w.Topology.MemberReplicas() {
 		if o.write && w.DrillDatabase().SupportsWriteAudit() && (o.fullRestart || !slices.Contains(loss.Replicas, r.ID)) {
 			auditor := w.DrillDatabase().NewWriteAuditor(r.ID)
@@ -265,7 +265,7 @@ func newWriteAuditor(w *session.Clusters, loss fleet.Failure, o drillOptions) *w
 
 // buildDrillProbes returns a database probe for each unaffected region, and the probes for the --probe addresses. A full restart
 // probes from every region.
-func buildDrillProbes(w *session.Clusters, loss fleet.Failure, o drillOptions) ([]drillprobe.Probe, error) {
+func buildDrillProbes(w *session.Clusters, loss simulator.Failure, o drillOptions) ([]drillprobe.Probe, error) {
 	database := w.DrillDatabase()
 	if o.fullRestart {
 		if !database.SupportsWriteAudit() {
@@ -298,7 +298,8 @@ func buildDrillProbes(w *session.Clusters, loss fleet.Failure, o drillOptions) (
 
 // predictOutcome simulates the failure, and prints and returns the expected outcome. DNS and API faults are not simulated, because the
 // replicas keep running and can still reach each other.
-func (a drillCmd) predictOutcome(ctx context.Context, w *session.Clusters, fault planner.Fault, loss fleet.Failure, o drillOptions) string {
+func (a drillCmd) predictOutcome(ctx context.Context, w *session.Clusters, fault planner.Fault, loss simulator.Failure,
+	o drillOptions) string {
 	if fault == planner.FaultDNS || fault == planner.FaultAPI {
 		const expected = "The replicas keep running, and clients are unaffected as long as no replica restarts."
 		fmt.Fprintln(a.err, "Expected: "+expected)
@@ -311,7 +312,7 @@ func (a drillCmd) predictOutcome(ctx context.Context, w *session.Clusters, fault
 	}
 	wanted := w.OfflinePlanInput()
 	s := rehearsalScenario{desired: wanted, initial: &wanted, initialFile: "the topology", restartTime: 30 * time.Second}
-	expected, err := simulateFailure(ctx, s, fleet.FailureScenario{Loss: loss, Away: o.duration})
+	expected, err := simulateFailure(ctx, s, simulator.FailureScenario{Loss: loss, Away: o.duration})
 	switch {
 	case err == nil:
 		view.WriteSimulatedFailure(a.err, a.stderrStyle(), expected)

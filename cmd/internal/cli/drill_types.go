@@ -7,26 +7,26 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
 // drillType defines a named drill, such as region-loss.
 type drillType struct {
-	scope fleet.FailureDomain // what fails: a region, a zone, a replica or the whole deployment
-	fault planner.Fault       // empty means graceful evacuation and restore
+	scope simulator.FailureDomain // what fails: a region, a zone, a replica or the whole deployment
+	fault planner.Fault           // empty means graceful evacuation and restore
 }
 
 func drillTypes() map[string]drillType {
 	return map[string]drillType{
-		"region-loss":       {fleet.DomainRegion, planner.FaultStop},
-		"zone-loss":         {fleet.DomainZone, planner.FaultStop},
-		"partition":         {fleet.DomainRegion, planner.FaultIsolate},
-		"dns-loss":          {fleet.DomainRegion, planner.FaultDNS},
-		"api-loss":          {fleet.DomainRegion, planner.FaultAPI},
-		"replica-loss":      {fleet.DomainReplica, planner.FaultRestart},
+		"region-loss":       {simulator.DomainRegion, planner.FaultStop},
+		"zone-loss":         {simulator.DomainZone, planner.FaultStop},
+		"partition":         {simulator.DomainRegion, planner.FaultIsolate},
+		"dns-loss":          {simulator.DomainRegion, planner.FaultDNS},
+		"api-loss":          {simulator.DomainRegion, planner.FaultAPI},
+		"replica-loss":      {simulator.DomainReplica, planner.FaultRestart},
 		"full-restart":      {domainDeployment, planner.FaultFullRestart},
-		"failover-failback": {fleet.DomainRegion, ""},
+		"failover-failback": {simulator.DomainRegion, ""},
 		restoreDrill:        {domainDeployment, ""},
 	}
 }
@@ -37,7 +37,7 @@ func drillArgUsage() string {
 	return "one drill type (" + strings.Join(drillTypeNames(), ", ") + ") or drill file"
 }
 
-func newDrillSpec(p drillType, loss fleet.Failure, o drillOptions) planner.Drill {
+func newDrillSpec(p drillType, loss simulator.Failure, o drillOptions) planner.Drill {
 	d := planner.Drill{
 		What: loss.Title(), Fault: p.fault, Replicas: loss.Replicas, Before: o.observe, Hold: o.duration, After: o.observe,
 		Unavailable: o.expectUnavailable, RecoveryTime: o.maxRecoveryTime, SkipBackupCheck: o.skipBackupCheck,
@@ -49,13 +49,13 @@ func newDrillSpec(p drillType, loss fleet.Failure, o drillOptions) planner.Drill
 }
 
 // findDrillTarget resolves the --lose target for a drill type.
-func findDrillTarget(t *regions.Topology, name, target string) (fleet.Failure, error) {
+func findDrillTarget(t *regions.Topology, name, target string) (simulator.Failure, error) {
 	scope := drillTypes()[name].scope
 	if scope == domainDeployment {
 		return wholeDeploymentFailure(t), nil
 	}
 	var known []string
-	for _, l := range fleet.PossibleFailures(t) {
+	for _, l := range simulator.PossibleFailures(t) {
 		if l.Part != scope {
 			continue
 		}
@@ -65,7 +65,8 @@ func findDrillTarget(t *regions.Topology, name, target string) (fleet.Failure, e
 		known = append(known, l.Name)
 	}
 	if target == "" {
-		return fleet.Failure{}, fmt.Errorf("drill type \"%s\" requires a target. Set --lose to one of: %s", name, strings.Join(known, ", "))
+		return simulator.Failure{}, fmt.Errorf("drill type \"%s\" requires a target. Set --lose to one of: %s", name,
+			strings.Join(known, ", "))
 	}
-	return fleet.Failure{}, fmt.Errorf("--lose %s: no such %s in the topology (%s)", target, scope, regions.SuggestName(target, known))
+	return simulator.Failure{}, fmt.Errorf("--lose %s: no such %s in the topology (%s)", target, scope, regions.SuggestName(target, known))
 }

@@ -9,7 +9,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/archive"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions/kube"
 )

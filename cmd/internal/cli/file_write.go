@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/atomicfile"
 )
 
 // replaceFileIfUnchanged atomically replaces the content of a file, and fails if the content is no longer before. It follows symlinks,

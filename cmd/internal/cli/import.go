@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbimport"
 )
 
 func importCommand(a *app) *cobra.Command {

@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/dbconfig"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
 )
 

@@ -17,7 +17,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/safety"
+	"quorate.dev/quorate/planner/safety"
 )
 
 func TestStatusCheckExitCode(t *testing.T) {

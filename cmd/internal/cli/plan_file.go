@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )

@@ -10,8 +10,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
 

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -164,7 +164,7 @@ func simulationAbortedError(ctx context.Context) error {
 	return fmt.Errorf("the simulation did not finish: %w", context.Cause(ctx))
 }
 
-func (a rehearseCmd) newRehearsalPrinter(sim *fleet.Simulator, plan *planner.Plan, o rehearseOptions) *view.RehearsalPrinter {
+func (a rehearseCmd) newRehearsalPrinter(sim *simulator.Simulator, plan *planner.Plan, o rehearseOptions) *view.RehearsalPrinter {
 	return view.NewRehearsalPrinter(view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle(), Now: sim.Now}, plan,
 		o.restartTime)
 }
@@ -200,7 +200,7 @@ func addRehearsalHint(err error) error {
 }
 
 // invariantViolationError returns an error that lists the safety rules that the engine violated in the simulation, or nil.
-func invariantViolationError(sim *fleet.Simulator) error {
+func invariantViolationError(sim *simulator.Simulator) error {
 	violations := sim.Violations()
 	if len(violations) == 0 {
 		return nil

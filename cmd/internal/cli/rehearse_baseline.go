@@ -6,22 +6,22 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 )
 
 // haveSameEffect reports whether one simulation covers both failures, such as a region and its only zone, or a zone and its only node.
-func haveSameEffect(a, b fleet.Failure) bool {
-	return (a.Part == fleet.DomainReplica) == (b.Part == fleet.DomainReplica) &&
-		(a.Part == fleet.DomainRunner) == (b.Part == fleet.DomainRunner) &&
+func haveSameEffect(a, b simulator.Failure) bool {
+	return (a.Part == simulator.DomainReplica) == (b.Part == simulator.DomainReplica) &&
+		(a.Part == simulator.DomainRunner) == (b.Part == simulator.DomainRunner) &&
 		slices.Equal(a.Replicas, b.Replicas) && slices.Equal(a.Clusters, b.Clusters)
 }
 
 // simulateBaseline runs the plan without a failure.
-func simulateBaseline(ctx context.Context, s rehearsalScenario) (fleet.RunTrace, error) {
+func simulateBaseline(ctx context.Context, s rehearsalScenario) (simulator.RunTrace, error) {
 	sim, in, plan, err := s.newSimulation(ctx)
 	if err != nil || plan.Empty() {
-		return fleet.RunTrace{}, err
+		return simulator.RunTrace{}, err
 	}
 	baseline, err := sim.TraceRun(ctx, in, plan, func(rollout.Event) {})
 	if ctx.Err() != nil {
@@ -32,11 +32,11 @@ func simulateBaseline(ctx context.Context, s rehearsalScenario) (fleet.RunTrace,
 
 // failureTimings returns the trials that find the worst case of a failure: those of trial.Step if it is set, and otherwise those of all
 // steps. It then skips a brief step that changes no member, which is equivalent to the start of the next step.
-func failureTimings(baseline fleet.RunTrace, plan *planner.Plan, trial fleet.FailureScenario) []fleet.FailureScenario {
+func failureTimings(baseline simulator.RunTrace, plan *planner.Plan, trial simulator.FailureScenario) []simulator.FailureScenario {
 	if plan.Empty() {
-		return []fleet.FailureScenario{trial}
+		return []simulator.FailureScenario{trial}
 	}
-	var out []fleet.FailureScenario
+	var out []simulator.FailureScenario
 	for i, step := range plan.Steps {
 		offsets := baseline.Offsets[step.ID]
 		if step.ID != trial.Step && (trial.Step != "" || len(offsets) == 1 && i < len(plan.Steps)-1) {

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 )
 
 // rehearseFailures implements --lose and --every-loss.
@@ -28,9 +28,9 @@ func (a rehearseCmd) rehearseFailures(ctx context.Context, s rehearsalScenario, 
 	if err != nil {
 		return err
 	}
-	trial := fleet.FailureScenario{Away: o.outageDuration, Usual: baseline.Took, Replaces: s.replace}
+	trial := simulator.FailureScenario{Away: o.outageDuration, Usual: baseline.Took, Replaces: s.replace}
 	name, step, atStep := strings.Cut(o.lose, "@")
-	loss, err := fleet.ParseFailure(s.topologyWithAllReplicas(), name)
+	loss, err := simulator.ParseFailure(s.topologyWithAllReplicas(), name)
 	if err == nil && atStep {
 		trial.Step, err = resolveStepID(plan, step)
 	}
@@ -50,7 +50,8 @@ func (a rehearseCmd) rehearseFailures(ctx context.Context, s rehearsalScenario, 
 }
 
 // rehearseOneFailure simulates one failure and prints its events.
-func (a rehearseCmd) rehearseOneFailure(ctx context.Context, s rehearsalScenario, trial fleet.FailureScenario, o rehearseOptions) error {
+func (a rehearseCmd) rehearseOneFailure(ctx context.Context, s rehearsalScenario, trial simulator.FailureScenario,
+	o rehearseOptions) error {
 	sim, in, plan, err := s.newSimulation(ctx)
 	if err != nil {
 		return err
@@ -76,11 +77,11 @@ func (a rehearseCmd) rehearseEveryFailure(ctx context.Context, s rehearsalScenar
 	if err != nil {
 		return err
 	}
-	losses := fleet.PossibleFailures(s.topologyWithAllReplicas())
-	var trials []fleet.FailureScenario
+	losses := simulator.PossibleFailures(s.topologyWithAllReplicas())
+	var trials []simulator.FailureScenario
 	for i, loss := range losses {
-		if !slices.ContainsFunc(losses[:i], func(larger fleet.Failure) bool { return haveSameEffect(larger, loss) }) {
-			trials = append(trials, failureTimings(baseline, plan, fleet.FailureScenario{
+		if !slices.ContainsFunc(losses[:i], func(larger simulator.Failure) bool { return haveSameEffect(larger, loss) }) {
+			trials = append(trials, failureTimings(baseline, plan, simulator.FailureScenario{
 				Loss: loss, Away: o.outageDuration, Usual: baseline.Took, Replaces: s.replace,
 			})...)
 		}
@@ -89,12 +90,12 @@ func (a rehearseCmd) rehearseEveryFailure(ctx context.Context, s rehearsalScenar
 	if err != nil {
 		return err
 	}
-	outcomes := lists.Map(losses, func(loss fleet.Failure) fleet.ScenarioOutcome {
-		worst := worstOf(lists.Filter(all, func(o fleet.ScenarioOutcome) bool { return haveSameEffect(o.Loss, loss) }))
+	outcomes := lists.Map(losses, func(loss simulator.Failure) simulator.ScenarioOutcome {
+		worst := worstOf(lists.Filter(all, func(o simulator.ScenarioOutcome) bool { return haveSameEffect(o.Loss, loss) }))
 		worst.Loss = loss
 		return worst
 	})
-	slices.SortStableFunc(outcomes, fleet.ScenarioOutcome.CompareSeverity)
+	slices.SortStableFunc(outcomes, simulator.ScenarioOutcome.CompareSeverity)
 	terms := view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle()}
 	view.WriteSimulationAssumptions(terms, s.assumptions())
 	view.WriteFailureScenarios(terms, plan, outcomes, len(trials))
@@ -102,8 +103,8 @@ func (a rehearseCmd) rehearseEveryFailure(ctx context.Context, s rehearsalScenar
 }
 
 // simulateFailures runs the trials in parallel.
-func simulateFailures(ctx context.Context, s rehearsalScenario, trials []fleet.FailureScenario) ([]fleet.ScenarioOutcome, error) {
-	outcomes := make([]fleet.ScenarioOutcome, len(trials))
+func simulateFailures(ctx context.Context, s rehearsalScenario, trials []simulator.FailureScenario) ([]simulator.ScenarioOutcome, error) {
+	outcomes := make([]simulator.ScenarioOutcome, len(trials))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i, trial := range trials {
@@ -116,15 +117,15 @@ func simulateFailures(ctx context.Context, s rehearsalScenario, trials []fleet.F
 }
 
 // worstOf returns the first of the most severe outcomes.
-func worstOf(outcomes []fleet.ScenarioOutcome) fleet.ScenarioOutcome {
-	return slices.MinFunc(outcomes, fleet.ScenarioOutcome.CompareSeverity)
+func worstOf(outcomes []simulator.ScenarioOutcome) simulator.ScenarioOutcome {
+	return slices.MinFunc(outcomes, simulator.ScenarioOutcome.CompareSeverity)
 }
 
 // simulateFailure runs one trial without printing anything.
-func simulateFailure(ctx context.Context, s rehearsalScenario, trial fleet.FailureScenario) (fleet.ScenarioOutcome, error) {
+func simulateFailure(ctx context.Context, s rehearsalScenario, trial simulator.FailureScenario) (simulator.ScenarioOutcome, error) {
 	sim, in, plan, err := s.newSimulation(ctx)
 	if err != nil {
-		return fleet.ScenarioOutcome{}, err
+		return simulator.ScenarioOutcome{}, err
 	}
 	outcome, err := sim.RunWithFailure(ctx, in, plan, trial, func(rollout.Event) {})
 	switch {
@@ -140,7 +141,7 @@ func simulateFailure(ctx context.Context, s rehearsalScenario, trial fleet.Failu
 }
 
 // stuckRolloutError returns the error for failures after which re-running the command did not finish the rollout.
-func stuckRolloutError(outcomes ...fleet.ScenarioOutcome) error {
+func stuckRolloutError(outcomes ...simulator.ScenarioOutcome) error {
 	var errs []error
 	for _, o := range outcomes {
 		if o.Stuck != "" {

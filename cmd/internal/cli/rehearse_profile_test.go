@@ -15,7 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/sampling"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/simulator"
 )
 
 // Every kind of rehearsal works for a profile from a directory, and lists its assumptions in text and in JSON.
@@ -32,7 +32,7 @@ func TestRehearseDirectoryProfile(t *testing.T) {
 	s.File = three
 	d, err := s.LoadDeployment(t.Context())
 	assert.NilError(t, err)
-	assumptions, first := fleet.ProfileAssumptions(d.Topology, d.Profile), d.Topology.Replicas()[0]
+	assumptions, first := simulator.ProfileAssumptions(d.Topology, d.Profile), d.Topology.Replicas()[0]
 	assert.Assert(t, len(assumptions) > 0)
 
 	rehearse := func(args ...string) string {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -81,9 +81,10 @@ func (a rehearseCmd) startFromDisaster(ctx context.Context, s *rehearsalScenario
 }
 
 // planAfterDisaster makes the lost clusters unreachable, and plans the command.
-func (r recoveryScenario) planAfterDisaster(ctx context.Context, sim *fleet.Simulator, in planner.Input) (planner.Input, *planner.Plan) {
-	fleet.LoseClusters(ctx, sim, r.request.Lost)
-	in, plan := fleet.PlanRecovery(ctx, sim, in, r.file, r.request)
+func (r recoveryScenario) planAfterDisaster(ctx context.Context, sim *simulator.Simulator, in planner.Input) (planner.Input,
+	*planner.Plan) {
+	simulator.LoseClusters(ctx, sim, r.request.Lost)
+	in, plan := simulator.PlanRecovery(ctx, sim, in, r.file, r.request)
 	if plan.Recovery.ReplacesData && len(plan.Refusals) == 0 {
 		plan.Notes = append(plan.Notes, "the simulated database is empty, so copying its data takes no time. To measure a real restore, "+
 			"run `quorate backup verify FILE`")

@@ -11,7 +11,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/simulator"
 )
 
 // A saved plan that removes a cluster is simulated to completion, whether that cluster is reachable or lost.
@@ -40,10 +40,10 @@ func TestRehearseSavedClusterRemoval(t *testing.T) {
 			}
 			previous, before := load(remaining + removed)
 			topology, wanted := load(remaining)
-			sim := fleet.New(before.Topology, fleet.Assumptions{Start: simulationStartTime(), Restart: time.Second})
+			sim := simulator.New(before.Topology, simulator.Assumptions{Start: simulationStartTime(), Restart: time.Second})
 			assert.NilError(t, installInitialState(t.Context(), sim, before, "before"))
 			if test.lost {
-				fleet.LoseClusters(t.Context(), sim, []string{"nic1"})
+				simulator.LoseClusters(t.Context(), sim, []string{"nic1"})
 				wanted.Without = []string{"nice"}
 			}
 			wanted.AllowRemoval = []string{"nic1"}

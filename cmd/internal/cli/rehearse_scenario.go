@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -30,8 +30,8 @@ type rehearsalScenario struct {
 }
 
 // newSimulation returns a new simulator in the initial state, with the planner input and the plan to run.
-func (s rehearsalScenario) newSimulation(ctx context.Context) (*fleet.Simulator, planner.Input, *planner.Plan, error) {
-	sim := fleet.New(s.desired.Topology, fleet.Assumptions{
+func (s rehearsalScenario) newSimulation(ctx context.Context) (*simulator.Simulator, planner.Input, *planner.Plan, error) {
+	sim := simulator.New(s.desired.Topology, simulator.Assumptions{
 		Start: simulationStartTime(), Restart: s.restartTime, UIDs: s.clusterUIDs, GrowsAtMount: s.desired.RestartToGrow,
 	})
 	if s.initial != nil {
@@ -39,7 +39,7 @@ func (s rehearsalScenario) newSimulation(ctx context.Context) (*fleet.Simulator,
 			return nil, s.desired, nil, err
 		}
 	}
-	fleet.LoseClusters(ctx, sim, s.unreachable)
+	simulator.LoseClusters(ctx, sim, s.unreachable)
 	if s.recovery != nil {
 		in, plan := s.recovery.planAfterDisaster(ctx, sim, s.desired)
 		return sim, in, plan, nil
@@ -50,9 +50,9 @@ func (s rehearsalScenario) newSimulation(ctx context.Context) (*fleet.Simulator,
 		return sim, in, clearSimulatedClusterInfo(plan), nil
 	}
 	if s.saved != nil && s.initial != nil {
-		fleet.AssumeSavedReplication(sim, s.desired, s.saved)
-		fleet.AssumeDataIsReadable(sim, s.desired)
-		fleet.LoseClusters(ctx, sim, s.saved.UntouchedRemovedClusters())
+		simulator.AssumeSavedReplication(sim, s.desired, s.saved)
+		simulator.AssumeDataIsReadable(sim, s.desired)
+		simulator.LoseClusters(ctx, sim, s.saved.UntouchedRemovedClusters())
 	}
 	in := sim.Observe(s.desired)
 	if s.saved != nil {
@@ -78,7 +78,7 @@ func (s rehearsalScenario) savedPlanOrRefusal(in planner.Input) *planner.Plan {
 
 // assumptions returns the notes on how the simulator models a database whose commands it does not implement.
 func (s rehearsalScenario) assumptions() []string {
-	return fleet.ProfileAssumptions(s.desired.Topology, s.desired.Profile)
+	return simulator.ProfileAssumptions(s.desired.Topology, s.desired.Profile)
 }
 
 // topologyWithAllReplicas returns a topology that also includes the replicas that the plan removes.
@@ -86,7 +86,7 @@ func (s rehearsalScenario) topologyWithAllReplicas() *regions.Topology {
 	if s.initial == nil {
 		return s.desired.Topology
 	}
-	return fleet.TopologyUnion(s.initial.Topology, s.desired.Topology)
+	return simulator.TopologyUnion(s.initial.Topology, s.desired.Topology)
 }
 
 // maxSimulatedReplicas limits a rehearsal to a few minutes (see docs/benchmarks.md).
@@ -189,13 +189,13 @@ func (a rehearseCmd) startFromSavedPlan(s *rehearsalScenario, d *session.Deploym
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("cannot simulate the clusters that %s removes: %w", file, err)),
 			"start from a topology that still includes the removed clusters: quorate rehearse --from FILE")
 	}
-	if before, installed := fleet.InputBeforePlan(saved, all); installed {
+	if before, installed := simulator.InputBeforePlan(saved, all); installed {
 		s.initial = &before
 	}
 	s.desired.Without = saved.Without // for re-runs after an injected failure
 	// The simulator has no rebuilt or tombstoned clusters, and no terminating PVCs.
 	s.desired.Rebuilt, s.desired.CleanUp, s.desired.DropTombstones, s.desired.LoseDisk = nil, nil, nil, regions.ReplicaID{}
-	s.saved, s.initialFile, s.clusterUIDs = saved.Plan, file, fleet.ClusterUIDs(saved)
+	s.saved, s.initialFile, s.clusterUIDs = saved.Plan, file, simulator.ClusterUIDs(saved)
 	noteMissingDNSServer(s.saved, s.desired.Topology)
 	return nil
 }
@@ -206,7 +206,7 @@ func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.S
 	if len(saved.Leavers) == 0 {
 		return in, nil
 	}
-	in.Topology = fleet.WithRemovedClusters(saved, d.Topology)
+	in.Topology = simulator.WithRemovedClusters(saved, d.Topology)
 	full, err := a.session.BuildDeployment(session.TopologyFile{File: d.File, Topology: in.Topology})
 	if err != nil {
 		return in, err
@@ -218,7 +218,7 @@ func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.S
 	return in, nil
 }
 
-func installInitialState(ctx context.Context, sim *fleet.Simulator, in planner.Input, file string) error {
+func installInitialState(ctx context.Context, sim *simulator.Simulator, in planner.Input, file string) error {
 	in.CheckManifests = false // this deployment is already running
 	in = sim.Observe(in)
 	plan := planner.Build(in)

@@ -12,9 +12,9 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/safety"
 )
 
 func TestExitCodeAndRollbackCauseOfAFailedRun(t *testing.T) {

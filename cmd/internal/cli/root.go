@@ -16,7 +16,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -171,7 +171,7 @@ func (a *app) readSettingsFile(known *pflag.FlagSet) error {
 		return invalid(err, fixHint)
 	}
 	data = regions.ToUTF8(data)
-	if err := yamlalias.Check(data); err != nil {
+	if err := yamlnode.Check(data); err != nil {
 		return invalid(err, fixHint)
 	}
 	if err := file.ReadConfig(bytes.NewReader(data)); err != nil {

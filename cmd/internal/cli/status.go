@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety"
 )
 
 type statusCmd struct{ *app }

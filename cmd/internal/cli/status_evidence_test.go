@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/viper"
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/evidence"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

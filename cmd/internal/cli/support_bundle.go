@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/cmd/internal/bundle"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/regions"
 )
 

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/terraform"
-	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/ownership"
 	"quorate.dev/quorate/regions"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/terraform"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )

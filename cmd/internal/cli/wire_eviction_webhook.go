@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/webhook"
-	"quorate.dev/quorate/internal/evictions"
+	"quorate.dev/quorate/planner/rollout/evictions"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )

@@ -3,7 +3,7 @@ package condition
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
 

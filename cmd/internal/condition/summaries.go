@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
 

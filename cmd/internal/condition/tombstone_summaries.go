@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/planner/database/quorum"
 )
 
 // TombstoneFacts describe the clusters that were removed without being cleaned up.

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/database/diagnosis"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,8 +24,8 @@ const WarningPercent = 80
 type ClusterObservation struct {
 	State regions.ClusterState
 	// Disks and Members come from the database. DatabaseProblem explains why they are missing.
-	Disks           []answers.Disk
-	Members         []answers.QuotaUsage
+	Disks           []dboutput.Disk
+	Members         []dboutput.QuotaUsage
 	DatabaseProblem string
 	Nodes           map[string]KubeletStats // by name
 }
@@ -77,12 +77,12 @@ func BuildReport(t *regions.Topology, hooks hooks.Hooks, observations []ClusterO
 	profile, _ := kustomize.ProfileOf(t) // the profile of a valid topology loads
 	var states []regions.ClusterState
 	var all []regions.ReplicaID
-	var clusterSamples []answers.QuotaUsage // one per cluster in which the database responded
+	var clusterSamples []dboutput.QuotaUsage // one per cluster in which the database responded
 	for _, h := range observations {
 		hosts := planner.CurrentHostnames(t, h.State)
 		h.Members = planner.WithConfiguredQuotas(t, profile, h.Members, h.State)
 		states = append(states, h.State)
-		var own []answers.QuotaUsage
+		var own []dboutput.QuotaUsage
 		for _, pod := range h.State.Pods {
 			all = append(all, pod.ID)
 			host := cmp.Or(hosts[pod.ID], planner.Hostname(t, pod.ID))
@@ -92,7 +92,7 @@ func BuildReport(t *regions.Topology, hooks hooks.Hooks, observations []ClusterO
 			}
 		}
 		if len(own) > 0 {
-			clusterSamples = append(clusterSamples, own[max(0, slices.IndexFunc(own, answers.HasQuotaAlarm))])
+			clusterSamples = append(clusterSamples, own[max(0, slices.IndexFunc(own, dboutput.HasQuotaAlarm))])
 		}
 	}
 	all = append(all, r.addUnreachableReplicas(t, unreachable, hooks.Space != nil)...)
@@ -181,8 +181,8 @@ func (r *Report) addDiskUsage(h ClusterObservation, pod regions.PodState, host s
 const reasonNoUsageStats = "the database reports no usage statistics"
 
 // addQuotaUsage adds one member's quota usage, or the reason why it is unknown. It returns the member's response, if any.
-func (r *Report) addQuotaUsage(h ClusterObservation, id regions.ReplicaID, host string) []answers.QuotaUsage {
-	at := slices.IndexFunc(h.Members, func(m answers.QuotaUsage) bool { return m.Host == host })
+func (r *Report) addQuotaUsage(h ClusterObservation, id regions.ReplicaID, host string) []dboutput.QuotaUsage {
+	at := slices.IndexFunc(h.Members, func(m dboutput.QuotaUsage) bool { return m.Host == host })
 	if at < 0 {
 		r.addMissingUsage(KindQuota, id, cmp.Or(h.DatabaseProblem, reasonNoUsageStats))
 		return nil

@@ -9,7 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -51,9 +51,9 @@ func reportFromEtcdOutput(t *testing.T, states ...string) *Report {
 	t.Helper()
 	topology, hooks, observations := newThreeClusterFixture(t, "etcd")
 	for i := range observations {
-		text, err := os.ReadFile("../../../kustomize/answers/testdata/etcd/sizes-v3.7.3-" + states[i%len(states)] + ".json")
+		text, err := os.ReadFile("../../../planner/database/dboutput/testdata/etcd/sizes-v3.7.3-" + states[i%len(states)] + ".json")
 		assert.NilError(t, err)
-		observations[i].Members, err = answers.ReadQuotaUsage(*hooks.Space, string(text))
+		observations[i].Members, err = dboutput.ReadQuotaUsage(*hooks.Space, string(text))
 		assert.NilError(t, err)
 	}
 	return BuildReport(topology, hooks, observations, nil)
@@ -94,7 +94,7 @@ func TestKeyDeletionOnlyIfDefragmentationIsInsufficient(t *testing.T) {
 		topology, hooks, observations := newThreeClusterFixture(t, "etcd")
 		for i, revision := range []int64{1 << 40, 7, 7} {
 			host := "store-0." + observations[i].State.Cluster + ".store.internal"
-			observations[i].Members = []answers.QuotaUsage{{
+			observations[i].Members = []dboutput.QuotaUsage{{
 				Host: host, Size: 100, InUse: inUse[i], Quota: 100, Revision: revision,
 				Alarm: true,
 			}}
@@ -110,7 +110,7 @@ func TestKeyDeletionOnlyIfDefragmentationIsInsufficient(t *testing.T) {
 func TestIgnoresForeignAndImplausibleUsage(t *testing.T) {
 	t.Parallel()
 	topology, hooks, observations := newThreeClusterFixture(t, "cockroachdb")
-	observations[0].Disks = []answers.Disk{
+	observations[0].Disks = []dboutput.Disk{
 		{Host: "store-0.use1.store.internal", Capacity: 100, Available: 60}, {Host: "store-0.usw1.store.internal", Capacity: 100},
 	}
 	observations[0].Nodes = map[string]KubeletStats{
@@ -119,7 +119,7 @@ func TestIgnoresForeignAndImplausibleUsage(t *testing.T) {
 		}},
 		"other": {PVCs: map[string]regions.VolumeUse{"data-store-0": {Capacity: 100}}},
 	}
-	observations[1].Disks = []answers.Disk{{Host: "store-0.usw1.store.internal"}, {
+	observations[1].Disks = []dboutput.Disk{{Host: "store-0.usw1.store.internal"}, {
 		Host: "store-0.usw1.store.internal", Capacity: 1,
 		Available: 2,
 	}}

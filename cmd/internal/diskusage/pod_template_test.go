@@ -7,8 +7,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,7 +24,7 @@ func reportWithContainer(t *testing.T, container string) *Report {
 		state.StatefulSets = []regions.StatefulSetState{{
 			Name: "store", Replicas: 1, UpdateRevision: "r1", Revisions: []regions.Revision{{Name: "r1", Template: template}},
 		}}
-		observations[i].Members = []answers.QuotaUsage{{Host: "store-0." + state.Cluster + ".store.internal", Size: 3 << 30, Alarm: true}}
+		observations[i].Members = []dboutput.QuotaUsage{{Host: "store-0." + state.Cluster + ".store.internal", Size: 3 << 30, Alarm: true}}
 	}
 	return BuildReport(topology, hooks, observations, nil)
 }
@@ -74,7 +74,7 @@ func TestQuotaAdviceWithBase(t *testing.T) {
 	profile, err := kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
 	for i := range observations {
-		observations[i].Members = []answers.QuotaUsage{{
+		observations[i].Members = []dboutput.QuotaUsage{{
 			Host: planner.Hostname(topology, observations[i].State.Pods[0].ID), Size: 100,
 			Quota: 100, Alarm: true,
 		}}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -36,8 +36,8 @@ type QuotaRemediation struct {
 }
 
 // addRemediation sets the alarm and the remediation. clusterSamples holds the response of one member per cluster.
-func (r *Report) addRemediation(commands hooks.QuotaRecoveryAdvice, all []regions.ReplicaID, clusterSamples []answers.QuotaUsage) {
-	raised := slices.DeleteFunc(slices.Clone(clusterSamples), func(m answers.QuotaUsage) bool { return !m.Alarm })
+func (r *Report) addRemediation(commands hooks.QuotaRecoveryAdvice, all []regions.ReplicaID, clusterSamples []dboutput.QuotaUsage) {
+	raised := slices.DeleteFunc(slices.Clone(clusterSamples), func(m dboutput.QuotaUsage) bool { return !m.Alarm })
 	if 2*len(raised) > len(clusterSamples) {
 		r.Alarm = commands.Alarm
 	}
@@ -62,7 +62,7 @@ func (r *Report) addRemediation(commands hooks.QuotaRecoveryAdvice, all []region
 	r.Remediation.Disarm = client + commands.Disarm
 	if r.Remediation.Needs == NeedsCapacity || r.Remediation.Needs == MayNeedCapacity {
 		// Use the median, so that no single cluster decides how much history is discarded.
-		slices.SortFunc(clusterSamples, func(a, b answers.QuotaUsage) int { return cmp.Compare(a.Revision, b.Revision) })
+		slices.SortFunc(clusterSamples, func(a, b dboutput.QuotaUsage) int { return cmp.Compare(a.Revision, b.Revision) })
 		revision := strconv.FormatInt(clusterSamples[(len(clusterSamples)-1)/2].Revision, 10)
 		r.Remediation.Delete, r.Remediation.Compact = client+commands.Delete, client+strings.ReplaceAll(commands.Compact, "{revision}",
 			revision)

@@ -11,9 +11,9 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/matrix"
 	"quorate.dev/quorate/dns/query"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 const (

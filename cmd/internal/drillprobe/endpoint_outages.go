@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/drill"
 )
 

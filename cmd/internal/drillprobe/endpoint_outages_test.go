@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 	"pgregory.net/rapid"
 
-	"quorate.dev/quorate/internal/endpoints"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/drill"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/extcommand"
-	"quorate.dev/quorate/internal/endpoints"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/regions"
 )

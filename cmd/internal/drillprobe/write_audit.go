@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync"
 
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/writeaudit"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/planner/drill/writeaudit"
 	"quorate.dev/quorate/regions"
 )
 
@@ -60,7 +60,7 @@ func (d Database) findLeader(ctx context.Context, suspect regions.ReplicaID) (re
 	query := d.Profile.Hooks.Handover.Ask
 	client := dbclient.Client{
 		Port: d.Profile.SeedPort, Timeout: max(probeTimeout, query.DeclaredTimeout()),
-		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error) {
 			result, err := d.Exec(ctx, id, argv)
 			return result.Output(), err
 		},

@@ -16,7 +16,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 	"quorate.dev/quorate/regions"
 )
 

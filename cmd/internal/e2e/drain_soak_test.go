@@ -16,8 +16,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // With the failure policy Ignore, the API server skips the webhook whenever their connection is cut.

@@ -7,7 +7,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // enableEvictionWebhook adds spec.evictionWebhook to a topology file that ends with its spec. The sandbox runs the real command in each

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"quorate.dev/quorate/internal/drains"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // The API server calls the real webhook, which follows changes to its Secret and admits a safe eviction.

@@ -15,9 +15,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/build"
+	"quorate.dev/quorate/kustomize/manifest"
 )
 
 // Client-side apply stores each object in an annotation of itself, whose size the unit tests and `quorate validate` must predict.

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 	"quorate.dev/quorate/regions"
 )
 

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions/drains"
 	"quorate.dev/quorate/regions/kube"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 // While a cluster is unreachable, non-disruptive steps run once in the others, and updates are deferred because they would lose quorum.

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 func countReadyReplicas(doc statusOutput) int {

@@ -15,8 +15,8 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
 

@@ -10,12 +10,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/kustomize/manifest"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -121,19 +121,19 @@ func (v *ArchiveVerification) addConfigMap(volume *corev1.ConfigMapVolumeSource,
 }
 
 // exec checks the pod first, because a later drill's has the same name.
-func (v *ArchiveVerification) exec(ctx context.Context, _ regions.ReplicaID, argv []string) (answers.Output, error) {
+func (v *ArchiveVerification) exec(ctx context.Context, _ regions.ReplicaID, argv []string) (dboutput.Output, error) {
 	var stdout, stderr outputBuffer
 	pod := v.snapshots.Pod
 	live, err := pod.find(ctx)
 	if err != nil {
-		return answers.Output{}, err
+		return dboutput.Output{}, err
 	}
 	if err := pod.failure(live); err != nil {
-		return answers.Output{}, fmt.Errorf("%w (%w)", err, errPodLost)
+		return dboutput.Output{}, fmt.Errorf("%w (%w)", err, errPodLost)
 	}
 	code, err := v.client.Attach(ctx, kube.ExecRequest{Namespace: live.Namespace, Pod: live.Name, Container: containerName, Argv: argv},
 		kube.Streams{Out: &stdout, Err: &stderr})
-	return answers.Output{Stdout: stdout.String(), Stderr: stderr.String(), ExitCode: code}, err
+	return dboutput.Output{Stdout: stdout.String(), Stderr: stderr.String(), ExitCode: code}, err
 }
 
 func (v *ArchiveVerification) checkEmpty(ctx context.Context) (bool, error) {

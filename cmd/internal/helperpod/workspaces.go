@@ -14,9 +14,9 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
-	"quorate.dev/quorate/internal/archive"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"

@@ -15,7 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/safety"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

@@ -2,8 +2,8 @@ package monitor
 
 import (
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions/drains"
 )
 
 func (m *metricSet) addDrains(s *view.Status) {

@@ -17,12 +17,12 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/diagnosis"
-	"quorate.dev/quorate/internal/endpoints"
-	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/diagnosis"
+	"quorate.dev/quorate/planner/database/endpoints"
+	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )

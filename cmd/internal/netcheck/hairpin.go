@@ -10,10 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 var (

@@ -16,10 +16,10 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // exposeThroughLoadBalancer creates a temporary Service like those of the replicas, and sets the pod's targets. As for a replica, the

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"quorate.dev/quorate/atomicfile"
+	"quorate.dev/quorate/internal/atomicfile"
 )
 
 // lostAndFound is a directory that belongs to the file system, at the root of a volume.

@@ -10,15 +10,15 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 )
 
 // replicaLeadership is what one replica reports.
 type replicaLeadership struct {
-	answers.Leadership
+	dboutput.Leadership
 	pod dbclient.Pod
 }
 
@@ -28,7 +28,7 @@ func (c *checker) queryLeader(ctx context.Context) ([]replicaLeadership, error) 
 	var all []replicaLeadership
 	for _, pod := range c.voters() {
 		_, err := c.invoke(ctx, invocation{key: keyLeaderQuery, hook: q.Hook, pod: pod, parse: func(stdout string) error {
-			status, err := answers.ReadLeadership(q, stdout, pod.Host, c.profile.SeedPort)
+			status, err := dboutput.ReadLeadership(q, stdout, pod.Host, c.profile.SeedPort)
 			if all = append(all, replicaLeadership{status, pod}); err != nil || len(all) < len(c.voters()) {
 				return err
 			}

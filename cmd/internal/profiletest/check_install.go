@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -79,11 +79,11 @@ func (c *checker) waitUntilStarted(ctx context.Context) error {
 // checkHealth tolerates missing data copies, which a new database needs time to create. The installation waits for them.
 func (c *checker) checkHealth(ctx context.Context) (string, error) {
 	return "passes on a healthy database", c.retry(ctx, c.grace, func() error {
-		return c.queryHealth(ctx, c.pods(), answers.EvaluateHealthForScaleUp)
+		return c.queryHealth(ctx, c.pods(), dboutput.EvaluateHealthForScaleUp)
 	})
 }
 
-type healthEvaluator func(check hooks.HealthCheck, port int, responses []answers.HealthResponse, hosts, unavailable []string) []string
+type healthEvaluator func(check hooks.HealthCheck, port int, responses []dboutput.HealthResponse, hosts, unavailable []string) []string
 
 // queryHealth runs the health check in the given pods, and expects all replicas to be healthy. It runs one table at a time, so that an
 // error has the command that caused it.
@@ -93,7 +93,7 @@ func (c *checker) queryHealth(ctx context.Context, pods []dbclient.Pod, evaluate
 		var executions []*Execution
 		tableKey := fmt.Sprintf("hooks.healthCheck.tables[%d]", i)
 		client := dbclient.Client{Topology: c.topology, Port: c.profile.SeedPort, Sequential: true}
-		client.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+		client.Exec = func(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error) {
 			out, err := c.exec(ctx, id, argv)
 			key := tableKey
 			if keys, _ := c.monitor.keysOf(argv); table.RunsOnLeader() && !slices.Contains(keys, tableKey) {

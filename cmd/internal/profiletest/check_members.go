@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -150,7 +150,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 		limit *= slowFactor
 	}
 	missed := c.retry(ctx, limit, func() error {
-		if c.queryHealth(ctx, remaining, answers.EvaluateHealthExcluding) == nil {
+		if c.queryHealth(ctx, remaining, dboutput.EvaluateHealthExcluding) == nil {
 			return fmt.Errorf("the health check still passes %s after %s was stopped", limit, stopped.ID)
 		}
 		return nil
@@ -164,7 +164,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 		err = c.waitForPods(ctx, c.timeout)
 	}
 	if err == nil {
-		err = c.retry(ctx, c.timeout, func() error { return c.queryHealth(ctx, c.pods(), answers.EvaluateHealthExcluding) })
+		err = c.retry(ctx, c.timeout, func() error { return c.queryHealth(ctx, c.pods(), dboutput.EvaluateHealthExcluding) })
 	}
 	if err == nil && missed != nil {
 		err = skipError("the health check inspects each replica separately, so the others do not report a stopped replica")

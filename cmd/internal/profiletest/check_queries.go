@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/participation"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/database/participation"
 )
 
 // query is a read-only command, and the check of its output on a healthy database.
@@ -39,7 +39,7 @@ func (c *checker) queries() []query {
 		{key: "hooks.quorumRead", capability: "quorum-read", hook: h.Serves},
 		noQuorumQuery("hooks.noQuorum", h.NoQuorum),
 		queryWithValue("hooks.memberIdentity", h.Who),
-		{key: "hooks.backup", hook: h.Backup, parse: func(out string) error { return errorOf(answers.ReadBackupTime(*h.Backup, out)) }},
+		{key: "hooks.backup", hook: h.Backup, parse: func(out string) error { return errorOf(dboutput.ReadBackupTime(*h.Backup, out)) }},
 	}
 	if c.profile.SeedPort != 0 {
 		all = append(all, query{key: "hooks.connectivity", hook: h.Connects, target: c.pods()[1].Host})
@@ -86,7 +86,7 @@ func (c *checker) statusQueries() (all []query) {
 	h := c.profile.Hooks
 	if q := h.OwnStatus; q != nil {
 		all = append(all, query{key: "hooks.ownStatus.status", hook: &q.Status, parse: func(stdout string) error {
-			if r := answers.ReadOwnStatus(*q, c.pods()[0].ID, answers.Output{Stdout: stdout}, answers.Output{}); !r.HasLeader {
+			if r := dboutput.ReadOwnStatus(*q, c.pods()[0].ID, dboutput.Output{Stdout: stdout}, dboutput.Output{}); !r.HasLeader {
 				return errors.New(cmp.Or(r.Problem, "the output names no leader"))
 			}
 			return nil
@@ -94,7 +94,7 @@ func (c *checker) statusQueries() (all []query) {
 	}
 	if q := h.Voters; q != nil {
 		all = append(all, query{key: "hooks.voters", hook: &q.Hook, parse: func(stdout string) error {
-			rules, err := answers.CountVotingMembers(*q, stdout)
+			rules, err := dboutput.CountVotingMembers(*q, stdout)
 			if err == nil && rules[0].Voters != len(c.voters()) {
 				return fmt.Errorf("the output has %d voters, expected %d", rules[0].Voters, len(c.voters()))
 			}
@@ -102,16 +102,16 @@ func (c *checker) statusQueries() (all []query) {
 		}})
 	}
 	if q := h.Replication; q != nil {
-		all = append(all, query{key: "hooks.replication.show", hook: &q.Show, parse: parseWith(answers.ReadReplication, *q)})
+		all = append(all, query{key: "hooks.replication.show", hook: &q.Show, parse: parseWith(dboutput.ReadReplication, *q)})
 	}
 	if q := h.Placement; q != nil {
-		all = append(all, query{key: "hooks.placement", hook: &q.Hook, parse: parseWith(answers.ReadPlacement, q.Hook)})
+		all = append(all, query{key: "hooks.placement", hook: &q.Hook, parse: parseWith(dboutput.ReadPlacement, q.Hook)})
 	}
 	if q := h.Stores; q != nil {
-		all = append(all, query{key: "hooks.diskUsage.show", hook: &q.Show, parse: parseWith(answers.ReadDisks, *q)})
+		all = append(all, query{key: "hooks.diskUsage.show", hook: &q.Show, parse: parseWith(dboutput.ReadDisks, *q)})
 	}
 	if q := h.Space; q != nil {
-		all = append(all, query{key: "hooks.quota.show", hook: &q.Show, parse: parseWith(answers.ReadQuotaUsage, *q)})
+		all = append(all, query{key: "hooks.quota.show", hook: &q.Show, parse: parseWith(dboutput.ReadQuotaUsage, *q)})
 		if q.InOwnStatus {
 			parse := parseWith(dbclient.ParseOwnQuotaUsage, *q)
 			all = append(all, query{key: "hooks.quota.inOwnStatus", hook: &h.OwnStatus.Status, parse: parse})
@@ -133,7 +133,7 @@ func (c *checker) memberQueries() []query {
 	}
 	if q := m.Address; q != nil {
 		all = append(all, query{key: "members.address.query", hook: &q.Ask, parse: func(stdout string) error {
-			member, upToDate, err := answers.CheckMemberAddress(*q, stdout, c.pods()[0].Host, c.profile.SeedPort)
+			member, upToDate, err := dboutput.CheckMemberAddress(*q, stdout, c.pods()[0].Host, c.profile.SeedPort)
 			if err == nil && member != "" && !upToDate {
 				return errors.New(`the replica's address differs from "value"`)
 			}

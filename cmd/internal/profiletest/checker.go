@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/podlogs"
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -28,7 +28,7 @@ type target interface {
 	// SetRunningReplicas scales a StatefulSet without changing the database's members, and kills the surplus pods.
 	SetRunningReplicas(ctx context.Context, pool string, count int) error
 	Observe(ctx context.Context) (regions.ClusterState, error)
-	Exec(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error)
+	Exec(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error)
 	// CheckCertificates verifies the certificate that each replica serves.
 	CheckCertificates(ctx context.Context) error
 	// VerifySnapshot saves a snapshot of a replica, restores it in a helper pod, and reads it.
@@ -205,8 +205,8 @@ func (c *checker) voters() []dbclient.Pod {
 }
 
 // exec runs a command through the monitor.
-func (c *checker) exec(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
-	return c.monitor.run(ctx, argv, func() (answers.Output, error) { return c.target.Exec(ctx, id, argv) })
+func (c *checker) exec(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error) {
+	return c.monitor.run(ctx, argv, func() (dboutput.Output, error) { return c.target.Exec(ctx, id, argv) })
 }
 
 // invocation is one of the profile's commands, ready to run.
@@ -222,17 +222,17 @@ type invocation struct {
 }
 
 // invoke runs a command once. An error has the command and its output.
-func (c *checker) invoke(ctx context.Context, i invocation) (answers.Output, error) {
+func (c *checker) invoke(ctx context.Context, i invocation) (dboutput.Output, error) {
 	if i.inLeader {
 		all, err := c.waitForLeader(ctx)
 		if err != nil {
-			return answers.Output{}, err
+			return dboutput.Output{}, err
 		}
 		i.pod = all[0].pod
 	}
 	argv, err := i.hook.CommandFor(i.pod.Host, c.profile.SeedPort, i.target)
 	if err != nil {
-		return answers.Output{}, fmt.Errorf("%s: %w", i.key, err)
+		return dboutput.Output{}, fmt.Errorf("%s: %w", i.key, err)
 	}
 	out, execErr := dbclient.Client{Exec: c.exec}.Run(ctx, i.pod.ID, argv, i.hook.TimeoutDuration())
 	execution := newExecution(i.key, i.pod.ID, argv, out)

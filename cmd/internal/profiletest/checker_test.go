@@ -14,7 +14,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -23,7 +23,7 @@ import (
 type fakeDatabase struct {
 	monitor *commandMonitor
 	// override replaces the output of a dbctl subcommand.
-	override map[string]answers.Output
+	override map[string]dboutput.Output
 	// foreign is listed as another member, unless it is empty.
 	foreign string
 	// losesData makes a replacement delete all writes.
@@ -103,17 +103,17 @@ func (*fakeDatabase) VerifySnapshot(context.Context, regions.ReplicaID) error {
 	return errors.ErrUnsupported
 }
 
-func (f *fakeDatabase) Exec(_ context.Context, id regions.ReplicaID, argv []string) (out answers.Output, err error) {
+func (f *fakeDatabase) Exec(_ context.Context, id regions.ReplicaID, argv []string) (out dboutput.Output, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.executed = append(f.executed, argv[1])
 	if out, found := f.override[argv[1]]; found && out.Failure != "" {
-		return answers.Output{}, errors.New(out.Failure)
+		return dboutput.Output{}, errors.New(out.Failure)
 	} else if found {
 		return out, nil
 	}
 	if slices.Contains(f.leaderOnly, argv[1]) && f.leader != fmt.Sprintf("m%d", id.Ordinal) {
-		return answers.Output{ExitCode: 1, Stderr: "not the leader"}, nil
+		return dboutput.Output{ExitCode: 1, Stderr: "not the leader"}, nil
 	}
 	switch argv[1] {
 	case "members", "followers", "health":
@@ -193,7 +193,7 @@ func TestCommandsRunInTheLeader(t *testing.T) {
 	results, _ := runChecks(t, test, &fakeDatabase{leaderOnly: leaderOnly}, time.Hour)
 	assert.Equal(t, len(namesWith(results, Pass)), 17, "%+v", results)
 
-	noLeader := map[string]answers.Output{"leader": {Stdout: `[{"id":"m0","leader":""}]`}}
+	noLeader := map[string]dboutput.Output{"leader": {Stdout: `[{"id":"m0","leader":""}]`}}
 	results, _ = runChecks(t, test, &fakeDatabase{override: noLeader}, time.Hour)
 	health := results[slices.IndexFunc(results, func(r Result) bool { return r.Check == "health-check" })]
 	assert.Assert(t, health.Verdict == Fail && health.Command.Key == keyLeaderQuery, "%+v", health)
@@ -203,14 +203,14 @@ func TestFaultIsReportedQuicklyWithItsCommand(t *testing.T) {
 	t.Parallel()
 	test := mustPrepare(t, userBaseFiles("", ""), Options{})
 	const healthKey, transferKey = "hooks.healthCheck.tables[0]", "hooks.leadershipTransfer.transfer"
-	wrong := answers.Output{ExitCode: 2, Stderr: "unknown flag"}
-	missing := answers.Output{Failure: `OCI runtime exec failed: exec: "dbctl": executable file not found in $PATH`}
-	allUp := answers.Output{Stdout: (&fakeDatabase{members: 3, running: 3}).memberTable(false)}
-	renamed := answers.Output{Stdout: strings.ReplaceAll(allUp.Stdout, "up", "ok")}
-	isLeader := answers.Output{Stdout: `[{"id":"m0","leader":"m0"}]`}
+	wrong := dboutput.Output{ExitCode: 2, Stderr: "unknown flag"}
+	missing := dboutput.Output{Failure: `OCI runtime exec failed: exec: "dbctl": executable file not found in $PATH`}
+	allUp := dboutput.Output{Stdout: (&fakeDatabase{members: 3, running: 3}).memberTable(false)}
+	renamed := dboutput.Output{Stdout: strings.ReplaceAll(allUp.Stdout, "up", "ok")}
+	isLeader := dboutput.Output{Stdout: `[{"id":"m0","leader":"m0"}]`}
 	for name, c := range map[string]struct {
 		subcommand string
-		output     answers.Output
+		output     dboutput.Output
 		check, key string
 		within     time.Duration
 	}{
@@ -218,21 +218,21 @@ func TestFaultIsReportedQuicklyWithItsCommand(t *testing.T) {
 		"missing client":         {"health", missing, "health-check", healthKey, 2 * time.Second},
 		"renamed column":         {"health", renamed, "health-check", healthKey, 25 * time.Second},
 		"health never fails":     {"health", allUp, "member-down", "hooks.healthCheck", 65 * time.Second},
-		"changed database ID":    {"id", answers.Output{Stdout: "ID: abc"}, "database-id", "hooks.clusterID", 25 * time.Second},
-		"changed member list":    {"members", answers.Output{Stdout: "m0 m1 m2"}, "member-list", "members.list", 25 * time.Second},
+		"changed database ID":    {"id", dboutput.Output{Stdout: "ID: abc"}, "database-id", "hooks.clusterID", 25 * time.Second},
+		"changed member list":    {"members", dboutput.Output{Stdout: "m0 m1 m2"}, "member-list", "members.list", 25 * time.Second},
 		"wrong quorum read":      {"read", wrong, "quorum-read", "hooks.quorumRead", 5 * time.Second},
-		"local quorum read":      {"read", answers.Output{}, "quorum-loss", "hooks.quorumRead", 65 * time.Second},
+		"local quorum read":      {"read", dboutput.Output{}, "quorum-loss", "hooks.quorumRead", 65 * time.Second},
 		"three leaders":          {"leader", isLeader, "leader", "hooks.leadershipTransfer.query", 25 * time.Second},
-		"ineffective transfer":   {"transfer", answers.Output{}, "leadership-transfer", transferKey, 25 * time.Second},
+		"ineffective transfer":   {"transfer", dboutput.Output{}, "leadership-transfer", transferKey, 25 * time.Second},
 		"wrong client example":   {"put", wrong, "client", "client", 2 * time.Second},
-		"ineffective write":      {"write", answers.Output{}, "write-audit", "hooks.writeAudit.read", 25 * time.Second},
-		"ineffective delete":     {"clear", answers.Output{}, "write-audit", "hooks.writeAudit.read", 25 * time.Second},
+		"ineffective write":      {"write", dboutput.Output{}, "write-audit", "hooks.writeAudit.read", 25 * time.Second},
+		"ineffective delete":     {"clear", dboutput.Output{}, "write-audit", "hooks.writeAudit.read", 25 * time.Second},
 		"wrong remove command":   {"remove", wrong, "remove-member", "members.preRemove", 25 * time.Second},
 		"missing remove program": {"remove", missing, "remove-member", "members.preRemove", 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			results, took := runChecks(t, test, &fakeDatabase{override: map[string]answers.Output{c.subcommand: c.output}}, time.Hour)
+			results, took := runChecks(t, test, &fakeDatabase{override: map[string]dboutput.Output{c.subcommand: c.output}}, time.Hour)
 			failed := lists.Filter(results, func(r Result) bool { return r.Verdict == Fail && r.Check != "install" })
 			assert.DeepEqual(t, namesWith(failed, Fail), []string{c.check})
 			command := failed[0].Command
@@ -240,7 +240,7 @@ func TestFaultIsReportedQuicklyWithItsCommand(t *testing.T) {
 			if c.check != "write-audit" { // there, only the read shows the fault
 				assert.Assert(t, strings.HasPrefix(command.Command, "dbctl "+c.subcommand), command.Command)
 				assert.Equal(t, c.output,
-					answers.Output{Stdout: command.Stdout, Stderr: command.Stderr, ExitCode: command.ExitCode, Failure: command.Error})
+					dboutput.Output{Stdout: command.Stdout, Stderr: command.Stderr, ExitCode: command.ExitCode, Failure: command.Error})
 			}
 			assert.Assert(t, took <= c.within, took)
 		})
@@ -249,7 +249,7 @@ func TestFaultIsReportedQuicklyWithItsCommand(t *testing.T) {
 
 func TestRetryableErrorIsLeftToTheEngine(t *testing.T) {
 	t.Parallel()
-	db := &fakeDatabase{override: map[string]answers.Output{"remove": {ExitCode: 1, Stderr: "try again"}}}
+	db := &fakeDatabase{override: map[string]dboutput.Output{"remove": {ExitCode: 1, Stderr: "try again"}}}
 	results, took := runChecks(t, mustPrepare(t, userBaseFiles("", ""), Options{}), db, time.Hour)
 	assert.DeepEqual(t, namesWith(results, Fail), []string{"remove-member"})
 	assert.Assert(t, took >= 15*time.Minute, took)
@@ -263,7 +263,7 @@ func TestLostWritesFail(t *testing.T) {
 
 func TestInterruptSkipsTheRemainingChecks(t *testing.T) {
 	t.Parallel()
-	db := &fakeDatabase{override: map[string]answers.Output{"remove": {ExitCode: 1, Stderr: "try again"}}}
+	db := &fakeDatabase{override: map[string]dboutput.Output{"remove": {ExitCode: 1, Stderr: "try again"}}}
 	results, took := runChecks(t, mustPrepare(t, userBaseFiles("", ""), Options{}), db, time.Minute)
 	assert.Equal(t, len(namesWith(results, Fail)), 0)
 	assert.DeepEqual(t, namesWith(results, Skipped), []string{"remove-member", "replace-member", "no-lost-writes", "quorum-loss"})

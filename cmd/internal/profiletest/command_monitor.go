@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -98,12 +98,12 @@ func (m *commandMonitor) mayChangeDatabase(keys []string, exact bool) bool {
 }
 
 // run runs a command, unless it may change a database whose members are not verified.
-func (m *commandMonitor) run(ctx context.Context, argv []string, exec func() (answers.Output, error)) (answers.Output, error) {
+func (m *commandMonitor) run(ctx context.Context, argv []string, exec func() (dboutput.Output, error)) (dboutput.Output, error) {
 	keys, exact := m.keysOf(argv)
 	if m.mayChangeDatabase(keys, exact) {
 		if err := m.verifyOwnership(ctx); err != nil {
 			m.abortRun(err)
-			return answers.Output{Failure: "not run: " + err.Error()}, err
+			return dboutput.Output{Failure: "not run: " + err.Error()}, err
 		}
 	}
 	out, err := exec()
@@ -118,7 +118,7 @@ func (m *commandMonitor) run(ctx context.Context, argv []string, exec func() (an
 func (m *commandMonitor) intercept(
 	ctx context.Context, id regions.ReplicaID, argv []string, exec func() (rollout.ExecResult, error),
 ) (result rollout.ExecResult, err error) {
-	out, err := m.run(ctx, argv, func() (answers.Output, error) {
+	out, err := m.run(ctx, argv, func() (dboutput.Output, error) {
 		result, err = exec()
 		return result.Output(), err
 	})

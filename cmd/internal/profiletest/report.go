@@ -7,8 +7,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -72,7 +72,7 @@ type Execution struct {
 	Error string `json:"error,omitempty"`
 }
 
-func newExecution(key string, id regions.ReplicaID, argv []string, out answers.Output) *Execution {
+func newExecution(key string, id regions.ReplicaID, argv []string, out dboutput.Output) *Execution {
 	return &Execution{
 		Key: key, Replica: id, Command: hooks.DescribeCommand(argv), ExitCode: out.ExitCode, Stdout: truncateOutput(out.Stdout),
 		Stderr: truncateOutput(out.Stderr), Error: strings.ReplaceAll(out.Failure, strings.Join(argv, " "), hooks.ProgramName(argv)),

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -141,7 +141,7 @@ func (d *scratchDeployment) Observe(ctx context.Context) (regions.ClusterState, 
 	return d.clusters.ByName[d.cluster].Observe(ctx, d.clusters.Scopes[d.cluster])
 }
 
-func (d *scratchDeployment) Exec(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+func (d *scratchDeployment) Exec(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error) {
 	result, err := d.clusters.Pods().Exec(ctx, id, argv)
 	return result.Output(), err
 }

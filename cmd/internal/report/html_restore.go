@@ -6,7 +6,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/restoredrill"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 )
 
 // restoreHeadline tells a drill from `quorate backup verify`.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 )
 
 // writeJUnit writes a test case for each step that ran, and one for a drill's recovery time objective.

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/planner/rollout"
 )
 

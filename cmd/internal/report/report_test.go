@@ -17,12 +17,12 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/drill"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -36,7 +36,7 @@ func sampleReports(t *testing.T) map[string]Report {
 	s := session.Session{File: "../../../docs/examples/bank/topology.yaml"}
 	d, err := s.LoadDeployment(t.Context())
 	assert.NilError(t, err)
-	simulator := fleet.New(d.Topology, fleet.Assumptions{Start: testStartTime, Restart: 30 * time.Second})
+	simulator := simulator.New(d.Topology, simulator.Assumptions{Start: testStartTime, Restart: 30 * time.Second})
 	planned := &Recorder{
 		now: simulator.Now, report: Report{
 			FormatVersion: FormatVersion, Type: "report", Command: "quorate plan", Version: "v1",
@@ -70,7 +70,7 @@ func sampleReports(t *testing.T) map[string]Report {
 }
 
 // sampleUpdateReport returns the report of an image update of the deployment that is installed in the simulator.
-func sampleUpdateReport(t *testing.T, simulator *fleet.Simulator, topology string) Report {
+func sampleUpdateReport(t *testing.T, simulator *simulator.Simulator, topology string) Report {
 	t.Helper()
 	installed, err := os.ReadFile(topology)
 	assert.NilError(t, err)

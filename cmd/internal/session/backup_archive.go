@@ -10,12 +10,12 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/helperpod"
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/internal/restoredrill"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/regions"
 )
 
@@ -43,7 +43,7 @@ type ArchiveResult struct {
 func (w *Clusters) archiveClient() dbclient.Client {
 	return dbclient.Client{
 		Topology: w.Topology, Port: w.Profile.SeedPort, Forbidden: isForbidden,
-		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
+		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error) {
 			result, err := PodsPort{w}.Exec(ctx, id, argv)
 			return result.Output(), err
 		},

@@ -14,15 +14,15 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
-	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/helperpod"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
+	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/safety"
+	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

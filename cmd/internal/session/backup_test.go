@@ -11,9 +11,9 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )

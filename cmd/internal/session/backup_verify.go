@@ -11,10 +11,10 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/helperpod"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/regions"
 )
 

@@ -16,10 +16,10 @@ import (
 	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
-	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/safety"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -29,8 +29,8 @@ func (w *Clusters) newDatabaseClient(stragglers *stragglerDetector, group string
 	return dbclient.Client{
 		Topology: w.Topology, Port: w.Profile.SeedPort, Timeout: stragglers.queryTimeout(timeout), Forbidden: isForbidden,
 		Schedule: w.queryLimiter.scheduler(),
-		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
-			return stragglers.exec(ctx, id, group+commandKey(id, argv), func(ctx context.Context) (answers.Output, error) {
+		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error) {
+			return stragglers.exec(ctx, id, group+commandKey(id, argv), func(ctx context.Context) (dboutput.Output, error) {
 				result, err := PodsPort{w}.Exec(ctx, id, argv)
 				return result.Output(), err
 			})

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/extcommand"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -74,7 +74,7 @@ func (w *Clusters) runBackupCommand(ctx context.Context, argv []string) (time.Ti
 	if err != nil {
 		return time.Time{}, fmt.Errorf("rollout.backupCommand %s: %w%s", argv[0], err, stderr.ErrorSuffix())
 	}
-	finished, err := answers.ReadTime(extcommand.LastLine(string(stdout)))
+	finished, err := dboutput.ReadTime(extcommand.LastLine(string(stdout)))
 	if err != nil {
 		return time.Time{}, fmt.Errorf("rollout.backupCommand %s: %w", argv[0], err)
 	}

@@ -5,14 +5,14 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
 // queryQuorum checks for quorum on every replica that may be running.
-func (w *Clusters) queryQuorum(ctx context.Context, in planner.Input, running []regions.ReplicaID) []answers.QuorumStatus {
+func (w *Clusters) queryQuorum(ctx context.Context, in planner.Input, running []regions.ReplicaID) []dboutput.QuorumStatus {
 	cancelNotice := (&noticePrinter{out: w.Narration}).printFuncIfSlow(func() string {
 		return fmt.Sprintf("too few replicas are ready; querying %d replicas to check whether the database has quorum", len(running))
 	})
@@ -21,16 +21,16 @@ func (w *Clusters) queryQuorum(ctx context.Context, in planner.Input, running []
 }
 
 // execHook runs a read-only command in a replica, with the hook's timeout.
-func (w *Clusters) execHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) answers.Output {
+func (w *Clusters) execHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) dboutput.Output {
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
 	argv := hook.Command(w.currentAdvertisedHost(ctx, id), w.Profile.SeedPort)
 	result, err := w.database().Exec(ctx, id, argv)
 	switch {
 	case ctx.Err() != nil:
-		return answers.FailedOutput(argv, "timed out")
+		return dboutput.FailedOutput(argv, "timed out")
 	case err != nil:
-		return answers.FailedOutput(argv, kube.WithoutClusterName(err).Error())
+		return dboutput.FailedOutput(argv, kube.WithoutClusterName(err).Error())
 	}
 	return result
 }

@@ -16,10 +16,10 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -123,7 +123,7 @@ func TestQuorumIsQueriedOnEveryRunningReplica(t *testing.T) {
 	w, observed := newClustersForServer(t, newFakeExecServer(t, map[string]string{"bank-0": none, "bank-2": ""})), oneSurvivingCluster()
 	got := w.CollectEvidence(t.Context(), observed, evidence.Quorum).Quorum
 	assert.Equal(t, len(got), 3)
-	assert.DeepEqual(t, got[0], answers.QuorumStatus{Replica: observed[0].State.Pods[0].ID})
+	assert.DeepEqual(t, got[0], dboutput.QuorumStatus{Replica: observed[0].State.Pods[0].ID})
 	assert.Assert(t, !got[1].Serves && got[1].Problem != "" && !strings.Contains(got[1].Problem, "--execute"), "%+v", got[1])
 	assert.Assert(t, got[2].Serves, "%+v", got[2])
 

@@ -5,12 +5,12 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/collector"
-	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/safety/collector"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -58,7 +58,7 @@ func (r *replicationCache) store(rules []regions.ReplicationRule, err error) {
 // queryReplicationRules queries one replica of a cluster, while the other clusters are still being read.
 func (w *Clusters) queryReplicationRules(ctx context.Context, state regions.ClusterState) {
 	pod, found := w.database().ReadyPod(state)
-	if answers.VoterCountHook(w.Profile.Hooks) == nil || !found || !regions.DatabaseHasData(w.Topology, []regions.ClusterState{state}) {
+	if dboutput.VoterCountHook(w.Profile.Hooks) == nil || !found || !regions.DatabaseHasData(w.Topology, []regions.ClusterState{state}) {
 		return
 	}
 	hooks := w.hooksForCluster(state)

@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"quorate.dev/quorate/cmd/internal/drillprobe"
-	"quorate.dev/quorate/internal/writeaudit"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/planner/drill/writeaudit"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )

@@ -13,11 +13,11 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/drillprobe"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"

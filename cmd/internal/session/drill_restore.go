@@ -10,11 +10,11 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/helperpod"
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/regions"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"sync"
 
-	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )

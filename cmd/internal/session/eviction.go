@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 
 	"quorate.dev/quorate/cmd/internal/dnsservers"
-	"quorate.dev/quorate/internal/drains"
-	"quorate.dev/quorate/internal/evictions"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/rollout/evictions"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 	"quorate.dev/quorate/regions/kube"
 )
 

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorate.dev/quorate/internal/drains"
-	"quorate.dev/quorate/internal/evictions"
 	"quorate.dev/quorate/planner/clock"
+	"quorate.dev/quorate/planner/rollout/evictions"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 	"quorate.dev/quorate/regions/kube"
 )
 

@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
 

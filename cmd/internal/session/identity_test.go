@@ -13,9 +13,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"

@@ -12,10 +12,10 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/sampling"
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -196,7 +196,7 @@ func TestAliasesAreLimitedInEveryFile(t *testing.T) {
 		"plugin's patch": {"", base(`transformers: ["{apiVersion: builtin, kind: PatchTransformer, metadata: {name: p}, path: large.yaml}"]`)},
 	} {
 		_, err := buildDeployment(t, storeTopology+c.topology, storeFiles(c.files...)...)
-		assert.Check(t, strings.Contains(describeBuildError(err), yamlalias.Message), "%s: %.300s", name, describeBuildError(err))
+		assert.Check(t, strings.Contains(describeBuildError(err), yamlnode.Message), "%s: %.300s", name, describeBuildError(err))
 	}
 	mustBuildDeployment(t, storeTopology, storeFiles(append(base("secretGenerator: [{name: data, files: [large.yaml]}]\n"),
 		"base/unused.yaml", large)...)...)
@@ -230,7 +230,7 @@ func TestSimulatedVersionChangesAgreeForEveryImageReference(t *testing.T) {
 			run(build(c.to(db[2])))
 			assertRefusals(t, planner.Build(clusters.Observe(before.OfflinePlanInput())), c.downgrade...)
 			if c.downgrade != nil { // as for a saved plan, which the real database has accepted
-				fleet.AssumeDataIsReadable(clusters, before.OfflinePlanInput())
+				simulator.AssumeDataIsReadable(clusters, before.OfflinePlanInput())
 				run(before)
 			}
 		}

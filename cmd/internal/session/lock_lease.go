@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 	"quorate.dev/quorate/regions/kube"
 )
 

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -26,9 +26,9 @@ func mustBuildDeployment(t *testing.T, topology string, files ...string) *Deploy
 }
 
 // simulateDeployed returns simulated clusters that run a deployment, whatever its faults, as if an earlier version had installed it.
-func simulateDeployed(t *testing.T, d *Deployment) *fleet.Simulator {
+func simulateDeployed(t *testing.T, d *Deployment) *simulator.Simulator {
 	t.Helper()
-	clusters := fleet.New(d.Topology, fleet.Assumptions{Start: time.Unix(1e9, 0), Restart: time.Second})
+	clusters := simulator.New(d.Topology, simulator.Assumptions{Start: time.Unix(1e9, 0), Restart: time.Second})
 	in := d.OfflinePlanInput()
 	in.CheckManifests = false
 	in = clusters.Observe(in)

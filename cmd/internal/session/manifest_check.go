@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/endpoints"
-	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
 )
 

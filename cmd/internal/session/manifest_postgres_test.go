@@ -9,8 +9,8 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
 )
 

@@ -11,9 +11,9 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/internal/scripts"
+	"quorate.dev/quorate/kustomize/manifest"
+	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )

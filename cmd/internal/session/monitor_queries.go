@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -62,14 +62,14 @@ type queryBackoff struct {
 }
 
 type cachedOutput struct {
-	answers.Output
+	dboutput.Output
 	expires time.Time
 }
 
 type runningQuery struct {
 	deadline time.Time
 	done     chan struct{} // closed once out and err are set
-	out      answers.Output
+	out      dboutput.Output
 	err      error
 }
 
@@ -107,7 +107,7 @@ func (l *QueryLimiter) queriesOf(id regions.ReplicaID) *replicaQueries {
 }
 
 // scheduler returns the value of [dbclient.Client.Schedule]. l may be nil.
-func (l *QueryLimiter) scheduler() func(context.Context, dbclient.Query) (answers.Output, error) {
+func (l *QueryLimiter) scheduler() func(context.Context, dbclient.Query) (dboutput.Output, error) {
 	if l == nil {
 		return nil
 	}
@@ -115,22 +115,22 @@ func (l *QueryLimiter) scheduler() func(context.Context, dbclient.Query) (answer
 }
 
 // runQuery starts the query's timeout only when the replica is free.
-func (l *QueryLimiter) runQuery(ctx context.Context, q dbclient.Query) (answers.Output, error) {
+func (l *QueryLimiter) runQuery(ctx context.Context, q dbclient.Query) (dboutput.Output, error) {
 	queued, cancel := context.WithTimeoutCause(ctx, maxQueueWait, errReplicaBusy)
 	defer cancel()
 	for queued.Err() == nil {
 		running, isOwn := l.startIfFree(ctx, q)
 		if isOwn {
 			if err := running.wait(ctx, errQueryTimedOut); err != nil {
-				return answers.Output{}, err
+				return dboutput.Output{}, err
 			}
 			return running.out, running.err
 		}
 		if err := running.wait(queued, errReplicaBusy); err != nil {
-			return answers.Output{}, err
+			return dboutput.Output{}, err
 		}
 	}
-	return answers.Output{}, context.Cause(queued)
+	return dboutput.Output{}, context.Cause(queued)
 }
 
 func (r *runningQuery) wait(ctx context.Context, ifOverdue error) error {
@@ -181,13 +181,13 @@ func (l *QueryLimiter) startIfFree(ctx context.Context, q dbclient.Query) (_ *ru
 }
 
 // runUntilExit outlives the refresh. It does not wait for an abandoned command, because a connection upgrade ignores cancellation.
-func runUntilExit(ctx context.Context, q dbclient.Query) (answers.Output, error) {
+func runUntilExit(ctx context.Context, q dbclient.Query) (dboutput.Output, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	r := &runningQuery{deadline: time.Now().Add(maxQueryLifetime), done: make(chan struct{})}
 	go func() { defer close(r.done); r.out, r.err = q.Run(ctx) }()
 	if err := r.wait(ctx, errQueryTimedOut); err != nil {
-		return answers.Output{}, err
+		return dboutput.Output{}, err
 	}
 	return r.out, r.err
 }

@@ -11,11 +11,11 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/collector"
-	"quorate.dev/quorate/internal/dbclient"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/safety/collector"
 	"quorate.dev/quorate/regions"
 )
 
@@ -165,7 +165,7 @@ func TestQueryBacksOffAfterTimeouts(t *testing.T) {
 			exit := time.Now().Add(duration)
 			_, err := limiter.runQuery(t.Context(), dbclient.Query{
 				Replica: states[0].Pods[0].ID, Argv: []string{command}, Timeout: time.Second,
-				Run: func(context.Context) (answers.Output, error) { time.Sleep(duration); return answers.Output{}, nil },
+				Run: func(context.Context) (dboutput.Output, error) { time.Sleep(duration); return dboutput.Output{}, nil },
 			})
 			time.Sleep(time.Until(exit))
 			synctest.Wait()

@@ -7,11 +7,11 @@ import (
 	"maps"
 	"time"
 
-	"quorate.dev/quorate/internal/collector"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/safety/collector"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )

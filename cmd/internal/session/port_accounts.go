@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )

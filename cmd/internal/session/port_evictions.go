@@ -3,8 +3,8 @@ package session
 import (
 	"context"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 type evictionsPort struct{ w *Clusters }

@@ -11,8 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/dbimport"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"

@@ -12,11 +12,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
-	"quorate.dev/quorate/internal/collector"
-	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/internal/hooks"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbclient"
+	"quorate.dev/quorate/planner/database/dboutput"
+	"quorate.dev/quorate/planner/safety/collector"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -51,7 +51,7 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 	}
 	// hooks.quota.show may wait for each member of an unreachable cluster in turn, so `quorate status` queries each replica instead.
 	// The monitor always does, because a member can also be partitioned while its API server is reachable.
-	var ownUsage [][]answers.QuotaUsage
+	var ownUsage [][]dboutput.QuotaUsage
 	if w.queryLimiter != nil {
 		ownUsage = w.collector().PartialQuotaUsage(ctx, commands, states)
 	} else if w.stragglers != nil && len(states) < len(observed) {

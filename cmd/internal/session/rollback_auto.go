@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

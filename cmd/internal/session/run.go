@@ -10,11 +10,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/rollout/journal"
 	"quorate.dev/quorate/regions"
 )
 

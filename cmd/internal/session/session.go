@@ -9,8 +9,8 @@ import (
 	"log/slog"
 	"time"
 
-	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/ownership"
 	"quorate.dev/quorate/regions/kube"
 )
 

@@ -14,9 +14,9 @@ import (
 	"quorate.dev/quorate/cmd/internal/confinedfs"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )

@@ -3,8 +3,8 @@ package session
 import (
 	"context"
 
-	"quorate.dev/quorate/internal/collector"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/collector"
 )
 
 // CollectStatusEvidence queries the database for `quorate status` and `quorate monitor`. It stores nothing, so every refresh starts over.

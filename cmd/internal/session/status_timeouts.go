@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -186,25 +186,25 @@ func (lateReplicaError) Error() string { return "timed out. To wait longer, pass
 // A command that started and hangs is returned as a failed command, as if the database client's own timeout had expired. An error would
 // mean that nothing is known about the replica, and a status would then trust the readiness of its pod.
 func (d *stragglerDetector) exec(ctx context.Context, id regions.ReplicaID, key string,
-	run func(context.Context) (answers.Output, error),
-) (answers.Output, error) {
+	run func(context.Context) (dboutput.Output, error),
+) (dboutput.Output, error) {
 	if d == nil {
 		return run(ctx)
 	}
 	timer, start, peers := &requestTimer{}, time.Now(), d.startCommand(key)
-	result := make(chan answers.Output, 1)
+	result := make(chan dboutput.Output, 1)
 	err := runUnlessLate(timer.attachTo(ctx), func(ctx context.Context) error {
 		out, err := run(ctx)
 		result <- out
 		return err
 	}, func() error { return d.checkReplica(id, peers, time.Since(start), timer) })
 	late, isLate := errors.AsType[lateReplicaError](err)
-	var out answers.Output
+	var out dboutput.Output
 	switch {
 	case !isLate:
 		out = <-result
 	case late.commandStarted:
-		out, err = answers.Output{ExitCode: -1, Stderr: late.Error()}, nil
+		out, err = dboutput.Output{ExitCode: -1, Stderr: late.Error()}, nil
 	}
 	d.finishCommand(peers, time.Since(start), err == nil && out.ExitCode == 0)
 	return out, err

@@ -11,9 +11,9 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/terraform"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/ownership"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/safety/ownership"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/accounts"
-	"quorate.dev/quorate/internal/loadbalancer"
-	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // inputWarnings checks the certificates in tls.alsoTrust against the session's clock, if it has one, the encoding of components and

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
 )
 

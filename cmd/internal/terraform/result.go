@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/accounts"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/regions"
 )
 

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/manifest"
-	"quorate.dev/quorate/internal/yamlalias"
+	"quorate.dev/quorate/internal/yamlnode"
+	"quorate.dev/quorate/kustomize/manifest"
 )
 
 // Content is what is uploaded. It names the volume, which the user may define, and its mount path. The default is an emptyDir.
@@ -44,7 +44,7 @@ type Spec struct {
 func Parse(data []byte, kubeconfigSecret string, content Content) (Spec, error) {
 	s := Spec{content: content}
 	var fields map[string]any
-	if err := yamlalias.Check(data); err != nil {
+	if err := yamlnode.Check(data); err != nil {
 		return s, err
 	}
 	if err := yaml.Unmarshal(data, &fields); err != nil {

@@ -10,16 +10,16 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/simulator"
 )
 
 // WriteSimulatedFailure prints the simulated result of a failure.
-func WriteSimulatedFailure(out io.Writer, style Style, o fleet.ScenarioOutcome) {
+func WriteSimulatedFailure(out io.Writer, style Style, o simulator.ScenarioOutcome) {
 	style.writeWrapped(out, "Simulated result: "+DescribeAvailability(o), 0)
 }
 
 // WriteSimulatedRun prints the simulated duration of a plan and any loss of quorum.
-func WriteSimulatedRun(out io.Writer, style Style, c fleet.RunTiming) {
+func WriteSimulatedRun(out io.Writer, style Style, c simulator.RunTiming) {
 	text := "the database keeps quorum throughout"
 	if c.NoQuorumModel {
 		text = "its effect on availability is unknown, because " + noQuorumModel

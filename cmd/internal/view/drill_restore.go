@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/regions"
 )
 

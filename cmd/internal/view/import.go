@@ -5,8 +5,8 @@ import (
 	"io"
 	"strings"
 
-	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dbimport"
 )
 
 // WriteImports prints the result of `quorate import status`.

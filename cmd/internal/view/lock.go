@@ -5,9 +5,9 @@ import (
 	"io"
 	"time"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // LockReport shows which run holds the lock in each cluster.

@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -60,7 +60,7 @@ func TestMembershipChangeOutput(t *testing.T) {
 			t.Parallel()
 			in := desiredInputWithReplicas(t, c.database, c.before)
 			start := time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
-			simulator := fleet.New(in.Topology, fleet.Assumptions{Start: start, Restart: 30 * time.Second})
+			simulator := simulator.New(in.Topology, simulator.Assumptions{Start: start, Restart: 30 * time.Second})
 			in = simulator.Observe(in)
 			assert.NilError(t, simulator.RunSetup(t.Context(), in, planner.Build(in)))
 			in, plan := simulator.Replace(in, regions.ReplicaID{Cluster: "e1", Pool: "bank"})
@@ -86,7 +86,7 @@ func TestMembershipChangeOutput(t *testing.T) {
 
 // assertRemovalHealthEvents runs a plan, and checks that departing replicas appear while they exist and that their removal never shows as
 // a loss of quorum.
-func assertRemovalHealthEvents(t *testing.T, simulator *fleet.Simulator, in planner.Input, plan *planner.Plan) {
+func assertRemovalHealthEvents(t *testing.T, simulator *simulator.Simulator, in planner.Input, plan *planner.Plan) {
 	t.Helper()
 	var snapshots []*rollout.Health
 	assert.NilError(t, simulator.Run(t.Context(), in, plan, "run", func(e rollout.Event) {

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -49,7 +49,7 @@ func TestRegionExpansionPlanOutput(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			from, to := loadCustomBaseInput(t, "adopted-"+name), loadCustomBaseInput(t, "spread-"+name)
-			simulator := fleet.New(to.Topology, fleet.Assumptions{Restart: 30 * time.Second})
+			simulator := simulator.New(to.Topology, simulator.Assumptions{Restart: 30 * time.Second})
 			in := simulator.Observe(from)
 			assert.NilError(t, simulator.RunSetup(t.Context(), in, planner.Build(in)))
 			in = simulator.Observe(to)

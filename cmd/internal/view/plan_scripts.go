@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/scripts"
+	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
 )
 

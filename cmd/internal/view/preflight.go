@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 )

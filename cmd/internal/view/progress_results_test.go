@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -32,7 +32,8 @@ func TestPlanAndRunSummariesListChanges(t *testing.T) {
 		return d.OfflinePlanInputWith(planner.Input{AllowRemoval: []string{"e1"}})
 	}
 	in := edited("", "")
-	simulator := fleet.New(in.Topology, fleet.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC), Restart: 30 * time.Second})
+	simulator := simulator.New(in.Topology, simulator.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC),
+		Restart: 30 * time.Second})
 	var out strings.Builder
 	run := func(name string, rollback bool, plan *planner.Plan) string {
 		var shown, narration strings.Builder

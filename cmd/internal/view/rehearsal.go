@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -128,7 +128,7 @@ func (r *RehearsalPrinter) printLine(e rollout.Event, line string) {
 
 // End prints the run's duration, its soak time, and the lowest and final fault tolerance. Where the plan and the simulator
 // disagree, it prints the weaker result.
-func (r *RehearsalPrinter) End(trace fleet.RunTrace, err error) {
+func (r *RehearsalPrinter) End(trace simulator.RunTrace, err error) {
 	var stopped *rollout.StoppedError
 	switch {
 	case r.json, err != nil && !errors.As(err, &stopped):

@@ -7,8 +7,8 @@ import (
 
 	"quorate.dev/quorate/internal/survival"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 )
 
 // FailureRehearsalPrinter prints a rehearsal with a simulated failure, including any re-runs.
@@ -37,7 +37,7 @@ func (l *FailureRehearsalPrinter) Event(e rollout.Event) {
 }
 
 // WriteOutcome prints the result of the simulated failure.
-func (l *FailureRehearsalPrinter) WriteOutcome(plan *planner.Plan, o fleet.ScenarioOutcome) {
+func (l *FailureRehearsalPrinter) WriteOutcome(plan *planner.Plan, o simulator.ScenarioOutcome) {
 	if l.json {
 		_ = json.NewEncoder(l.out).Encode(failureJSONLine(o)) // write errors are reported when the command exits
 		return
@@ -54,15 +54,15 @@ func (l *FailureRehearsalPrinter) WriteOutcome(plan *planner.Plan, o fleet.Scena
 	l.style.writeWrapped(l.out, text, progressHangingIndent)
 }
 
-func failureJSONLine(o fleet.ScenarioOutcome) any {
+func failureJSONLine(o simulator.ScenarioOutcome) any {
 	return struct {
 		FormatVersion string `json:"format_version"`
 		Type          string `json:"type"`
-		fleet.ScenarioOutcome
+		simulator.ScenarioOutcome
 	}{planner.FormatVersion, "loss", o}
 }
 
-func describeFailureTiming(plan *planner.Plan, o fleet.ScenarioOutcome) string {
+func describeFailureTiming(plan *planner.Plan, o simulator.ScenarioOutcome) string {
 	at := slices.IndexFunc(plan.Steps, func(s planner.Step) bool { return s.ID == o.Step })
 	if at < 0 {
 		return "in steady state"
@@ -73,7 +73,7 @@ func describeFailureTiming(plan *planner.Plan, o fleet.ScenarioOutcome) string {
 const noQuorumModel = "the topology has no quorum model (survive.model)"
 
 // DescribeAvailability reports whether the database kept quorum.
-func DescribeAvailability(o fleet.ScenarioOutcome) string {
+func DescribeAvailability(o simulator.ScenarioOutcome) string {
 	switch {
 	case o.Exposure == nil:
 		return "The database was not initialised yet."
@@ -97,7 +97,7 @@ func WriteSimulationAssumptions(t OutputOptions, notes []string) {
 }
 
 // WriteFailureScenarios prints the worst case of each failure, most severe first. trials is the number of simulated scenarios.
-func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []fleet.ScenarioOutcome, trials int) {
+func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []simulator.ScenarioOutcome, trials int) {
 	if t.JSON {
 		for _, o := range outcomes {
 			_ = json.NewEncoder(t.Out).Encode(failureJSONLine(o))
@@ -108,9 +108,14 @@ func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []fleet
 		pluralise(trials, "simulation", "simulations")), 0)
 	rows := [][]string{{"FAILURE", "QUORUM LOSS", "DELAY", "WORST TIMING"}}
 	for _, o := range outcomes {
-		alike := slices.DeleteFunc(slices.Clone(outcomes), func(other fleet.ScenarioOutcome) bool { return other.Loss.Part != o.Loss.Part })
+		alike := slices.DeleteFunc(slices.Clone(outcomes), func(other simulator.ScenarioOutcome) bool {
+			return other.Loss.Part != o.Loss.Part
+		})
 		what := o.Loss.Title()
-		if len(alike) > 1 && !slices.ContainsFunc(alike, func(other fleet.ScenarioOutcome) bool { return rendersDifferently(o, other) }) {
+		if len(alike) > 1 && !slices.ContainsFunc(alike, func(other simulator.ScenarioOutcome) bool {
+			return rendersDifferently(o,
+				other)
+		}) {
 			if o.Loss.Name != alike[0].Loss.Name {
 				continue
 			}
@@ -127,13 +132,13 @@ func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []fleet
 	writeOptimismNotes(t, plan)
 }
 
-func rendersDifferently(a, b fleet.ScenarioOutcome) bool {
+func rendersDifferently(a, b simulator.ScenarioOutcome) bool {
 	return a.Step != b.Step || a.Stuck != b.Stuck || (a.Exposure == nil) != (b.Exposure == nil) ||
 		FormatDuration(a.Outage) != FormatDuration(b.Outage) ||
 		FormatDuration(a.Late) != FormatDuration(b.Late)
 }
 
-func (s Style) describeQuorumLoss(o fleet.ScenarioOutcome) string {
+func (s Style) describeQuorumLoss(o simulator.ScenarioOutcome) string {
 	switch {
 	case o.Exposure == nil:
 		return "not initialised"
@@ -145,7 +150,7 @@ func (s Style) describeQuorumLoss(o fleet.ScenarioOutcome) string {
 	return "none"
 }
 
-func describeDelay(o fleet.ScenarioOutcome) string {
+func describeDelay(o simulator.ScenarioOutcome) string {
 	if o.Stuck != "" {
 		return "never completes"
 	}

@@ -11,8 +11,8 @@ import (
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -45,23 +45,23 @@ func TestRehearsalSummaryShowsWeakestTolerance(t *testing.T) {
 	}
 	p.Event(rollout.Event{Type: rollout.EventHealth, Health: &rollout.Health{Exposure: *tolerance(3, 3)}})
 	out.Reset()
-	p.End(fleet.RunTrace{Lowest: tolerance(1, 2), Final: tolerance(3, 2)}, nil)
+	p.End(simulator.RunTrace{Lowest: tolerance(1, 2), Final: tolerance(3, 2)}, nil)
 	assert.Check(t, strings.Contains(out.String(), tolerance(1, 1).String()), &out)
 	assert.Check(t, strings.Contains(out.String(), tolerance(3, 2).String()), &out)
 }
 
 func TestFailureScenariosWithoutQuorumModel(t *testing.T) {
-	var outcomes []fleet.ScenarioOutcome
+	var outcomes []simulator.ScenarioOutcome
 	for _, name := range []string{"a", "b"} {
-		for _, part := range []fleet.FailureDomain{fleet.DomainZone, fleet.DomainNode} {
-			outcomes = append(outcomes, fleet.ScenarioOutcome{
-				Loss: fleet.Failure{Part: part, Name: name}, Exposure: &regions.FaultTolerance{}, NoQuorumModel: true,
+		for _, part := range []simulator.FailureDomain{simulator.DomainZone, simulator.DomainNode} {
+			outcomes = append(outcomes, simulator.ScenarioOutcome{
+				Loss: simulator.Failure{Part: part, Name: name}, Exposure: &regions.FaultTolerance{}, NoQuorumModel: true,
 			})
 		}
 	}
 	var out bytes.Buffer
 	WriteFailureScenarios(OutputOptions{Out: &out}, &planner.Plan{}, outcomes, len(outcomes))
 	WriteSimulatedFailure(&out, Style{}, outcomes[0])
-	WriteSimulatedRun(&out, Style{}, fleet.RunTiming{Took: time.Minute, NoQuorumModel: true})
+	WriteSimulatedRun(&out, Style{}, simulator.RunTiming{Took: time.Minute, NoQuorumModel: true})
 	golden.Assert(t, out.String(), "rehearsal-without-quorum-model.golden")
 }

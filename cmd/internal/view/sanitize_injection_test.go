@@ -20,8 +20,8 @@ import (
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
-	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
 )
 
@@ -68,7 +68,7 @@ func newUpgradeInput(t *testing.T) planner.Input {
 		return d.OfflinePlanInput()
 	}
 	before, after := desired("v25.4.0"), desired("v25.4.1")
-	simulator := fleet.New(after.Topology, fleet.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)})
+	simulator := simulator.New(after.Topology, simulator.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)})
 	before = simulator.Observe(before)
 	assert.NilError(t, simulator.RunSetup(context.Background(), before, planner.Build(before)))
 	return simulator.Observe(after)

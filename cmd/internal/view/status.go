@@ -11,14 +11,14 @@ import (
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/suggest"
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/archive"
-	"quorate.dev/quorate/internal/diagnosis"
-	"quorate.dev/quorate/internal/drains"
-	"quorate.dev/quorate/internal/endpoints"
-	"quorate.dev/quorate/internal/evidence"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/archive"
+	"quorate.dev/quorate/planner/database/diagnosis"
+	"quorate.dev/quorate/planner/database/endpoints"
+	"quorate.dev/quorate/planner/safety"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // Status is the current state of a deployment, with its clusters in rollout order.

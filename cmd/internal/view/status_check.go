@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/safety"
+	"quorate.dev/quorate/planner/database/diagnosis"
+	"quorate.dev/quorate/planner/safety"
 )
 
 // CheckSurvival passes the status to [safety.CheckSurvival]. Call it after all other fields are set.

@@ -8,8 +8,8 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/internal/survival"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/diagnosis"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 )

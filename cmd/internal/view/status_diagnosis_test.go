@@ -7,9 +7,9 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
-	"quorate.dev/quorate/internal/diagnosis"
-	"quorate.dev/quorate/internal/endpoints"
-	"quorate.dev/quorate/internal/safety"
+	"quorate.dev/quorate/planner/database/diagnosis"
+	"quorate.dev/quorate/planner/database/endpoints"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // Values of ReplicaStatus.DNSState.

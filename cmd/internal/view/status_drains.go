@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 // webhookHealth returns nil if the cluster has no eviction webhook, or no replica for it to protect yet.

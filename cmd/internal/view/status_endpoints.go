@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/internal/endpoints"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"quorate.dev/quorate/internal/leadership"
+	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/regions"
 )
 

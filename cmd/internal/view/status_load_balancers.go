@@ -3,9 +3,9 @@ package view
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/loadbalancer"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // LoadBalancerStatus is the load balancer of one replica.

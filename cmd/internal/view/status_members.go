@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // membersSection is the part of a status about database members and the retained PVCs of removed ones.

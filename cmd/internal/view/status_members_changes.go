@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // MembershipChangeStatus is a replica that is joining, leaving or being replaced.

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
@@ -43,7 +43,7 @@ func (s *statusFixture) setUsageReadings(fill func(h *diskusage.ClusterObservati
 // setDiskUsage makes usw1/bank-1 use the given GiB of 100, and all other replicas 30.
 func (s *statusFixture) setDiskUsage(used int64) {
 	s.setUsageReadings(func(h *diskusage.ClusterObservation, id regions.ReplicaID, host string) {
-		disk := answers.Disk{Host: host, Capacity: 100 * gibibyte, Available: 70 * gibibyte}
+		disk := dboutput.Disk{Host: host, Capacity: 100 * gibibyte, Available: 70 * gibibyte}
 		if id == bankReplica("usw1", 1) {
 			disk.Available = (100 - used) * gibibyte
 		}
@@ -56,7 +56,7 @@ func (s *statusFixture) setEtcdQuotaUsage(size, inUse int64, alarm bool) {
 	s.useEtcd("")
 	s.setUsageReadings(func(h *diskusage.ClusterObservation, _ regions.ReplicaID, host string) {
 		const part = 2*gibibyte/100 + 1
-		h.Members = append(h.Members, answers.QuotaUsage{
+		h.Members = append(h.Members, dboutput.QuotaUsage{
 			Host: host, Size: size * part, InUse: inUse * part, Quota: 2 * gibibyte, Revision: 4711, Alarm: alarm,
 		})
 	})

@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/internal/evidence"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/safety"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 

@@ -9,7 +9,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/internal/quorum"
+	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/diagnosis"
 	"quorate.dev/quorate/regions"
 )
 

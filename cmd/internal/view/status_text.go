@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/replicas"
 )
 
 // WriteText prints the status as a summary sentence, an overview, tables and details.

@@ -8,9 +8,9 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/quorum"
-	"quorate.dev/quorate/internal/safety"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/database/quorum"
+	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
 

@@ -23,9 +23,9 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/internal/drains"
-	"quorate.dev/quorate/internal/evictions"
+	"quorate.dev/quorate/planner/rollout/evictions"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 	"quorate.dev/quorate/regions/kube"
 )
 

@@ -24,9 +24,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/cert"
 
-	"quorate.dev/quorate/internal/drains"
-	"quorate.dev/quorate/internal/evictions"
+	"quorate.dev/quorate/planner/rollout/evictions"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 	"quorate.dev/quorate/regions/kube"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/diagnosis"
 )
 
 // stalledStatus is the result of `quorate status --check` with the default timeouts.

@@ -21,7 +21,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 // workspace is a directory with a topology file, in which a test runs quorate against the sandbox.

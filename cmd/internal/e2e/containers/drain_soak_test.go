@@ -19,8 +19,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
-	"quorate.dev/quorate/internal/drains"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/drains"
 )
 
 const webhookSpec = `evictionWebhook: {image: "quorate.test/quorate:test"}`

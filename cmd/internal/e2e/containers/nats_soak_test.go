@@ -10,7 +10,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 // The NATS example profile runs a real JetStream cluster in three regions while a client publishes continuously.

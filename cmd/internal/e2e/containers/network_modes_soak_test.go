@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
-	"quorate.dev/quorate/internal/hostnetwork"
+	"quorate.dev/quorate/kustomize/hostnetwork"
 	"quorate.dev/quorate/planner/preflight"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/diagnosis"
-	"quorate.dev/quorate/internal/leadership"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/diagnosis"
+	"quorate.dev/quorate/planner/database/leadership"
 )
 
 // preflight predicts the standby that commits wait for, and status confirms it. apply changes both settings without a restart.

@@ -17,10 +17,10 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/cmd/internal/report"
-	"quorate.dev/quorate/internal/endpoints"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/restoredrill"
+	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 )
 
 const exitDrillFailed = 13

@@ -17,8 +17,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
-	"quorate.dev/quorate/internal/diagnosis"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/diagnosis"
 	"quorate.dev/quorate/regions"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/diagnosis"
+	"quorate.dev/quorate/planner/database/diagnosis"
 )
 
 // The primary's file system is frozen while applications write through the endpoints. quorate has least-privilege roles.

@@ -15,8 +15,8 @@ import (
 	"gotest.tools/v3/assert/cmp"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
-	"quorate.dev/quorate/internal/dbimport"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/database/dbimport"
 )
 
 const (

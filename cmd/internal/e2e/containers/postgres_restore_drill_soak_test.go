@@ -17,8 +17,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/internal/restoredrill"
 	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/regions"
 )
 

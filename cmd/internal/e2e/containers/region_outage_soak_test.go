@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 // Five members run as 2+2+1 under write load. The run is killed during an upgrade, and the one-member region goes down. On another

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/planner/journal"
+	"quorate.dev/quorate/planner/rollout/journal"
 )
 
 // errorRecordingTB records errors instead of failing the test.

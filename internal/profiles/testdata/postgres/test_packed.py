@@ -13,7 +13,7 @@ from pod import INTERNAL, MODULES, SCRIPTS
 PACKER = runpy.run_path(str(INTERNAL / "profiles/pack_scripts.py"))
 PLAIN = {path.name: path.read_text() for path in SCRIPTS.glob("*.py")}
 INDEX, STREAM = PACKER["contents"](SCRIPTS.parent)
-# The stub is that of TestPackFormat in internal/scripts.
+# The stub is that of TestPackFormat in kustomize/scripts.
 PACKED = {
     **PLAIN, **{path.name: path.read_text() for path in SCRIPTS.parent.glob("packed/_packed.*")},
     **{name: f"import _packed; _packed.run('{name}', globals())\n" for name in (entry.split(":")[0] for entry in INDEX.split())},

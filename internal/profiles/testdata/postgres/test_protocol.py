@@ -1,4 +1,4 @@
-"""The exchanges of internal/archive/testdata/protocol.json. A Go test checks that quorate sends and parses the same."""
+"""The exchanges of planner/database/archive/testdata/protocol.json. A Go test checks that quorate sends and parses the same."""
 import json
 import os
 import re

@@ -1,4 +1,0 @@
-package fleet
-
-// SeedCount exposes seedCount to the external test package.
-var SeedCount = seedCount

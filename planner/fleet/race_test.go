@@ -1,6 +1,0 @@
-//go:build race
-
-package fleet
-
-// raceEnabled reports whether the race detector is on, which makes tests several times slower.
-const raceEnabled = true

@@ -1,0 +1,4 @@
+package simulator
+
+// SeedCount exposes seedCount to the external test package.
+var SeedCount = seedCount
