@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
@@ -84,8 +83,8 @@ func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topol
 
 func commandSubresources(p Profile) (out []string) {
 	p.Client, p.Snapshots = nil, nil
-	for _, command := range hooks.Commands(p) {
-		if invocation, _ := hooks.ParseCommand(command.Argv); invocation.HTTP == nil { // validated when the profile was loaded
+	for _, command := range profiles.Commands(p) {
+		if invocation, _ := profiles.ParseCommand(command.Argv); invocation.HTTP == nil { // validated when the profile was loaded
 			out = append(out, "pods/exec")
 		} else {
 			out = append(out, "pods/portforward")

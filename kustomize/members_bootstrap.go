@@ -7,8 +7,8 @@ import (
 	"path"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -26,7 +26,7 @@ func BootstrapMemberList(t *regions.Topology, p Profile) regions.MemberList {
 func StartupListEntries(t *regions.Topology, p Profile, ids []regions.ReplicaID) []string {
 	return lists.Map(ids, func(id regions.ReplicaID) string {
 		entry := t.ExpandReplicaID(cmp.Or(p.Members.ListedAs, "{host}"), id)
-		return hooks.ExpandPlaceholders(entry, id.Pod()+"."+id.Cluster+"."+normalizedDNSZone(t), p.SeedPort)
+		return profiles.ExpandPlaceholders(entry, id.Pod()+"."+id.Cluster+"."+normalizedDNSZone(t), p.SeedPort)
 	})
 }
 

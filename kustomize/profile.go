@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
@@ -29,36 +28,36 @@ type Profile struct {
 	// DefaultVoters is the number of voters per group, by the failure to tolerate.
 	DefaultVoters map[regions.Failure]int `yaml:"defaultVoters"`
 	// Members describes membership changes. It is zero if the database discovers its members.
-	Members hooks.Members `yaml:"members"`
+	Members profiles.Members `yaml:"members"`
 	// FixedFlags are the identity, discovery and locality flags, which patches and components must not change.
 	FixedFlags []string `yaml:"fixedFlags"`
 	// FixedVariables are the environment variables that are equivalent to such flags.
-	FixedVariables []string      `yaml:"fixedVariables"`
-	Upgrade        hooks.Upgrade `yaml:"upgrade"`
-	Hooks          hooks.Hooks   `yaml:"hooks"`
+	FixedVariables []string         `yaml:"fixedVariables"`
+	Upgrade        profiles.Upgrade `yaml:"upgrade"`
+	Hooks          profiles.Hooks   `yaml:"hooks"`
 	// Settings are the database settings that quorate sets if they are unset.
-	Settings []hooks.Setting `yaml:"settings"`
+	Settings []profiles.Setting `yaml:"settings"`
 	// Client is the database's command-line client, if known. It is not part of the profile's digest.
-	Client *hooks.Client `yaml:"client" json:"-"`
+	Client *profiles.Client `yaml:"client" json:"-"`
 	// Shadowing handles environment variables that conflict with the client's flags. It is nil if flags take precedence, and is not part
 	// of the digest.
-	Shadowing *hooks.EnvFlagConflict `yaml:"envFlagConflict" json:"-"`
+	Shadowing *profiles.EnvFlagConflict `yaml:"envFlagConflict" json:"-"`
 	// Snapshots has the commands that back up and restore the database. It is nil if there are none, and is not part of the digest.
-	Snapshots *hooks.Snapshots `yaml:"snapshots" json:"-"`
+	Snapshots *profiles.Snapshots `yaml:"snapshots" json:"-"`
 	// Sidecars are the further containers that hold part of the database's state.
-	Sidecars []hooks.Sidecar `yaml:"sidecars" json:",omitempty"`
+	Sidecars []profiles.Sidecar `yaml:"sidecars" json:",omitempty"`
 	// GeneratedSecrets are the keys of the Secret whose random values all clusters share.
 	GeneratedSecrets []string `yaml:"generatedSecrets" json:",omitempty"`
 	// Configuration reconciles spec.parameters and spec.clientAuthentication. It is nil if the profile supports neither.
-	Configuration *hooks.Configuration `yaml:"configuration" json:",omitempty"`
+	Configuration *profiles.Configuration `yaml:"configuration" json:",omitempty"`
 	// Archive backs up to and restores from the repository of spec.archive. It is nil if the profile has none.
-	Archive *hooks.Archive `yaml:"archive" json:",omitempty"`
+	Archive *profiles.Archive `yaml:"archive" json:",omitempty"`
 	// Import is the command of `quorate import`. It may be nil, and is not part of the digest.
-	Import *hooks.Import `yaml:"import" json:"-"`
+	Import *profiles.Import `yaml:"import" json:"-"`
 	// Scripts describes the ConfigMap with the files that the commands run. It may be nil, and is not part of the digest.
-	Scripts *hooks.Scripts `yaml:"scripts" json:"-"`
+	Scripts *profiles.Scripts `yaml:"scripts" json:"-"`
 	// Endpoints describes the proxies of spec.endpoints. It may be nil, and is not part of the digest.
-	Endpoints *hooks.Endpoints `yaml:"endpoints" json:"-"`
+	Endpoints *profiles.Endpoints `yaml:"endpoints" json:"-"`
 	// Certificates, Topology and Running are read by other packages, as profiles.Facts.
 	Certificates profiles.Certificates `yaml:"certificates"`
 	Topology     profiles.Topology     `yaml:"topology"`
@@ -105,7 +104,7 @@ func ProfileNames() []string { return profiles.Names() }
 
 // LoadProfile reads a built-in profile. The error for an unknown name lists the available profiles.
 func LoadProfile(name string) (Profile, error) {
-	return loadBuiltinProfile(name, hooks.ConnectionOptions{AdvertisedScheme: "http"})
+	return loadBuiltinProfile(name, profiles.ConnectionOptions{AdvertisedScheme: "http"})
 }
 
 // ProfileOf returns a topology's profile, with commands that use TLS if the topology does. It also fixes the listen address, so that
@@ -120,7 +119,7 @@ func ProfileOf(t *regions.Topology) (Profile, error) {
 }
 
 func loadProfileForTopology(t *regions.Topology) (Profile, error) {
-	opts := hooks.ConnectionOptions{AdvertisedScheme: "http"}
+	opts := profiles.ConnectionOptions{AdvertisedScheme: "http"}
 	if t.Secure() {
 		opts = tlsConnectionOptions(t)
 	}
@@ -129,13 +128,13 @@ func loadProfileForTopology(t *regions.Topology) (Profile, error) {
 	if err != nil || !t.Secure() || regions.RequiresCertificates(t) {
 		return p, err
 	}
-	plain, err := loadProfile(t, hooks.ConnectionOptions{AdvertisedScheme: "http"})
+	plain, err := loadProfile(t, profiles.ConnectionOptions{AdvertisedScheme: "http"})
 	p.withoutTLS = &plain
 	return p, err
 }
 
-func tlsConnectionOptions(t *regions.Topology) hooks.ConnectionOptions {
-	opts := hooks.ConnectionOptions{CertDir: strings.TrimSuffix(t.CertificatesDirectory(), "/"), AdvertisedScheme: advertisedURLScheme(t)}
+func tlsConnectionOptions(t *regions.Topology) profiles.ConnectionOptions {
+	opts := profiles.ConnectionOptions{CertDir: strings.TrimSuffix(t.CertificatesDirectory(), "/"), AdvertisedScheme: advertisedURLScheme(t)}
 	facts := t.ProfileFacts()
 	for _, issued := range facts.Certificates.Issued {
 		if custom := t.Spec.TLS.Files; custom != nil && !issued.Server {
@@ -147,7 +146,7 @@ func tlsConnectionOptions(t *regions.Topology) hooks.ConnectionOptions {
 	return opts
 }
 
-func loadProfile(t *regions.Topology, opts hooks.ConnectionOptions) (Profile, error) {
+func loadProfile(t *regions.Topology, opts profiles.ConnectionOptions) (Profile, error) {
 	switch source := t.ProfileSource; {
 	case source != nil:
 		p, err := decodeProfile(source.Definition, nil, path.Join(t.Spec.Profile, profiles.FileName), opts)
@@ -159,7 +158,7 @@ func loadProfile(t *regions.Topology, opts hooks.ConnectionOptions) (Profile, er
 	return loadBuiltinProfile(t.Spec.Profile, opts)
 }
 
-func loadBuiltinProfile(name string, opts hooks.ConnectionOptions) (Profile, error) {
+func loadBuiltinProfile(name string, opts profiles.ConnectionOptions) (Profile, error) {
 	for _, known := range ProfileNames() {
 		if known != name {
 			continue
@@ -184,7 +183,7 @@ func loadBuiltinProfile(name string, opts hooks.ConnectionOptions) (Profile, err
 }
 
 // readProfile decodes and validates the profile.yaml of a built-in profile. location is the name of dir in errors.
-func readProfile(dir fs.FS, location string, opts hooks.ConnectionOptions) (Profile, error) {
+func readProfile(dir fs.FS, location string, opts profiles.ConnectionOptions) (Profile, error) {
 	location = path.Join(location, "profile.yaml")
 	data, err := fs.ReadFile(dir, "profile.yaml")
 	if err != nil {
@@ -195,10 +194,10 @@ func readProfile(dir fs.FS, location string, opts hooks.ConnectionOptions) (Prof
 
 // decodeProfile decodes and validates the content of a profile.yaml. dir has the manifests of a built-in profile, and is nil for any other.
 // location is the file's name in errors.
-func decodeProfile(data []byte, dir fs.FS, location string, opts hooks.ConnectionOptions) (Profile, error) {
-	decode := hooks.Decode[profiles.Certificates, profiles.Topology, profiles.CommandLine]
+func decodeProfile(data []byte, dir fs.FS, location string, opts profiles.ConnectionOptions) (Profile, error) {
+	decode := profiles.Decode
 	if dir != nil {
-		decode = hooks.DecodeBuiltin[profiles.Certificates, profiles.Topology, profiles.CommandLine]
+		decode = profiles.DecodeBuiltin
 	}
 	definition, err := decode(data, opts)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 func TestProfileDigestCoversBehaviourOnly(t *testing.T) {
@@ -43,9 +43,9 @@ func TestProfileDigestIgnoresGoNames(t *testing.T) {
 		Timeout string   `yaml:"timeout"`
 	}{[]string{"a"}, "1s"}
 	after := struct {
-		Limit   string      `yaml:"timeout"`
-		Command []string    `yaml:"argv"`
-		Added   *hooks.Hook `yaml:"added"`
+		Limit   string         `yaml:"timeout"`
+		Command []string       `yaml:"argv"`
+		Added   *profiles.Hook `yaml:"added"`
 	}{Limit: "1s", Command: []string{"a"}}
 	assert.DeepEqual(t, digestValue(reflect.ValueOf(before), ""), digestValue(reflect.ValueOf(after), ""))
 }

@@ -12,7 +12,6 @@ import (
 	"gotest.tools/v3/assert"
 	"gotest.tools/v3/golden"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
@@ -33,7 +32,7 @@ func TestLoadProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if g.Model != regions.ModelNone || g.HasBuiltinManifests() || g.Hooks != (hooks.Hooks{Connects: g.Hooks.Connects}) {
+	if g.Model != regions.ModelNone || g.HasBuiltinManifests() || g.Hooks != (profiles.Hooks{Connects: g.Hooks.Connects}) {
 		t.Errorf("unexpected profile %+v", g)
 	}
 	if _, err := LoadProfile("cassandra"); err == nil || !strings.Contains(err.Error(), "cockroachdb, etcd, generic") {
@@ -133,7 +132,7 @@ func TestInvalidProfilesAreRejected(t *testing.T) {
 	}
 	var output strings.Builder
 	for _, test := range tests {
-		_, err := decodeProfile([]byte(test.yaml), nil, "p/profile.yaml", hooks.ConnectionOptions{})
+		_, err := decodeProfile([]byte(test.yaml), nil, "p/profile.yaml", profiles.ConnectionOptions{})
 		fmt.Fprintf(&output, "%s: %s\n", test.name, strings.TrimSpace(fmt.Sprint(err)))
 	}
 	golden.Assert(t, output.String(), "errors-profiles.golden")
@@ -146,9 +145,9 @@ func TestProfileHasEveryDecodedField(t *testing.T) {
 		assert.NilError(t, err)
 		data, err := fs.ReadFile(dir, "profile.yaml")
 		assert.NilError(t, err)
-		definition, err := hooks.Decode[profiles.Certificates, profiles.Topology, profiles.CommandLine](data, hooks.ConnectionOptions{})
+		definition, err := profiles.Decode(data, profiles.ConnectionOptions{})
 		assert.NilError(t, err)
-		profile, err := readProfile(dir, name, hooks.ConnectionOptions{})
+		profile, err := readProfile(dir, name, profiles.ConnectionOptions{})
 		assert.NilError(t, err)
 		for field, want := range reflect.ValueOf(definition).Fields() {
 			// The last five are only in profiles.Facts.

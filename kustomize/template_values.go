@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -250,6 +250,6 @@ func replicaDNSNames(t *regions.Topology) []string {
 
 // formatReplicaList expands format, which has the placeholders of Hook, for every replica, and joins the results with commas.
 func formatReplicaList(names []string, format string, port int) string {
-	out := lists.Map(names, func(name string) string { return hooks.ExpandPlaceholders(format, name, port) })
+	out := lists.Map(names, func(name string) string { return profiles.ExpandPlaceholders(format, name, port) })
 	return strings.Join(out, ",")
 }

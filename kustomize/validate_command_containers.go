@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // checkCommandContainers reports each container that the profile's commands run in, but that a StatefulSet's pods do not keep running.
@@ -13,8 +13,8 @@ func checkCommandContainers(p Profile, sts map[string]any) []error {
 	running := runningContainerNames(sts)
 	var errs []error
 	var reported []string
-	for _, command := range hooks.Commands(p) {
-		invocation, _ := hooks.ParseCommand(command.Argv) // validated when the profile was loaded
+	for _, command := range profiles.Commands(p) {
+		invocation, _ := profiles.ParseCommand(command.Argv) // validated when the profile was loaded
 		if name := invocation.Container; name != "" && !slices.Contains(running, name) && !slices.Contains(reported, name) {
 			reported = append(reported, name)
 			errs = append(errs, fmt.Errorf("StatefulSet %s has no container %q, in which the profile runs %s (available: %s). Add the "+

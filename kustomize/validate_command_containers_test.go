@@ -6,12 +6,12 @@ import (
 	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 func TestCommandContainerMustKeepRunning(t *testing.T) {
-	inTools := &hooks.Hook{Argv: []string{"@container", "tools", "dbctl"}}
-	p := Profile{Hooks: hooks.Hooks{Init: inTools, Serves: inTools, NoQuorum: &hooks.Hook{Argv: []string{"dbctl"}}}}
+	inTools := &profiles.Hook{Argv: []string{"@container", "tools", "dbctl"}}
+	p := Profile{Hooks: profiles.Hooks{Init: inTools, Serves: inTools, NoQuorum: &profiles.Hook{Argv: []string{"dbctl"}}}}
 	for pod, want := range map[string]int{
 		"containers: [{name: db}, {name: tools}]":                                          0,
 		"containers: [{name: db}], initContainers: [{name: tools, restartPolicy: Always}]": 0,

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -84,7 +84,7 @@ func (r Headroom) refuseInsufficientStorage(b *planBuilder, layout regions.Layou
 }
 
 // refuseInsufficientCPU distributes the total load evenly over the remaining replicas, which all have the same CPU resources.
-func (r Headroom) refuseInsufficientCPU(b *planBuilder, removed []string, cfg *hooks.DiskUsageQuery, labels headroomLabels) {
+func (r Headroom) refuseInsufficientCPU(b *planBuilder, removed []string, cfg *profiles.DiskUsageQuery, labels headroomLabels) {
 	busy := map[string]float64{} // a replica with several disks has a row for each
 	for _, disk := range r.Disks {
 		if disk.Busy == nil {

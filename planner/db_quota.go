@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
 // DataSizeQuery returns the query for the members' data sizes, or nil if the database has no data quota or no data.
-func DataSizeQuery(in Input) *hooks.QuotaHooks {
+func DataSizeQuery(in Input) *profiles.QuotaHooks {
 	if in.Profile.Hooks.Space == nil || !regions.DatabaseHasData(in.Topology, in.availableStates()) {
 		return nil
 	}
@@ -19,7 +19,7 @@ func DataSizeQuery(in Input) *hooks.QuotaHooks {
 }
 
 // QuotaExhaustedMessage explains that the database rejects writes because its data quota is exhausted, and how to recover.
-func QuotaExhaustedMessage(cfg hooks.QuotaHooks) string {
+func QuotaExhaustedMessage(cfg profiles.QuotaHooks) string {
 	return fmt.Sprintf("the data quota is exhausted (alarm %s). Raise %s, or free space with the commands that `quorate status` prints. "+
 		"Then run `quorate apply` to disarm the alarm", cfg.WayOut.Alarm, cfg.WayOut.Field)
 }

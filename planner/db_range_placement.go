@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -28,7 +28,7 @@ func tracksRangePlacement(in Input) bool {
 
 // PlacementQuery returns the command that counts the ranges that depend on one region, or nil if the result is irrelevant. While a region
 // is down, the database moves its voters to the others, so the count says nothing about its quorum.
-func PlacementQuery(in Input) *hooks.Hook {
+func PlacementQuery(in Input) *profiles.Hook {
 	if !tracksRangePlacement(in) || in.Offline || !regions.DatabaseHasData(in.Topology, in.availableStates()) {
 		return nil
 	}

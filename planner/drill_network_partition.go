@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -50,7 +50,7 @@ func (r Drill) refuseIneffectivePartition(ps *planState, b *planBuilder) {
 	if detectable := map[Fault]bool{
 		FaultIsolate: commands.Serves != nil, FaultAPI: commands.Connects != nil,
 		FaultDNS: commands.Gate != nil && (commands.Connects != nil ||
-			slices.ContainsFunc(commands.Gate.Tables, hooks.HealthTable.ListsPeers)),
+			slices.ContainsFunc(commands.Gate.Tables, profiles.HealthTable.ListsPeers)),
 	}; !detectable[r.Fault] {
 		b.addRefusal(Refusal{
 			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile \"" + ps.Profile.Name +

@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -15,7 +15,7 @@ import (
 
 // ReadMembers parses the output of the profile's member list command, and matches members to replicas by address. The states identify
 // replicas whose hostnames differ from those in the topology.
-func ReadMembers(t *regions.Topology, cfg hooks.MemberTable, out string, all ...regions.ClusterState) (regions.DatabaseMembers, error) {
+func ReadMembers(t *regions.Topology, cfg profiles.MemberTable, out string, all ...regions.ClusterState) (regions.DatabaseMembers, error) {
 	members, err := dboutput.ReadMembers(cfg, out)
 	clusters := regions.ClusterNames(t)
 	if cfg.AddressValue != "" {
@@ -44,14 +44,14 @@ func matchMemberByName(t *regions.Topology, pattern string, clusters []string, m
 		m.Address, m.Host, m.Live = "", "", false
 		return m
 	}
-	name, generation, ok := hooks.CutGeneration(pattern, m.Host)
-	pattern = strings.TrimSuffix(pattern, hooks.PlaceholderGeneration)
+	name, generation, ok := profiles.CutGeneration(pattern, m.Host)
+	pattern = strings.TrimSuffix(pattern, profiles.PlaceholderGeneration)
 	var found []regions.ReplicaID
 	for _, digits := range digitsPattern.FindAllString(name, -1) { // one of them is the ordinal
 		for _, cluster := range clusters {
 			for _, pool := range t.PoolNames() {
 				id, err := regions.ParseReplicaID(cluster + "/" + pool + "-" + digits)
-				if err == nil && id.HasPlausibleOrdinal() && hooks.ExpandPlaceholders(pattern, Hostname(t, id), 0) == name {
+				if err == nil && id.HasPlausibleOrdinal() && profiles.ExpandPlaceholders(pattern, Hostname(t, id), 0) == name {
 					found = append(found, id)
 				}
 			}
@@ -68,7 +68,7 @@ var digitsPattern = regexp.MustCompile(`[0-9]+`)
 // QueryMembers lists the members through one replica, and marks those that have a corruption alarm. run returns the output of a hook
 // in that replica. If the profile has alarms, the result proves a quorum even in versions that list members from their local state.
 func QueryMembers(
-	t *regions.Topology, cfg hooks.Members, run func(hooks.Hook) (string, error), states ...regions.ClusterState,
+	t *regions.Topology, cfg profiles.Members, run func(profiles.Hook) (string, error), states ...regions.ClusterState,
 ) (regions.DatabaseMembers, error) {
 	stdout, err := run(cfg.List.Hook)
 	if err != nil {
@@ -96,7 +96,7 @@ func QueryMembers(
 // MemberQueryReplicas returns the replicas of one cluster to try, in order, for QueryMembers: the first ready one. A corruption alarm makes
 // every member unready, and a sidecar can work while its pod is not ready. If no pod is ready in any cluster, it then returns all
 // running ones.
-func MemberQueryReplicas(cfg hooks.Members, state regions.ClusterState, all []regions.ClusterState) []regions.ReplicaID {
+func MemberQueryReplicas(cfg profiles.Members, state regions.ClusterState, all []regions.ClusterState) []regions.ReplicaID {
 	if id, found := replicas.FirstUp(state, replicas.WithPods(state)); found {
 		return []regions.ReplicaID{id}
 	}

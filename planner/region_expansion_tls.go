@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
@@ -43,7 +43,7 @@ func checkAdoptedDatabaseTLS(ps *planState, b *planBuilder, s *targetCluster) {
 				Hint: "remove these flags from the container command: the overlay sets them through environment variables",
 			})
 		}
-		refuseProbesWithoutCertificate(ps, b, p, pods.ProbesWithoutClientCert(start, hooks.ProgramName(ps.Profile.Client.Argv),
+		refuseProbesWithoutCertificate(ps, b, p, pods.ProbesWithoutClientCert(start, profiles.ProgramName(ps.Profile.Client.Argv),
 			ps.Topology.CertificatesDirectory()))
 	}
 }

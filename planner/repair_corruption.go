@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
@@ -156,8 +156,8 @@ func clientCommand(replicas []regions.ReplicaID, arguments string) string {
 	return "quorate client --replica " + ShellQuote(regions.SafeValue(replicas[0].String())) + " -- " + arguments
 }
 
-func removeMemberCommand(cfg hooks.Recovery, connected regions.DatabaseMembers, m regions.DatabaseMember) string {
-	argv, err := hooks.Hook{Argv: []string{cfg.Advice.Remove}}.CommandFor("", 0, m.ID)
+func removeMemberCommand(cfg profiles.Recovery, connected regions.DatabaseMembers, m regions.DatabaseMember) string {
+	argv, err := profiles.Hook{Argv: []string{cfg.Advice.Remove}}.CommandFor("", 0, m.ID)
 	if err != nil {
 		argv = []string{cfg.Advice.Remove} // the ID is out of range, so the placeholder stays
 	}

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -115,7 +115,7 @@ func refuseIncompatibleImage(ps *planState, b *planBuilder) {
 }
 
 // describeIncompatibility returns "" if the second image can start on the data of the first.
-func describeIncompatibility(path *hooks.UpgradePath, change imageChange) string {
+func describeIncompatibility(path *profiles.UpgradePath, change imageChange) string {
 	from, to := kustomize.VersionOf(change.from), kustomize.VersionOf(change.to)
 	_, digest, hasDigest := strings.Cut(change.from, "@")
 	switch {

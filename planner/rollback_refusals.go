@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -118,7 +118,7 @@ func withoutField(object map[string]any, path ...string) map[string]any {
 }
 
 // DataVersionQuery returns the query for the data version if the plan changes the database version, and otherwise nil.
-func DataVersionQuery(in Input) *hooks.Hook {
+func DataVersionQuery(in Input) *profiles.Hook {
 	rules := in.EffectiveProfile().Upgrade
 	switch {
 	case rules.Finalization == nil && rules.Version == nil, !newPlanState(in).dependsOnDataVersion():

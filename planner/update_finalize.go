@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -68,7 +68,7 @@ func (ps *planState) raisesDataVersion() (from string, raises bool) {
 }
 
 // UpgradeBlockerQueries returns the queries to run in the database before planning an upgrade.
-func UpgradeBlockerQueries(in Input) []hooks.FinalizationBlocker {
+func UpgradeBlockerQueries(in Input) []profiles.FinalizationBlocker {
 	if in.Profile.Upgrade.Finalization == nil {
 		return nil
 	}

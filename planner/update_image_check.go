@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -81,7 +81,7 @@ func checkSidecarUpgrades(ps *planState, b *planBuilder) {
 	}
 }
 
-func checkSidecarUpgrade(b *planBuilder, sidecar hooks.Sidecar, running []string, image string) {
+func checkSidecarUpgrade(b *planBuilder, sidecar profiles.Sidecar, running []string, image string) {
 	to := kustomize.VersionOf(image)
 	isNewer := func(from string) bool {
 		return semver.Compare(semver.MajorMinor(kustomize.VersionOf(from)), semver.MajorMinor(to)) > 0

@@ -3,7 +3,7 @@ package planner
 import (
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // upgradeVerdict is the result of checking an upgrade path. Its zero value allows the upgrade.
@@ -14,7 +14,7 @@ type upgradeVerdict struct {
 
 // evaluateUpgradePath checks whether a database may be upgraded directly between two versions. It allows any downgrade, whose safety
 // depends on the update's progress and not on the versions.
-func evaluateUpgradePath(rules *hooks.UpgradePath, from, to string) upgradeVerdict {
+func evaluateUpgradePath(rules *profiles.UpgradePath, from, to string) upgradeVerdict {
 	switch {
 	case rules == nil:
 		return upgradeVerdict{}
@@ -33,7 +33,7 @@ func evaluateUpgradePath(rules *hooks.UpgradePath, from, to string) upgradeVerdi
 	return upgradeVerdict{unknown: semver.MajorMinor(from) != semver.MajorMinor(to) && !upgradePathCovers(rules, to)}
 }
 
-func upgradePathCovers(rules *hooks.UpgradePath, version string) bool {
+func upgradePathCovers(rules *profiles.UpgradePath, version string) bool {
 	minor := semver.MajorMinor(version)
 	return semver.Compare(minor, semver.MajorMinor(rules.Stops[0])) >= 0 && semver.Compare(minor, rules.KnownTo) <= 0
 }

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 )
 
@@ -63,7 +62,7 @@ func profileSchemaForStruct(t reflect.Type, describe func(typeName, fieldName st
 		s.Properties[key] = property
 	}
 	if s.Properties["argv"] != nil && s.Properties["timeout"] != nil {
-		durationRule(hooks.DefaultTimeout)(s.Properties["timeout"])
+		durationRule(profiles.DefaultTimeout)(s.Properties["timeout"])
 	}
 	return s
 }

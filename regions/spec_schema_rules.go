@@ -3,7 +3,6 @@ package regions
 import (
 	"maps"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 )
 
@@ -159,8 +158,8 @@ func identityRules() map[string]func(*schemaNode) {
 		"spec.minKubernetesVersion":   patternRule(minKubernetesVersionPattern, OldestKubernetesVersion),
 		"spec.logicalReplication":     enumRule(logicalDisabled, logicalReplicationModes()),
 		"spec.replicaIDVariable":      enumRule(IdentityEnabled, identityModes()),
-		cluster + ".replicaIDBase":    integerRule(0, hooks.MaxReplicaID),
-		cluster + ".replicaIDBases.*": integerRule(0, hooks.MaxReplicaID),
+		cluster + ".replicaIDBase":    integerRule(0, profiles.MaxReplicaID),
+		cluster + ".replicaIDBases.*": integerRule(0, profiles.MaxReplicaID),
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 const codeInvalidAccount = "invalid-account"
@@ -55,7 +55,7 @@ func (c databaseValidator) validateAccounts() {
 	}
 }
 
-func (c databaseValidator) validateRole(i int, rules *hooks.Accounts) {
+func (c databaseValidator) validateRole(i int, rules *profiles.Accounts) {
 	path, r, secrets := indexPath("spec.roles", i), c.t.Spec.Roles[i], c.t.ConnectionSecretNames()
 	c.validateNameList(path+".memberOf", r.MemberOf, rules.Memberships, r.Name)
 	for _, problem := range apivalidation.ValidateAnnotations(r.SecretAnnotations, field.NewPath("secretAnnotations")) {
@@ -76,7 +76,7 @@ func (c databaseValidator) validateRole(i int, rules *hooks.Accounts) {
 	}
 }
 
-func (c databaseValidator) validateNameList(path string, names []string, rules []hooks.ValueRule, earlier ...string) {
+func (c databaseValidator) validateNameList(path string, names []string, rules []profiles.ValueRule, earlier ...string) {
 	if len(names) > maxListedNames {
 		c.errorf(path, codeInvalidAccount, "manage the others with `quorate sql`", "%s has more than %d entries", path, maxListedNames)
 		return
@@ -90,7 +90,7 @@ func (c databaseValidator) validateNameList(path string, names []string, rules [
 // leftoverSyntaxPattern matches the quotes, separators and spaces of SQL or of a list.
 var leftoverSyntaxPattern = regexp.MustCompile("^[\"'`“‘\\[ ]|[\"'`”’\\]; ]$|,")
 
-func (c databaseValidator) validateAccountName(path, name string, rules []hooks.ValueRule, earlier []string) {
+func (c databaseValidator) validateAccountName(path, name string, rules []profiles.ValueRule, earlier []string) {
 	reason := refusalReason(rules, name)
 	switch {
 	case c.isUndecodable(path):

@@ -7,8 +7,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 const (
@@ -39,7 +39,7 @@ func (c databaseValidator) validateArchive() {
 	}
 }
 
-func (c databaseValidator) validateRepository(own *Archive, rules *hooks.Archive) {
+func (c databaseValidator) validateRepository(own *Archive, rules *profiles.Archive) {
 	const path = repositoryPath
 	if len(validation.IsDNS1123Subdomain(own.Secret)) > 0 {
 		c.errorf(archivePath+".secret", codeInvalidArchive, "name the Secret with the repository's credentials",

@@ -1,8 +1,6 @@
 package regions
 
-import (
-	"quorate.dev/quorate/internal/hooks"
-)
+import "quorate.dev/quorate/internal/profiles"
 
 //go:generate go run quorate.dev/quorate/cmd/devtools/problemsgen ../docs/reference/problems.md
 
@@ -217,8 +215,8 @@ func profileCodeDocs() []CodeDoc {
 		{codeUnknownProfile, SeverityError, "spec.profile is neither a built-in profile nor a directory with a profile.yaml"},
 		{codeInvalidProfile, SeverityError, "the directory in spec.profile is absolute, remote, unreadable or outside the git work tree"},
 		{codeInvalidProfileValue, SeverityError, "a key of a profile.yaml is missing, has an invalid value, or requires another key"},
-		{hooks.CodeCommandFault, SeverityWarning, "a command of a profile.yaml cannot work as written, such as a pipe without a shell"},
-		{hooks.CodeColumnFault, SeverityWarning, "a profile.yaml names a column that the command's output cannot have"},
+		{profiles.CodeCommandFault, SeverityWarning, "a command of a profile.yaml cannot work as written, such as a pipe without a shell"},
+		{profiles.CodeColumnFault, SeverityWarning, "a profile.yaml names a column that the command's output cannot have"},
 		{codeMissingBase, SeverityError, "the directory in spec.base does not exist, or spec.base is missing. Profile \"generic\" " +
 			"requires spec.base"},
 		{codeInvalidBase, SeverityError, "spec.base is not a relative path to a local directory"},

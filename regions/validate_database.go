@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 )
@@ -156,7 +155,7 @@ func (c databaseValidator) validateConfiguration() {
 	}
 }
 
-func (c databaseValidator) validateValues(rules *hooks.Configuration) {
+func (c databaseValidator) validateValues(rules *profiles.Configuration) {
 	s := c.t.Spec
 	rulesSize := len(strings.Join(s.ClientAuthentication, ""))
 	size, seen := rulesSize, map[string]bool{}
@@ -191,26 +190,26 @@ func (c databaseValidator) validateValues(rules *hooks.Configuration) {
 	}
 }
 
-func (c databaseValidator) warnIfDoubtful(path string, rules []hooks.ValueRule, value string) {
-	if reason := hooks.WarningReason(rules, value); reason != "" && !c.isUndecodable(path) && refusalReason(rules, value) == "" {
+func (c databaseValidator) warnIfDoubtful(path string, rules []profiles.ValueRule, value string) {
+	if reason := profiles.WarningReason(rules, value); reason != "" && !c.isUndecodable(path) && refusalReason(rules, value) == "" {
 		c.warnf(path, codeDoubtfulValue, SafeLine(reason), "the value of %s may not work", truncateForMessage(path))
 	}
 }
 
-func refusalReason(rules []hooks.ValueRule, value string) string {
+func refusalReason(rules []profiles.ValueRule, value string) string {
 	if strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return "it must be a single line of printable characters"
 	}
-	return hooks.RefusalReason(rules, value)
+	return profiles.RefusalReason(rules, value)
 }
 
 func (c databaseValidator) validateSidecars() {
 	const path = "spec.sidecars"
-	var declared []hooks.Sidecar
+	var declared []profiles.Sidecar
 	if c.t.usesProfileManifests() {
 		declared = c.t.ProfileFacts().Sidecars
 	}
-	names := lists.Map(declared, func(s hooks.Sidecar) string { return s.Name })
+	names := lists.Map(declared, func(s profiles.Sidecar) string { return s.Name })
 	for _, name := range lists.Difference(slices.Sorted(maps.Keys(c.t.Spec.Sidecars)), names) {
 		hint := "remove it. Add your own containers with spec.patches, or in spec.base"
 		if len(names) > 0 {
@@ -224,7 +223,7 @@ func (c databaseValidator) validateSidecars() {
 	}
 }
 
-func (c databaseValidator) validateSidecar(path string, want hooks.Sidecar) {
+func (c databaseValidator) validateSidecar(path string, want profiles.Sidecar) {
 	workload, own := workloadValidator(c), c.t.Spec.Sidecars[want.Name]
 	switch version := profiles.ImageVersion(own.Image); {
 	case own.Image == "":

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 const (
@@ -27,7 +27,7 @@ func (c databaseValidator) validateEndpoints() {
 			truncateForMessage(c.t.Spec.Profile))
 		return
 	}
-	switch reason := hooks.RefusalReason(rules.Images, own.Image); {
+	switch reason := profiles.RefusalReason(rules.Images, own.Image); {
 	case own.Image == "":
 		c.errorf(path+".image", codeMissingImage, "set it to an image such as "+rules.Image, "%s.image is missing", path)
 	case reason != "":
@@ -38,7 +38,7 @@ func (c databaseValidator) validateEndpoints() {
 	}
 	c.validateProxyThreads(own.Threads)
 	for i, rule := range c.t.Spec.ClientAuthentication {
-		reason := hooks.RefusalReason(rules.ClientAuthentication, strings.ReplaceAll(rule, "\t", " "))
+		reason := profiles.RefusalReason(rules.ClientAuthentication, strings.ReplaceAll(rule, "\t", " "))
 		if at := indexPath("spec.clientAuthentication", i); reason != "" && !networkValidator(c).hasErrorAt(at) {
 			c.errorf(at, codeInvalidAuthentication, "correct the rule, or remove "+path, "the rule is refused with %s: %s", path, reason)
 		}

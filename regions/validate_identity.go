@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // The problem codes of spec.identity.
@@ -145,10 +145,10 @@ func (c identityValidator) validatePeerList() {
 	const path = "spec.peerList"
 	if list := c.t.Spec.PeerList; list != nil {
 		hasPort := c.t.ProfileFacts().SeedPort != 0 || c.t.UsesProfileDirectory() && c.t.ProfileSource == nil
-		if err := hooks.ValidatePeerEntry(list.Entry, hasPort); err != nil {
+		if err := profiles.ValidatePeerEntry(list.Entry, hasPort); err != nil {
 			c.errorf(path+".entry", codeInvalidPeerList, `use a format such as "{id}@{host}:7000"`, "%v", err)
 		}
-		if err := hooks.ValidatePeerSeparator(list.Separator); err != nil {
+		if err := profiles.ValidatePeerSeparator(list.Separator); err != nil {
 			c.errorf(path+".separator", codeInvalidPeerList, `use a separator such as ","`, "%v", err)
 		}
 		for i, pool := range list.Pools {

@@ -5,7 +5,7 @@ import _ "embed" // for go:embed
 
 //go:generate -command schemagen go run quorate.dev/quorate/cmd/devtools/schemagen
 //go:generate schemagen topology.schema.json ../../regions/spec_*.go
-//go:generate schemagen profile.schema.json ../../internal/hooks/*.go ../../internal/profiles/*.go
+//go:generate schemagen profile.schema.json ../../internal/profiles/*.go
 //go:generate go run quorate.dev/quorate/cmd/devtools/fieldsgen ../reference/topology.md
 
 // topologySchemaJSON is the generated schema.

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 )
 
@@ -53,7 +52,7 @@ type Facts struct {
 	Topology     Topology     `yaml:"topology"`
 	Running      CommandLine  `yaml:"commandLine"`
 	// Identity is what the database needs from spec.identity.
-	Identity hooks.Identity `yaml:"identity" json:",omitzero"`
+	Identity Identity `yaml:"identity" json:",omitzero"`
 	// DNSZoneOptional is true if the profile has neither manifests nor a health check, and so needs no DNS names for the replicas.
 	DNSZoneOptional bool `yaml:"-"`
 	// BringsManifests is true if the profile has built-in manifests. A profile from a directory never has any.
@@ -67,15 +66,15 @@ type Facts struct {
 	// DataPaths lists, by container name, the paths that must be on a PVC.
 	DataPaths map[string][]string `yaml:"dataPaths" json:"-"`
 	// These are the keys of the same name in profile.yaml.
-	Layout               hooks.Layout         `yaml:"-" json:"-"`
-	MemberName           hooks.MemberName     `yaml:"-" json:"-"`
-	Images               []hooks.ValueRule    `yaml:"-" json:"-"`
-	Sidecars             []hooks.Sidecar      `yaml:"-" json:"-"`
-	GeneratedSecrets     []string             `yaml:"-" json:"-"`
-	Configuration        *hooks.Configuration `yaml:"-" json:"-"`
-	Archive              *hooks.Archive       `yaml:"-" json:"-"`
-	Endpoints            *hooks.Endpoints     `yaml:"-" json:"-"`
-	InitialStateVariable bool                 `yaml:"-" json:"-"`
+	Layout               Layout         `yaml:"-" json:"-"`
+	MemberName           MemberName     `yaml:"-" json:"-"`
+	Images               []ValueRule    `yaml:"-" json:"-"`
+	Sidecars             []Sidecar      `yaml:"-" json:"-"`
+	GeneratedSecrets     []string       `yaml:"-" json:"-"`
+	Configuration        *Configuration `yaml:"-" json:"-"`
+	Archive              *Archive       `yaml:"-" json:"-"`
+	Endpoints            *Endpoints     `yaml:"-" json:"-"`
+	InitialStateVariable bool           `yaml:"-" json:"-"`
 	// SwitchoverLimit is why the profile cannot make a given replica the leader. It is empty if it can.
 	SwitchoverLimit string `yaml:"-" json:"-"`
 	// SystemVoters is hooks.placement.internal: the default number of voters of the system ranges, or 0.
@@ -297,7 +296,7 @@ func readFacts(name string) (Facts, error) {
 	if err != nil {
 		return Facts{}, err
 	}
-	d, err := hooks.DecodeBuiltin[Certificates, Topology, CommandLine](data, hooks.ConnectionOptions{})
+	d, err := DecodeBuiltin(data, ConnectionOptions{})
 	if err != nil {
 		return Facts{}, err
 	}
@@ -310,14 +309,14 @@ func readFacts(name string) (Facts, error) {
 
 // decodeFacts returns the facts of a profile from a directory, which has no manifests.
 func decodeFacts(data []byte) (Facts, error) {
-	d, err := hooks.Decode[Certificates, Topology, CommandLine](data, hooks.ConnectionOptions{}) // no fact depends on the connection
+	d, err := Decode(data, ConnectionOptions{}) // no fact depends on the connection
 	if err != nil {
 		return Facts{}, err
 	}
 	return factsOf(d, false), nil
 }
 
-func factsOf(d hooks.Definition[Certificates, Topology, CommandLine], hasManifests bool) Facts {
+func factsOf(d Definition, hasManifests bool) Facts {
 	f := Facts{
 		Name: d.Name, Model: string(d.Model), Container: d.Container, FixedFlags: d.FixedFlags, Ports: d.Ports, SeedPort: d.SeedPort,
 		Certificates: d.Certificates, Topology: d.Topology, Running: d.Running, Snapshots: d.Snapshots != nil,

@@ -10,8 +10,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
-
-	"quorate.dev/quorate/internal/hooks"
 )
 
 func TestEveryProfileHasCompleteFacts(t *testing.T) {
@@ -77,10 +75,10 @@ func TestBuiltinProfilesDecodeStrictly(t *testing.T) {
 	for _, name := range Names() {
 		data, err := fs.ReadFile(profileFS, name+"/"+FileName)
 		assert.NilError(t, err)
-		for _, opts := range []hooks.ConnectionOptions{{}, {CertDir: "/a: b", AdvertisedScheme: "https"}} {
-			want, err := hooks.Decode[Certificates, Topology, CommandLine](data, opts)
+		for _, opts := range []ConnectionOptions{{}, {CertDir: "/a: b", AdvertisedScheme: "https"}} {
+			want, err := Decode(data, opts)
 			assert.NilError(t, err)
-			got, err := hooks.DecodeBuiltin[Certificates, Topology, CommandLine](data, opts)
+			got, err := DecodeBuiltin(data, opts)
 			assert.NilError(t, err)
 			assert.Assert(t, reflect.DeepEqual(got, want), name)
 		}

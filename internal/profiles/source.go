@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"quorate.dev/quorate/internal/hooks"
 )
 
 // FileName is the file that defines a profile, in the profile's directory.
@@ -24,11 +22,8 @@ const (
 type Document struct {
 	Definition `yaml:",inline"`
 	// Connections has the values of {scheme}, {arguments} and {parameters} in commands, without and with TLS.
-	Connections hooks.Connections `yaml:"connections"`
+	Connections Connections `yaml:"connections"`
 }
-
-// Definition is a decoded profile.yaml.
-type Definition = hooks.Definition[Certificates, Topology, CommandLine]
 
 // Source is a profile that was read from a user's directory.
 type Source struct {
@@ -42,9 +37,9 @@ type Source struct {
 	// LiteralDigest is the digest that commit 29eeabcb computed. It differs only if a Boolean has another spelling, such as TRUE.
 	LiteralDigest string
 	// Commands are the commands for the plain and for the secure connection.
-	Commands []hooks.NamedCommand
+	Commands []NamedCommand
 	// Faults are the commands and columns that cannot work. FaultLocations has FILE:LINE for each.
-	Faults         []hooks.Fault
+	Faults         []Fault
 	FaultLocations []string
 }
 
@@ -80,10 +75,10 @@ func NewSource(root *yaml.Node, booleanKeys []string) (*Source, []error) {
 }
 
 func (s *Source) addCommands(d Definition) {
-	s.Commands = append(s.Commands, hooks.Commands(d)...)
-	for _, f := range slices.Concat(hooks.Faults(d), hooks.CommandFaults("certificates.reload", d.Certificates.Reload),
-		hooks.CommandFaults("certificates.print", d.Certificates.Print)) {
-		if !slices.ContainsFunc(s.Faults, func(other hooks.Fault) bool { return other.Path == f.Path && other.Message == f.Message }) {
+	s.Commands = append(s.Commands, Commands(d)...)
+	for _, f := range slices.Concat(Faults(d), CommandFaults("certificates.reload", d.Certificates.Reload),
+		CommandFaults("certificates.print", d.Certificates.Print)) {
+		if !slices.ContainsFunc(s.Faults, func(other Fault) bool { return other.Path == f.Path && other.Message == f.Message }) {
 			s.Faults = append(s.Faults, f)
 		}
 	}

@@ -8,16 +8,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"quorate.dev/quorate/internal/hooks"
 )
 
 // This file has the rules that the built-in profiles meet by construction, and on which the rest of quorate relies.
 
 // validateUserProfile validates a profile with its plain and its secure connection, because a topology may select either.
 func validateUserProfile(data []byte) (definitions []Definition, errs []error) {
-	for _, opts := range []hooks.ConnectionOptions{{AdvertisedScheme: "http"}, {AdvertisedScheme: "https", CertDir: "/certificates"}} {
-		d, err := hooks.Decode[Certificates, Topology, CommandLine](data, opts)
+	for _, opts := range []ConnectionOptions{{AdvertisedScheme: "http"}, {AdvertisedScheme: "https", CertDir: "/certificates"}} {
+		d, err := Decode(data, opts)
 		if err != nil {
 			return nil, []error{err}
 		}

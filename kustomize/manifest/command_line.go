@@ -11,7 +11,6 @@ import (
 	"go.yaml.in/yaml/v3"
 	corev1 "k8s.io/api/core/v1"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/kustomize/startup"
@@ -106,7 +105,7 @@ func (l *commandLine) readInlineEnv() {
 	if l.rules.Start == "" || !strings.Contains(l.script, "=") {
 		return
 	}
-	starts := hooks.MustPattern(l.rules.Start)
+	starts := profiles.MustPattern(l.rules.Start)
 	for _, command := range commandSeparatorPattern.Split(strings.ReplaceAll(l.script, "\\\n", " "), -1) {
 		words, inline := strings.Fields(command), map[string]string{}
 		for i, word := range words {

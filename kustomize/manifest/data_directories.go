@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
@@ -103,13 +102,13 @@ func pathsInValue(rule profiles.Directory, value string) []string {
 	switch {
 	case value == "":
 		return nil
-	case rule.InMemory != "" && hooks.MustPattern(rule.InMemory).MatchString(value):
+	case rule.InMemory != "" && profiles.MustPattern(rule.InMemory).MatchString(value):
 		return []string{inMemoryPath}
 	case rule.Path == "":
 		return []string{value}
 	}
 	var paths []string
-	for _, match := range hooks.MustPattern(rule.Path).FindAllStringSubmatch(value, -1) {
+	for _, match := range profiles.MustPattern(rule.Path).FindAllStringSubmatch(value, -1) {
 		paths = append(paths, strings.Join(match[1:], ""))
 	}
 	return paths

@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/startup"
 )
@@ -42,7 +41,7 @@ func isValueAllowed(rule profiles.FlagValue, value string) bool {
 	if n, err := strconv.ParseInt(value, 0, 64); err == nil && (rule.Min != nil && n < *rule.Min || rule.Max != nil && n > *rule.Max) {
 		return false
 	}
-	return rule.Pattern == "" || hooks.MustPattern(rule.Pattern).MatchString(value)
+	return rule.Pattern == "" || profiles.MustPattern(rule.Pattern).MatchString(value)
 }
 
 func (c flagChecker) checkRatio(call startup.Command, rule profiles.FlagValue) []Finding {

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/shellscript"
@@ -73,7 +72,7 @@ func (c flagChecker) databaseArguments() []startup.Command {
 		calls = lists.Map(parsed.Commands, func(argv []string) startup.Command { return argv })
 	}
 	starts := func(words []string) bool {
-		return hooks.MustPattern(c.line.rules.Start).MatchString(strings.Join(words, " "))
+		return profiles.MustPattern(c.line.rules.Start).MatchString(strings.Join(words, " "))
 	}
 	var out []startup.Command
 	for _, call := range calls {

@@ -13,8 +13,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/shellscript"
 	"quorate.dev/quorate/regions"
 )
@@ -143,7 +143,7 @@ func (w *Workload) commandsOf(c corev1.Container) [][]string {
 	}
 	if source := w.topology.ProfileSource; source != nil {
 		for _, command := range source.Commands {
-			if invocation, _ := hooks.ParseCommand(command.Argv); cmp.Or(invocation.Container, w.database.Name) == c.Name {
+			if invocation, _ := profiles.ParseCommand(command.Argv); cmp.Or(invocation.Container, w.database.Name) == c.Name {
 				out = append(out, invocation.Argv)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"path"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -19,7 +19,7 @@ import (
 type Files map[string]string
 
 // Name returns the name of the ConfigMap, or "" if the profile has none.
-func Name(t *regions.Topology, spec *hooks.Scripts) string {
+func Name(t *regions.Topology, spec *profiles.Scripts) string {
 	if spec == nil {
 		return ""
 	}
@@ -27,7 +27,7 @@ func Name(t *regions.Topology, spec *hooks.Scripts) string {
 }
 
 // Find returns the ConfigMap among a cluster's objects, or nil.
-func Find(t *regions.Topology, spec *hooks.Scripts, objects []map[string]any) map[string]any {
+func Find(t *regions.Topology, spec *profiles.Scripts, objects []map[string]any) map[string]any {
 	for _, object := range objects {
 		if metadata, _ := object["metadata"].(map[string]any); object["kind"] == "ConfigMap" && metadata["name"] == Name(t, spec) {
 			return object

@@ -14,7 +14,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/profiles"
 )
 
@@ -168,7 +167,7 @@ func normalizeFlagDashes(facts profiles.Facts, command Command) Command {
 }
 
 func matchesPattern(expression, line string) bool {
-	return expression != "" && hooks.MustPattern(expression).MatchString(line)
+	return expression != "" && profiles.MustPattern(expression).MatchString(line)
 }
 
 // ExpandEnvReferences expands a container's variables like the kubelet. A value that is only known at run time becomes ${NAME}.

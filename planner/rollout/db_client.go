@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -114,7 +114,7 @@ func (d databaseClient) execInReplica(ctx context.Context, id regions.ReplicaID,
 }
 
 // runHook runs one of the profile's commands in a replica, against the replica itself.
-func (d databaseClient) runHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) (dboutput.Output, error) {
+func (d databaseClient) runHook(ctx context.Context, id regions.ReplicaID, hook profiles.Hook) (dboutput.Output, error) {
 	return d.client().RunHook(ctx, dbclient.Pod{ID: id, Host: d.advertisedHost(id)}, hook)
 }
 
@@ -223,7 +223,7 @@ func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.Replic
 }
 
 // readAndRunQueryHook is runQueryHook with a fresh read of the clusters.
-func (d databaseClient) readAndRunQueryHook(ctx context.Context, hook hooks.Hook) (string, error) {
+func (d databaseClient) readAndRunQueryHook(ctx context.Context, hook profiles.Hook) (string, error) {
 	seen, err := d.run.observeAll(ctx, d.run.activeClusters())
 	if err != nil {
 		return "", err

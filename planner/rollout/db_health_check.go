@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -124,7 +124,7 @@ func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (miss
 }
 
 // healthRules returns the profile's health check as it applies to the step.
-func (g healthChecker) healthRules() hooks.HealthCheck {
+func (g healthChecker) healthRules() profiles.HealthCheck {
 	if g.policy.allowQuotaExceeded {
 		return g.run.Profile.Hooks.Gate.AllowingQuotaAlarm()
 	}
@@ -172,9 +172,9 @@ func (g healthChecker) optionalHosts(v clusterSnapshot) []string {
 // because their failure in a follower would prove nothing.
 func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id regions.ReplicaID) bool {
 	db, check := g.databaseClient(), g.healthRules()
-	check.Tables = lists.Filter(check.Tables, hooks.HealthTable.ListsPeers)
+	check.Tables = lists.Filter(check.Tables, profiles.HealthTable.ListsPeers)
 	for i := range check.Tables {
-		check.Tables[i].RunOn = hooks.RunOnOneReplicaPerCluster
+		check.Tables[i].RunOn = profiles.RunOnOneReplicaPerCluster
 	}
 	responses, _ := db.client().QueryHealth(ctx, check, nil, id.Cluster, []dbclient.Pod{{ID: id, Host: db.advertisedHost(id)}})
 	if len(dboutput.EvaluateHealthExcluding(check, g.run.Profile.SeedPort, responses, g.expectedHosts(v), g.optionalHosts(v))) > 0 {

@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -27,11 +27,11 @@ func (leaderOnlyPods) Exec(_ context.Context, id regions.ReplicaID, argv []strin
 }
 
 func TestLeaderTableRunsInLeaderThatIsExpectedToBeDown(t *testing.T) {
-	d, err := hooks.Decode[struct{}, struct{}, struct{}]([]byte(`
+	d, err := profiles.Decode([]byte(`
 hooks:
   leadershipTransfer: {query: {argv: [role], isLeader: {leads: "true"}}}
   healthCheck: {tables: [{name: members, runOn: leader, argv: [list], format: csv, key: pod, keyValue: "{pod}", exact: true}]}
-`), hooks.ConnectionOptions{})
+`), profiles.ConnectionOptions{})
 	assert.NilError(t, err)
 	state := regions.ClusterState{Cluster: "e1", StatefulSets: []regions.StatefulSetState{{Name: "db", Replicas: 2}}}
 	for n := range 2 {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
@@ -24,7 +24,7 @@ var errNoReadyReplica = errors.New("no replica is ready")
 
 // execOnFirstReady runs a hook that has the same result on every replica in the first ready one, in rollout order. target replaces
 // {target}.
-func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot, hook hooks.Hook, target string) (dboutput.Output,
+func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot, hook profiles.Hook, target string) (dboutput.Output,
 	error,
 ) {
 	for _, cluster := range d.run.activeClusters() {
@@ -42,7 +42,7 @@ func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot,
 }
 
 // runQueryHook runs a read-only hook and returns its output.
-func (d databaseClient) runQueryHook(ctx context.Context, v clusterSnapshot, hook hooks.Hook) (string, error) {
+func (d databaseClient) runQueryHook(ctx context.Context, v clusterSnapshot, hook profiles.Hook) (string, error) {
 	result, err := d.execOnFirstReady(ctx, v, hook, "")
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("exit code %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
@@ -51,7 +51,7 @@ func (d databaseClient) runQueryHook(ctx context.Context, v clusterSnapshot, hoo
 }
 
 // runMutatingHook runs a hook once, and fails with its output. The caller has journaled the intent.
-func (d databaseClient) runMutatingHook(ctx context.Context, v clusterSnapshot, hook hooks.Hook, target string) error {
+func (d databaseClient) runMutatingHook(ctx context.Context, v clusterSnapshot, hook profiles.Hook, target string) error {
 	result, err := d.execOnFirstReady(ctx, v, hook, target)
 	if err != nil {
 		return err

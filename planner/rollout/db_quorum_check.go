@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -34,7 +34,7 @@ func (q quorumChecker) excludeStartedByRun(running []regions.ReplicaID) []region
 	return slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return q.run.startedByRun[id] })
 }
 
-func (q quorumChecker) runReadOnlyHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) dboutput.Output {
+func (q quorumChecker) runReadOnlyHook(ctx context.Context, id regions.ReplicaID, hook profiles.Hook) dboutput.Output {
 	argv := hook.Command(q.databaseClient().advertisedHost(id), q.run.Profile.SeedPort)
 	result, err := q.databaseClient().execInReplica(ctx, id, argv, hook.TimeoutDuration())
 	if err != nil {

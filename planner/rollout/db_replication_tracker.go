@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -18,9 +18,9 @@ type replicationTracker struct {
 	fullyReplicated map[podInstance]bool
 }
 
-func (c *replicationTracker) initFromPlan(healthCheck *hooks.HealthCheck, plan *planner.Plan) {
+func (c *replicationTracker) initFromPlan(healthCheck *profiles.HealthCheck, plan *planner.Plan) {
 	c.enabled = healthCheck != nil && slices.ContainsFunc(healthCheck.Tables,
-		func(t hooks.HealthTable) bool { return len(t.Missed) > 0 }) &&
+		func(t profiles.HealthTable) bool { return len(t.Missed) > 0 }) &&
 		plan.HasStep(func(t planner.Traits) bool { return t.Gate })
 }
 

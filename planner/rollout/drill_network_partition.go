@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -117,7 +117,7 @@ func (c networkPartition) isStillConnected(ctx context.Context) (bool, error) {
 	}
 	switch c.step.Payload.Fault {
 	case planner.FaultDNS:
-		if !slices.ContainsFunc(c.healthChecker().healthRules().Tables, hooks.HealthTable.ListsPeers) {
+		if !slices.ContainsFunc(c.healthChecker().healthRules().Tables, profiles.HealthTable.ListsPeers) {
 			return c.canOpenConnection(ctx)
 		}
 		return c.healthChecker().isHealthyFrom(ctx, seen, id), nil
@@ -161,7 +161,7 @@ const (
 )
 
 // runProbe runs a hook in a replica and reports whether it succeeded. A timeout counts as a failure.
-func (c networkPartition) runProbe(ctx context.Context, id regions.ReplicaID, hook hooks.Hook, port int, target string) (bool, error) {
+func (c networkPartition) runProbe(ctx context.Context, id regions.ReplicaID, hook profiles.Hook, port int, target string) (bool, error) {
 	argv, err := hook.CommandFor(c.databaseClient().declaredHost(id), port, target)
 	if err != nil {
 		return false, err
@@ -173,7 +173,7 @@ func (c networkPartition) runProbe(ctx context.Context, id regions.ReplicaID, ho
 	case err != nil:
 		return false, err
 	case result.ExitCode == exitCommandNotFound:
-		return false, fmt.Errorf("pod %s has no %s executable", id, hooks.ProgramName(argv))
+		return false, fmt.Errorf("pod %s has no %s executable", id, profiles.ProgramName(argv))
 	}
 	return result.Succeeded(hook), nil
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -110,7 +110,7 @@ func (r memberClient) queryMembers(ctx context.Context, id regions.ReplicaID) (r
 		config.Recovery = nil
 	}
 	watched, _ := r.run.watchCache.latestSnapshot()
-	return planner.QueryMembers(r.run.Topology, config, func(hook hooks.Hook) (string, error) {
+	return planner.QueryMembers(r.run.Topology, config, func(hook profiles.Hook) (string, error) {
 		result, err := r.databaseClient().runHook(ctx, id, hook)
 		if err == nil && result.ExitCode != 0 {
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, describeCommandFailure(result))
@@ -159,7 +159,7 @@ func (r memberClient) waitForMembers(ctx context.Context) (seen clusterSnapshot,
 
 // changeMembership runs a membership command in a remaining replica. If subject is set, {host} is its DNS name instead of that of the
 // executing replica. A failure that is transient, or whose outcome is unknown, yields a pendingError.
-func (r memberClient) changeMembership(ctx context.Context, seen clusterSnapshot, hook hooks.Hook, subject *regions.ReplicaID,
+func (r memberClient) changeMembership(ctx context.Context, seen clusterSnapshot, hook profiles.Hook, subject *regions.ReplicaID,
 	members []string,
 ) error {
 	_, err := r.runMemberCommand(ctx, seen, hook, subject, members)
@@ -167,7 +167,7 @@ func (r memberClient) changeMembership(ctx context.Context, seen clusterSnapshot
 }
 
 // runMemberCommand is changeMembership that also returns the command's output.
-func (r memberClient) runMemberCommand(ctx context.Context, seen clusterSnapshot, hook hooks.Hook, subject *regions.ReplicaID,
+func (r memberClient) runMemberCommand(ctx context.Context, seen clusterSnapshot, hook profiles.Hook, subject *regions.ReplicaID,
 	members []string,
 ) (string, error) {
 	return r.runMemberCommandIn(ctx, r.readyPeers(seen), hook, subject, members)
@@ -175,10 +175,10 @@ func (r memberClient) runMemberCommand(ctx context.Context, seen clusterSnapshot
 
 // runMemberCommandIn uses the first of the given replicas that accepts the command.
 func (r memberClient) runMemberCommandIn(
-	ctx context.Context, replicas []regions.ReplicaID, hook hooks.Hook, subject *regions.ReplicaID, members []string,
+	ctx context.Context, replicas []regions.ReplicaID, hook profiles.Hook, subject *regions.ReplicaID, members []string,
 ) (string, error) {
 	if subject != nil {
-		hook = hook.WithPlaceholders(hooks.PlaceholderReplicaID, r.run.Topology.ExpandReplicaID(hooks.PlaceholderReplicaID, *subject))
+		hook = hook.WithPlaceholders(profiles.PlaceholderReplicaID, r.run.Topology.ExpandReplicaID(profiles.PlaceholderReplicaID, *subject))
 	}
 	var pending error = pendingError("a ready replica in which to run the membership command")
 	for _, id := range replicas {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -132,7 +132,7 @@ func (s stepBase) checkMemberAddress(seen clusterSnapshot, id regions.ReplicaID,
 
 // execOnAnyPeer runs a hook with {host} set to the subject's stable DNS name and {target} to member. It tries one replica of each cluster
 // in turn until the hook succeeds.
-func (d databaseClient) execOnAnyPeer(ctx context.Context, seen clusterSnapshot, subject regions.ReplicaID, hook hooks.Hook,
+func (d databaseClient) execOnAnyPeer(ctx context.Context, seen clusterSnapshot, subject regions.ReplicaID, hook profiles.Hook,
 	member string,
 ) (string, error) {
 	argv, err := hook.CommandFor(d.declaredHost(subject), d.run.Profile.SeedPort, member)

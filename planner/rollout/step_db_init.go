@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
@@ -98,7 +98,7 @@ func (i initDatabaseStep) runInitCommand(ctx context.Context) error {
 	}
 	if !result.Succeeded(*hook) {
 		return fmt.Errorf("cannot initialise the database in pod %s: %s: exit code %d: %s", i.targetReplica(),
-			hooks.DescribeCommand(hook.Command(i.databaseClient().advertisedHost(i.targetReplica()), i.run.Profile.SeedPort)),
+			profiles.DescribeCommand(hook.Command(i.databaseClient().advertisedHost(i.targetReplica()), i.run.Profile.SeedPort)),
 			result.ExitCode, firstLine(result.Stderr+result.Stdout))
 	}
 	return i.journalWrite("database", "")

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -16,7 +16,7 @@ import (
 // disarmQuotaAlarmStep makes a database that exceeded its quota accept writes again, once every member has enough space.
 type disarmQuotaAlarmStep struct {
 	stepBase
-	space hooks.QuotaHooks
+	space profiles.QuotaHooks
 }
 
 func newDisarmAlarmAction(b stepBase) stepAction {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // applySettingsStep sets the profile's database settings that still have their default values.
@@ -19,8 +19,8 @@ func (s applySettingsStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	return err == nil && len(unset) == 0, "all database settings are already set"
 }
 
-func (s applySettingsStep) findUnsetSettings(ctx context.Context, v clusterSnapshot) ([]hooks.Setting, error) {
-	var out []hooks.Setting
+func (s applySettingsStep) findUnsetSettings(ctx context.Context, v clusterSnapshot) ([]profiles.Setting, error) {
+	var out []profiles.Setting
 	for _, setting := range s.run.Profile.Settings {
 		stdout, err := s.databaseClient().runQueryHook(ctx, v, setting.Show)
 		if err != nil {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -135,10 +135,10 @@ func (b stepBase) queryRemainingData(ctx context.Context, seen clusterSnapshot, 
 }
 
 // runDrainCommand can pass the member's name as an argument, because the name has matched the replica's.
-func (b stepBase) runDrainCommand(ctx context.Context, seen clusterSnapshot, hook hooks.Hook, member regions.DatabaseMember) (string,
+func (b stepBase) runDrainCommand(ctx context.Context, seen clusterSnapshot, hook profiles.Hook, member regions.DatabaseMember) (string,
 	error,
 ) {
-	hook = hook.WithPlaceholders(hooks.PlaceholderMemberName, member.Host)
+	hook = hook.WithPlaceholders(profiles.PlaceholderMemberName, member.Host)
 	return b.memberClient().runMemberCommand(ctx, seen, hook, &member.Replica, []string{member.ID})
 }
 

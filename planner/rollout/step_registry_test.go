@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/archive"
@@ -18,19 +18,19 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 	unimplemented := []planner.Kind{planner.KindDNS, planner.KindApprove}
 	topology := &regions.Topology{ProfileSource: &regions.ProfileSource{}}
 	x := &planExecution{RunConfig: RunConfig{Topology: topology, Profile: kustomize.Profile{
-		Hooks: hooks.Hooks{
-			ClusterID: &hooks.Hook{}, Replication: &hooks.Replication{}, Who: &hooks.Hook{},
-			Gate: &hooks.HealthCheck{}, Space: &hooks.QuotaHooks{}, Placement: &hooks.RangePlacementQuery{},
-			Handover: &hooks.LeadershipTransfer{Move: hooks.Hook{Argv: []string{"{target}"}}},
+		Hooks: profiles.Hooks{
+			ClusterID: &profiles.Hook{}, Replication: &profiles.Replication{}, Who: &profiles.Hook{},
+			Gate: &profiles.HealthCheck{}, Space: &profiles.QuotaHooks{}, Placement: &profiles.RangePlacementQuery{},
+			Handover: &profiles.LeadershipTransfer{Move: profiles.Hook{Argv: []string{"{target}"}}},
 		},
-		Members:       hooks.Members{List: &hooks.MemberTable{}, Drain: &hooks.Drain{}},
-		Upgrade:       hooks.Upgrade{Finalization: &hooks.Finalization{}, ImageCheck: &hooks.ImageCheck{}},
-		Configuration: &hooks.Configuration{Accounts: &hooks.Accounts{}},
-		Archive:       &hooks.Archive{Check: &hooks.Hook{}}, Scripts: &hooks.Scripts{},
+		Members:       profiles.Members{List: &profiles.MemberTable{}, Drain: &profiles.Drain{}},
+		Upgrade:       profiles.Upgrade{Finalization: &profiles.Finalization{}, ImageCheck: &profiles.ImageCheck{}},
+		Configuration: &profiles.Configuration{Accounts: &profiles.Accounts{}},
+		Archive:       &profiles.Archive{Check: &profiles.Hook{}}, Scripts: &profiles.Scripts{},
 	}}}
 	x.Secrets, x.Images, x.ConfigMaps = struct{ GeneratedSecrets }{}, struct{ ImageRunner }{}, struct{ ConfigMapReader }{}
 	topology.Spec.Endpoints, x.Proxies = &regions.Endpoints{}, struct{ ProxyReader }{}
-	x.Profile.Import, x.Imports = &hooks.Import{}, struct{ Importer }{}
+	x.Profile.Import, x.Imports = &profiles.Import{}, struct{ Importer }{}
 	x.Webhooks, x.Accounts = struct{ WebhookInstaller }{}, struct{ AccountStore }{}
 	for _, kind := range planner.AllTraits() {
 		if kind.Kind == planner.KindHook && kind.Hook == "" {

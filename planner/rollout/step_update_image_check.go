@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbconfig"
@@ -48,7 +48,7 @@ func (c checkImageStep) performStep(ctx context.Context) error {
 		return err
 	}
 	host := c.databaseClient().declaredHost(regions.ReplicaID{Cluster: cluster, Pool: c.step.Payload.Pool})
-	hook := check.Run.WithPlaceholders(hooks.PlaceholderBootstrap, strconv.FormatBool(c.step.Payload.Founds))
+	hook := check.Run.WithPlaceholders(profiles.PlaceholderBootstrap, strconv.FormatBool(c.step.Payload.Founds))
 	argv, err := dbconfig.WithDesired(hook, c.run.Topology).CommandFor(host, c.run.Profile.SeedPort, current)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (c checkImageStep) performStep(ctx context.Context) error {
 }
 
 // queryCurrent returns the value that all running replicas report, or "" if there is no database yet.
-func (c checkImageStep) queryCurrent(ctx context.Context, hook *hooks.Hook) (current string, _ error) {
+func (c checkImageStep) queryCurrent(ctx context.Context, hook *profiles.Hook) (current string, _ error) {
 	if hook == nil || c.run.plan.Lifecycle().IsNew() {
 		return "", nil
 	}

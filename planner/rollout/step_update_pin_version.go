@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -15,7 +15,7 @@ import (
 type dataVersionStep struct{ stepBase }
 
 // queryVersion returns the version that a hook prints, or "". If no replica could be queried, missing says what to wait for.
-func (s dataVersionStep) queryVersion(ctx context.Context, v clusterSnapshot, hook hooks.Hook) (version, missing string) {
+func (s dataVersionStep) queryVersion(ctx context.Context, v clusterSnapshot, hook profiles.Hook) (version, missing string) {
 	stdout, err := s.databaseClient().runQueryHook(ctx, v, hook)
 	if err != nil {
 		return "", fmt.Sprintf("the database to report its data version (retrying after an error: %v)", err)

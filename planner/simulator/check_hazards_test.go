@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/rollout"
@@ -100,7 +100,7 @@ func (s hazardScene) editSpec(edit func(*regions.Spec)) {
 }
 
 // editOutput replaces a pattern in the output of one of the profile's commands.
-func (s hazardScene) editOutput(hook hooks.Hook, pattern, replacement string) {
+func (s hazardScene) editOutput(hook profiles.Hook, pattern, replacement string) {
 	s.sim.mutateLocked(func() {
 		s.sim.queries.exec = func(argv []string, result *rollout.ExecResult) error {
 			if runsHook(argv, hook) {
@@ -111,16 +111,16 @@ func (s hazardScene) editOutput(hook hooks.Hook, pattern, replacement string) {
 	})
 }
 
-func runsHook(argv []string, hook hooks.Hook) bool {
+func runsHook(argv []string, hook profiles.Hook) bool {
 	return !slices.ContainsFunc(hook.Argv, func(word string) bool { return !strings.Contains(word, "{") && !slices.Contains(argv, word) })
 }
 
 var errQueryTimedOut = errors.New("the query timed out")
 
-func (f *testSimulator) failCommands(failing ...hooks.Hook) {
+func (f *testSimulator) failCommands(failing ...profiles.Hook) {
 	f.mutateLocked(func() {
 		f.queries.exec = func(argv []string, _ *rollout.ExecResult) error {
-			if slices.ContainsFunc(failing, func(hook hooks.Hook) bool { return runsHook(argv, hook) }) {
+			if slices.ContainsFunc(failing, func(hook profiles.Hook) bool { return runsHook(argv, hook) }) {
 				return errQueryTimedOut
 			}
 			return nil
@@ -134,11 +134,11 @@ func (f *testSimulator) clearQueryFaults() { f.mutateLocked(func() { f.queries =
 // failure is itself the hazard, and for those that the simulated deployment does not have to query.
 func (s hazardScene) failQuery(kind evidence.Kind) bool {
 	p := s.work.Profile
-	optional := func(queries ...*hooks.Hook) []hooks.Hook {
-		queries = lists.Filter(queries, func(h *hooks.Hook) bool { return h != nil })
-		return lists.Map(queries, func(h *hooks.Hook) hooks.Hook { return *h })
+	optional := func(queries ...*profiles.Hook) []profiles.Hook {
+		queries = lists.Filter(queries, func(h *profiles.Hook) bool { return h != nil })
+		return lists.Map(queries, func(h *profiles.Hook) profiles.Hook { return *h })
 	}
-	var queries []hooks.Hook
+	var queries []profiles.Hook
 	switch kind {
 	case evidence.Replication:
 		queries = optional(dboutput.VoterCountHook(p.Hooks))
@@ -177,7 +177,7 @@ func (s hazardScene) failQuery(kind evidence.Kind) bool {
 	return len(queries) > 0
 }
 
-func (s hazardScene) versionHook() hooks.Hook {
+func (s hazardScene) versionHook() profiles.Hook {
 	if rules := s.work.Profile.Upgrade; rules.Finalization != nil {
 		return rules.Finalization.Version
 	}
@@ -393,8 +393,8 @@ func hazardsByCheck() map[string]hazard {
 		"health": {
 			waits: true,
 			introduce: func(s hazardScene) {
-				s.sim.failCommands(lists.Map(s.work.Profile.Hooks.Gate.Tables, func(t hooks.HealthTable) hooks.Hook {
-					return hooks.Hook{Argv: t.Argv}
+				s.sim.failCommands(lists.Map(s.work.Profile.Hooks.Gate.Tables, func(t profiles.HealthTable) profiles.Hook {
+					return profiles.Hook{Argv: t.Argv}
 				})...)
 			},
 			impossible: func(s hazardScene) string {

@@ -9,7 +9,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
@@ -55,7 +55,7 @@ func (w testTopology) withSouth() testTopology {
 	return withFourthRegion(w, 2).withEdit(func(t *regions.Topology) { t.Spec.Regions[3].Clusters[0].ReplicaIDBase = new(40) })
 }
 
-func (w testTopology) withMembers(edit func(*hooks.Members)) testTopology {
+func (w testTopology) withMembers(edit func(*profiles.Members)) testTopology {
 	w.editProfile = func(p *kustomize.Profile) { edit(&p.Members) }
 	return w
 }

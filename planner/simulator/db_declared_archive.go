@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/planner/rollout"
@@ -41,12 +41,12 @@ type fakeJob struct {
 // volumeCopy is the data that a recovery has copied onto a staging volume.
 type volumeCopy struct{ position archive.Position }
 
-func simulatedArchive(declared *hooks.Archive) *hooks.Archive {
+func simulatedArchive(declared *profiles.Archive) *profiles.Archive {
 	if declared == nil {
 		return nil
 	}
 	out := *declared
-	out.Run = *simulatedHook(&declared.Run, verbArchive, hooks.PlaceholderRequest)
+	out.Run = *simulatedHook(&declared.Run, verbArchive, profiles.PlaceholderRequest)
 	return &out
 }
 

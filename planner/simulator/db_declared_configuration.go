@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -20,13 +20,13 @@ import (
 
 const verbCompare, verbConfigure, verbRestart = "compare", "configure", "restart"
 
-func simulatedConfiguration(declared *hooks.Configuration) *hooks.Configuration {
+func simulatedConfiguration(declared *profiles.Configuration) *profiles.Configuration {
 	if declared == nil {
 		return nil
 	}
-	return &hooks.Configuration{
-		Compare: *simulatedHook(&declared.Compare, verbCompare, hooks.PlaceholderConfiguration),
-		Apply:   *simulatedHook(&declared.Apply, verbConfigure, hooks.PlaceholderConfiguration),
+	return &profiles.Configuration{
+		Compare: *simulatedHook(&declared.Compare, verbCompare, profiles.PlaceholderConfiguration),
+		Apply:   *simulatedHook(&declared.Apply, verbConfigure, profiles.PlaceholderConfiguration),
 		Restart: simulatedHook(declared.Restart, verbRestart), Accounts: declared.Accounts,
 	}
 }

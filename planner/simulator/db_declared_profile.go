@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -36,15 +36,15 @@ const simulatedTimeout = "30s"
 const errNoQuorum = "no quorum"
 
 // simulatedHook returns nil if the profile does not declare the command.
-func simulatedHook(declared *hooks.Hook, words ...string) *hooks.Hook {
+func simulatedHook(declared *profiles.Hook, words ...string) *profiles.Hook {
 	if declared == nil {
 		return nil
 	}
-	return &hooks.Hook{Argv: append([]string{simulatedProgram}, words...), Timeout: simulatedTimeout}
+	return &profiles.Hook{Argv: append([]string{simulatedProgram}, words...), Timeout: simulatedTimeout}
 }
 
 // simulatedValueHook is simulatedHook for a command that prints a single value.
-func simulatedValueHook(declared *hooks.Hook, words ...string) *hooks.Hook {
+func simulatedValueHook(declared *profiles.Hook, words ...string) *profiles.Hook {
 	hook := simulatedHook(declared, words...)
 	if hook != nil {
 		hook.Value = `(\S+)`
@@ -61,21 +61,21 @@ func withSimulatedCommands(p kustomize.Profile) kustomize.Profile {
 		}
 		p.Upgrade.Version = simulatedValueHook(p.Upgrade.Version, verbVersion)
 		if p.Configuration = simulatedConfiguration(p.Configuration); p.Configuration != nil && p.Hooks.Init != nil {
-			p.Hooks.Init = simulatedHook(p.Hooks.Init, verbInit, hooks.PlaceholderConfiguration)
+			p.Hooks.Init = simulatedHook(p.Hooks.Init, verbInit, profiles.PlaceholderConfiguration)
 		}
 		p.Archive, p.Scripts = simulatedArchive(p.Archive), simulatedScripts(p.Scripts)
 		if p.Import != nil {
-			p.Import = &hooks.Import{Run: *simulatedHook(&p.Import.Run, verbImport)}
+			p.Import = &profiles.Import{Run: *simulatedHook(&p.Import.Run, verbImport)}
 		}
 		if check := p.Upgrade.ImageCheck; check != nil {
-			p.Upgrade.ImageCheck = &hooks.ImageCheck{Run: check.Run}
+			p.Upgrade.ImageCheck = &profiles.ImageCheck{Run: check.Run}
 		}
 		p.Upgrade.Finalization, p.Settings, p.Shadowing, p.Snapshots = nil, nil, nil, nil
 	})
 }
 
-func simulatedHooks(declared hooks.Hooks) hooks.Hooks {
-	out := hooks.Hooks{
+func simulatedHooks(declared profiles.Hooks) profiles.Hooks {
+	out := profiles.Hooks{
 		Init: simulatedHook(declared.Init, verbInit), ClusterID: simulatedValueHook(declared.ClusterID, verbClusterID),
 		Serves: simulatedHook(declared.Serves, verbRead), NoQuorum: simulatedHook(declared.NoQuorum, verbNoQuorum),
 		Who:    simulatedValueHook(declared.Who, verbIdentity, "--host={host}:1"),
@@ -85,7 +85,7 @@ func simulatedHooks(declared hooks.Hooks) hooks.Hooks {
 		out.NoQuorum.AlreadyDone = errNoQuorum
 	}
 	if voting := declared.Voting; voting != nil {
-		out.Voting = &hooks.Voting{
+		out.Voting = &profiles.Voting{
 			Sidecar: voting.Sidecar, Serves: *simulatedHook(&voting.Serves, verbVote),
 			NoQuorum: *simulatedHook(&voting.NoQuorum, verbNoVote),
 		}
@@ -94,16 +94,16 @@ func simulatedHooks(declared hooks.Hooks) hooks.Hooks {
 	out.Acknowledgements = simulatedHook(declared.Acknowledgements, verbAcknowledgements)
 	out.Diagnosis = simulatedHook(declared.Diagnosis, verbDiagnose)
 	if declared.Gate != nil {
-		out.Gate = &hooks.HealthCheck{Interval: declared.Gate.Interval, Tables: []hooks.HealthTable{{
-			Name: "members", Argv: []string{simulatedProgram, verbHealth}, Timeout: simulatedTimeout, Format: hooks.FormatJSON,
+		out.Gate = &profiles.HealthCheck{Interval: declared.Gate.Interval, Tables: []profiles.HealthTable{{
+			Name: "members", Argv: []string{simulatedProgram, verbHealth}, Timeout: simulatedTimeout, Format: profiles.FormatJSON,
 			Key: "host", KeyValue: "{host}", True: []string{"healthy"}, Words: map[string]string{"healthy": "is down or catching up"},
 		}}}
 	}
 	if transfer := declared.Handover; transfer != nil {
-		query := hooks.LeaderQuery{Hook: *simulatedHook(&transfer.Ask.Hook, verbLeader), Member: "id", Leader: "leader"}
-		out.Handover = &hooks.LeadershipTransfer{Ask: query}
+		query := profiles.LeaderQuery{Hook: *simulatedHook(&transfer.Ask.Hook, verbLeader), Member: "id", Leader: "leader"}
+		out.Handover = &profiles.LeadershipTransfer{Ask: query}
 		if t := transfer.TakeOver; t != nil {
-			out.Handover.TakeOver = &hooks.TakeOver{
+			out.Handover.TakeOver = &profiles.TakeOver{
 				Check: *simulatedHook(&t.Check, verbCheckTakeOver), Run: *simulatedHook(&t.Run, verbTakeOver), FencesLeader: t.FencesLeader,
 			}
 		}
@@ -117,8 +117,8 @@ func simulatedHooks(declared hooks.Hooks) hooks.Hooks {
 	return out
 }
 
-func simulatedMembers(declared hooks.Members) hooks.Members {
-	out := hooks.Members{
+func simulatedMembers(declared profiles.Members) profiles.Members {
+	out := profiles.Members{
 		ListedIn: declared.ListedIn, ListedAs: declared.ListedAs, StartupState: declared.StartupState, Replace: declared.Replace,
 		Together: declared.Together, NotYet: errNoQuorum, List: simulatedMemberList(declared),
 		PreAdd: simulatedHook(declared.PreAdd, verbRegister, "{pod}.{cluster}"), CaughtUp: simulatedHook(declared.CaughtUp, verbCaughtUp),
@@ -128,7 +128,7 @@ func simulatedMembers(declared hooks.Members) hooks.Members {
 		PostRemove: simulatedHook(declared.PostRemove, verbRemove, "{target}"),
 	}
 	if drain := declared.Drain; drain != nil {
-		out.Drain = &hooks.Drain{
+		out.Drain = &profiles.Drain{
 			Move:      *simulatedHook(&drain.Move, verbDrain, "{target}"),
 			Remaining: simulatedValueHook(drain.Remaining, verbRemaining, "{target}"),
 			Cancel:    simulatedHook(drain.Cancel, verbUndrain, "{target}"),
@@ -138,7 +138,7 @@ func simulatedMembers(declared hooks.Members) hooks.Members {
 }
 
 // simulatedMemberList has only the optional columns that the profile declares, so that the engine learns no more than it really would.
-func simulatedMemberList(declared hooks.Members) *hooks.MemberTable {
+func simulatedMemberList(declared profiles.Members) *profiles.MemberTable {
 	list := declared.List
 	if list == nil {
 		return nil
@@ -149,13 +149,13 @@ func simulatedMemberList(declared hooks.Members) *hooks.MemberTable {
 		}
 		return name
 	}
-	out := &hooks.MemberTable{
-		Hook: *simulatedHook(&list.Hook, verbList), Format: hooks.FormatJSON, Member: "id", Address: "address",
+	out := &profiles.MemberTable{
+		Hook: *simulatedHook(&list.Hook, verbList), Format: profiles.FormatJSON, Member: "id", Address: "address",
 		Started: ifDeclared(list.Started, "started"), Live: ifDeclared(list.Live, "live"), Learner: ifDeclared(list.Learner, "learner"),
 		Holds: ifDeclared(list.Holds, "copies"),
 	}
 	if declared.HasGenerations() {
-		out.AddressValue = "{pod}.{cluster}." + hooks.PlaceholderGeneration
+		out.AddressValue = "{pod}.{cluster}." + profiles.PlaceholderGeneration
 	}
 	return out
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -17,11 +17,11 @@ const verbChecksums, verbSelfTest = "checksums", "self-test"
 // configMapSyncDelay is the kubelet's default sync period.
 const configMapSyncDelay = time.Minute
 
-func simulatedScripts(declared *hooks.Scripts) *hooks.Scripts {
+func simulatedScripts(declared *profiles.Scripts) *profiles.Scripts {
 	if declared == nil {
 		return nil
 	}
-	return &hooks.Scripts{
+	return &profiles.Scripts{
 		ConfigMapSuffix: declared.ConfigMapSuffix, Checksums: *simulatedHook(&declared.Checksums, verbChecksums),
 		SelfTest: *simulatedHook(&declared.SelfTest, verbSelfTest, "{cluster}"),
 	}

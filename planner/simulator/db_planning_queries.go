@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -52,7 +52,7 @@ func (f *Simulator) newCollector(in planner.Input) collector.Collector {
 		Database: db, ProxyReport: f.proxyReport, Accounts: accountsReader{f},
 		Quorum: func(ctx context.Context, in planner.Input, running []regions.ReplicaID) []dboutput.QuorumStatus {
 			return db.Quorum(ctx, in.EffectiveProfile().Hooks, running, func(ctx context.Context, id regions.ReplicaID,
-				hook hooks.Hook,
+				hook profiles.Hook,
 			) dboutput.Output {
 				out, _ := db.RunHook(ctx, dbclient.Pod{ID: id, Host: planner.Hostname(in.Topology, id)}, hook) // out includes the error
 				return out

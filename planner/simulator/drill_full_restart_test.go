@@ -12,7 +12,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/drill/writeaudit"
@@ -225,13 +225,13 @@ func TestFullRestartRefusesNewerTemplate(t *testing.T) {
 // testWriteStore keeps a drill's test writes, and serves them while the simulated database has a quorum. The simulator's mutex guards it.
 type testWriteStore struct {
 	*testSimulator
-	hooks    *hooks.WriteLossAudit
+	hooks    *profiles.WriteLossAudit
 	keys     map[string]bool
 	readOnly bool
 	commands int // the first one times out
 }
 
-func (s *testWriteStore) execHook(_ context.Context, hook hooks.Hook, argument string) (stdout string, err error) {
+func (s *testWriteStore) execHook(_ context.Context, hook profiles.Hook, argument string) (stdout string, err error) {
 	s.readLocked(func() {
 		switch s.commands++; {
 		case s.commands == 1:

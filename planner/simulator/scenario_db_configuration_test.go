@@ -12,8 +12,8 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout"
@@ -231,7 +231,7 @@ func TestWaitLastsWhileStartupAdvances(t *testing.T) {
 			f.mustApply(w, "install")
 			f.mutateLocked(func() { f.opts.startTime, f.opts.fixedDelays = 4*time.Minute, true })
 			c := f.prepareRestart(w, "", "restart")
-			c.work.Profile.Hooks.StartupProgress = &hooks.Hook{Argv: []string{"progress"}, Value: `(\d+)`, Timeout: "5s"}
+			c.work.Profile.Hooks.StartupProgress = &profiles.Hook{Argv: []string{"progress"}, Value: `(\d+)`, Timeout: "5s"}
 			err := c.executeWithCommands(map[string]podExecFunc{
 				"progress": func(context.Context, regions.ReplicaID, []string) (rollout.ExecResult, error) {
 					copied += step

@@ -7,8 +7,8 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -169,7 +169,7 @@ func TestSwitchoverRefusals(t *testing.T) {
 		"paused":       {func(f *testSimulator) { f.mutateLocked(f.pauseDeployment) }, "paused"},
 		"failed query": {func(f *testSimulator) { f.failCommands(w.loadProfile(f.t).Hooks.Handover.Ask.Hook) }, "leader-unknown"},
 		"failed health check": {func(f *testSimulator) {
-			f.failCommands(hooks.Hook{Argv: w.loadProfile(f.t).Hooks.Gate.Tables[0].Argv})
+			f.failCommands(profiles.Hook{Argv: w.loadProfile(f.t).Hooks.Gate.Tables[0].Argv})
 		}, "target-unhealthy"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"gotest.tools/v3/assert"
 	corev1 "k8s.io/api/core/v1"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -563,7 +563,7 @@ func TestLoadBalancersWithProfileDirectory(t *testing.T) {
 		w := withLoadBalancers(declaredTopology("add-after-start"))
 		f.useOverlayNetwork()
 		f.assertRefused(f.prepareApply(w, "no-hook"), "load-balancer-unverifiable")
-		w.editProfile = func(p *kustomize.Profile) { p.Hooks.Who = &hooks.Hook{Argv: []string{"whoami", "{host}"}} }
+		w.editProfile = func(p *kustomize.Profile) { p.Hooks.Who = &profiles.Hook{Argv: []string{"whoami", "{host}"}} }
 		f.mustApply(w, "install")
 		f.configureLoadBalancers(func(o *loadBalancerOptions) { o.registerTime = time.Minute })
 		f.mustApply(w.withImage("example.com/db:v2"), "upgrade")

@@ -9,7 +9,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -135,13 +135,13 @@ func TestEmptyVolumesNeedAdmission(t *testing.T) {
 			f.assertMembersConverged(five, 2)
 		},
 		"without a removal command, nothing is removed": func(f *testSimulator) {
-			w := declaredTopology(addAfterStart).withMembers(func(m *hooks.Members) { m.PreRemove = nil })
+			w := declaredTopology(addAfterStart).withMembers(func(m *profiles.Members) { m.PreRemove = nil })
 			f.mustApply(w.withReplicas(2, 2, 1), "install")
 			f.assertRefused(f.prepareApply(w, "fewer"), "scale-in")
 			f.assertReplaceRefused(w.withReplicas(2, 2, 1), east, "replace-not-supported")
 		},
 		"a member that is added after its start can be kept too": func(f *testSimulator) {
-			w := declaredTopology(addAfterStart).withMembers(func(m *hooks.Members) { m.Replace = hooks.ReplaceKeepMember })
+			w := declaredTopology(addAfterStart).withMembers(func(m *profiles.Members) { m.Replace = profiles.ReplaceKeepMember })
 			f.mustApply(w, "install")
 			f.loseVolume(east)
 			f.mustReplaceEach(w, "replace", east)
@@ -299,7 +299,7 @@ func TestDrainAndStopBeforeRemoval(t *testing.T) {
 
 // Each run has a profile that lacks one of the steps that the simulated database needs.
 func TestDeclaredInvariantsDetectWrongOrder(t *testing.T) {
-	scaleDown := func(profile, violation string, edit func(*hooks.Members)) func(*testSimulator) {
+	scaleDown := func(profile, violation string, edit func(*profiles.Members)) func(*testSimulator) {
 		return func(f *testSimulator) {
 			three := declaredTopology(profile)
 			f.mustApply(three.withReplicas(2, 2, 1), "install")
@@ -324,8 +324,8 @@ func TestDeclaredInvariantsDetectWrongOrder(t *testing.T) {
 		}
 	}
 	runScenarios(t, map[string]func(*testSimulator){
-		"no drain": scaleDown(stopFirst, "before it was drained", func(m *hooks.Members) { m.Drain = nil }),
-		"no stop": scaleDown(stopFirst, "still running", func(m *hooks.Members) {
+		"no drain": scaleDown(stopFirst, "before it was drained", func(m *profiles.Members) { m.Drain = nil }),
+		"no stop": scaleDown(stopFirst, "still running", func(m *profiles.Members) {
 			m.PreRemove, m.PostRemove = m.PostRemove, nil
 		}),
 		"a reused name":  admit("which a removed member had", "0"),
@@ -339,7 +339,7 @@ func TestProfileAssumptions(t *testing.T) {
 	assert.Assert(t, ProfileAssumptions(etcd.buildTopology(t), etcd.loadProfile(t)) == nil)
 	profile := w.loadProfile(t)
 	assert.Equal(t, len(ProfileAssumptions(w.buildTopology(t), profile)), 2)
-	profile.Hooks.Voters = &hooks.VoterCountQuery{}
+	profile.Hooks.Voters = &profiles.VoterCountQuery{}
 	assert.Assert(t, strings.HasSuffix(ProfileAssumptions(w.buildTopology(t), profile)[2], ": hooks.voters"))
 }
 

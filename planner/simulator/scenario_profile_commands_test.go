@@ -9,7 +9,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -40,12 +40,12 @@ func (c *preparedRun) executeWithCommands(commands map[string]podExecFunc) error
 // the next leader.
 func (c *preparedRun) useStepDown(elect func(leader regions.ReplicaID) regions.ReplicaID) map[string]podExecFunc {
 	pods, etcd, port := c.enginePorts().Pods, *c.work.Profile.Hooks.Handover, c.work.Profile.SeedPort
-	c.work.Profile.Hooks.Handover = &hooks.LeadershipTransfer{
-		Ask: hooks.LeaderQuery{
-			Hook: hooks.Hook{Argv: []string{"role"}, Timeout: "5s"}, Format: hooks.FormatKeyValue,
-			IsLeader: hooks.RowCondition{"leader": "true"},
+	c.work.Profile.Hooks.Handover = &profiles.LeadershipTransfer{
+		Ask: profiles.LeaderQuery{
+			Hook: profiles.Hook{Argv: []string{"role"}, Timeout: "5s"}, Format: profiles.FormatKeyValue,
+			IsLeader: profiles.RowCondition{"leader": "true"},
 		},
-		Move: hooks.Hook{Argv: []string{"step-down"}, Timeout: "5s"},
+		Move: profiles.Hook{Argv: []string{"step-down"}, Timeout: "5s"},
 	}
 	return map[string]podExecFunc{
 		"role": func(ctx context.Context, id regions.ReplicaID, _ []string) (rollout.ExecResult, error) {
@@ -106,7 +106,7 @@ func TestLeaderQueryWithoutTransfer(t *testing.T) {
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		two := installEtcd(f, nil, "west/bank-0").withImage(etcdImageV2)
 		c := f.prepareApply(two, "update")
-		c.work.Profile.Hooks.Handover = &hooks.LeadershipTransfer{Ask: c.work.Profile.Hooks.Handover.Ask}
+		c.work.Profile.Hooks.Handover = &profiles.LeadershipTransfer{Ask: c.work.Profile.Hooks.Handover.Ask}
 		assert.NilError(t, c.executePlan())
 		f.mutateLocked(func() { // without a transfer, this invariant does not apply
 			f.violations = slices.DeleteFunc(f.violations, func(v string) bool { return strings.HasSuffix(v, "while it was the leader") })
@@ -120,7 +120,7 @@ func TestLeaderQueryWithoutTransfer(t *testing.T) {
 func (c *preparedRun) addReplicaCheck(failing regions.ReplicaID) map[string]podExecFunc {
 	check := *c.work.Profile.Hooks.Gate
 	check.Tables = append(slices.Clone(check.Tables),
-		hooks.HealthTable{Name: "ping", RunOn: hooks.RunOnEveryReplica, Argv: []string{"ping"}, Timeout: "5s"})
+		profiles.HealthTable{Name: "ping", RunOn: profiles.RunOnEveryReplica, Argv: []string{"ping"}, Timeout: "5s"})
 	c.work.Profile.Hooks.Gate = &check
 	return map[string]podExecFunc{"ping": func(_ context.Context, id regions.ReplicaID, _ []string) (rollout.ExecResult, error) {
 		if id == failing {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 const gibibyte = int64(1) << 30
@@ -97,13 +97,13 @@ func (b *proposalBuilder) explainSizing() string {
 // explainQoS names the pod's QoS class. The init containers of built-in manifests have the database's resources, so only a sidecar can
 // lower the class.
 func (b *proposalBuilder) explainQoS() string {
-	burstable := lists.Filter(b.profile.Sidecars, func(s hooks.Sidecar) bool {
+	burstable := lists.Filter(b.profile.Sidecars, func(s profiles.Sidecar) bool {
 		return s.Limits["cpu"] == "" || s.Limits["memory"] == "" || !maps.Equal(s.Requests, s.Limits)
 	})
 	if len(burstable) == 0 {
 		return "The limits default to the requests, so the pod's QoS class is Guaranteed."
 	}
-	names := lists.Map(burstable, func(s hooks.Sidecar) string { return s.Name })
+	names := lists.Map(burstable, func(s profiles.Sidecar) string { return s.Name })
 	return "The limits default to the requests. The pod's QoS class is Burstable, because sidecar " + strings.Join(names, ", ") +
 		" can use more than it requests."
 }

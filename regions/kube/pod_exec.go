@@ -9,11 +9,11 @@ import (
 
 	utilexec "k8s.io/client-go/util/exec"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // maxExecOutputBytes applies to each output stream.
-const maxExecOutputBytes = hooks.MaxOutputBytes
+const maxExecOutputBytes = profiles.MaxOutputBytes
 
 // ExecRequest is a command to run in a container, without a shell.
 type ExecRequest struct {
@@ -52,12 +52,12 @@ func (c podExecutor) authorizeExec(ctx context.Context) error {
 
 // execUnguarded is only for commands that no profile can influence.
 func (c podExecutor) execUnguarded(ctx context.Context, request ExecRequest) (ExecResult, error) {
-	operation := fmt.Sprintf("exec %s in pod %s/%s", hooks.DescribeCommand(request.Argv), request.Namespace, request.Pod)
+	operation := fmt.Sprintf("exec %s in pod %s/%s", profiles.DescribeCommand(request.Argv), request.Namespace, request.Pod)
 	if len(request.Argv) == 0 {
 		return ExecResult{}, fmt.Errorf("cluster %s: %s: internal error: no command specified. Report this bug in quorate", c.name,
 			operation)
 	}
-	if command, _ := hooks.ParseCommand(request.Argv); command.HTTP != nil { // stream reports the error
+	if command, _ := profiles.ParseCommand(request.Argv); command.HTTP != nil { // stream reports the error
 		return c.getFromPod(ctx, strings.TrimPrefix(operation, "exec "), request, *command.HTTP)
 	}
 	var stdout, stderr limitedBuffer

@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // Every command in a container runs through this file, which accepts a success only with proof. The container runtime ends a stream with
@@ -35,7 +35,7 @@ var errNoStatus = fmt.Errorf("the connection ended before the end of the command
 
 // stream runs a command over the first protocol that the connection supports. It returns nil only for a proven success.
 func (c podExecutor) stream(ctx context.Context, request ExecRequest, s Streams) error {
-	command, err := hooks.ParseCommand(request.Argv)
+	command, err := profiles.ParseCommand(request.Argv)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // The exit codes of an HTTP request are those of curl --fail.
@@ -27,7 +27,7 @@ const maxHTTPHeaderBytes = 64 << 10
 
 // getFromPod sends an HTTP request to a port on the pod's loopback interface. A port-forward reaches nothing but that pod, and needs no
 // route from the API server to the pod network. Each request has its own tunnel, because a pod's name outlives the pod.
-func (c podExecutor) getFromPod(ctx context.Context, operation string, request ExecRequest, call hooks.HTTPRequest) (ExecResult, error) {
+func (c podExecutor) getFromPod(ctx context.Context, operation string, request ExecRequest, call profiles.HTTPRequest) (ExecResult, error) {
 	forwarder := &portForwarder{connection: c.connection}
 	defer forwarder.CloseTunnels()
 	conn, err := forwarder.DialPod(ctx, request.Namespace, DNSServerPod{Name: request.Pod}, call.Port)
@@ -78,7 +78,7 @@ func (c readErrorConn) Write(p []byte) (int, error) {
 }
 
 // exchangeHTTP sends one request on a connection. Unlike an http.Client, it follows no redirect and uses no proxy.
-func exchangeHTTP(ctx context.Context, conn net.Conn, call hooks.HTTPRequest) (ExecResult, error) {
+func exchangeHTTP(ctx context.Context, conn net.Conn, call profiles.HTTPRequest) (ExecResult, error) {
 	location := "http://localhost:" + strconv.Itoa(call.Port) + call.Path // the scheme is not sent
 	request, err := http.NewRequestWithContext(ctx, cmp.Or(call.Method, http.MethodGet), location, strings.NewReader(call.Body))
 	if err != nil {
@@ -102,12 +102,12 @@ func exchangeHTTP(ctx context.Context, conn net.Conn, call hooks.HTTPRequest) (E
 		return ExecResult{}, fmt.Errorf("no HTTP response: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	limited.N = 8 * hooks.MaxOutputBytes // allows for chunk headers, and bounds the draining in Close
-	body, err := io.ReadAll(io.LimitReader(response.Body, hooks.MaxOutputBytes+1))
+	limited.N = 8 * profiles.MaxOutputBytes // allows for chunk headers, and bounds the draining in Close
+	body, err := io.ReadAll(io.LimitReader(response.Body, profiles.MaxOutputBytes+1))
 	switch {
-	case len(body) > hooks.MaxOutputBytes:
+	case len(body) > profiles.MaxOutputBytes:
 		_ = conn.Close()
-		return ExecResult{}, fmt.Errorf("the response exceeds the limit of %d MiB; request less data", hooks.MaxOutputBytes>>20)
+		return ExecResult{}, fmt.Errorf("the response exceeds the limit of %d MiB; request less data", profiles.MaxOutputBytes>>20)
 	case err != nil:
 		return ExecResult{}, fmt.Errorf("incomplete HTTP response: %w", err)
 	case response.StatusCode/100 == 2:

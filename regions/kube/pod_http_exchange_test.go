@@ -11,7 +11,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 func TestExchangeHTTPSendsMethodAndBody(t *testing.T) {
@@ -23,7 +23,7 @@ func TestExchangeHTTPSendsMethodAndBody(t *testing.T) {
 	servers := map[bool]*httptest.Server{false: httptest.NewServer(echo), true: httptest.NewTLSServer(echo)}
 	defer servers[false].Close()
 	defer servers[true].Close()
-	for call, want := range map[hooks.HTTPRequest]string{
+	for call, want := range map[profiles.HTTPRequest]string{
 		{}:                                      "false|GET||0|",
 		{TLS: true}:                             "true|GET||0|",
 		{Method: "POST"}:                        "false|POST||0|",
@@ -51,6 +51,6 @@ func (refusedTunnel) Read([]byte) (int, error)  { return 0, errTunnelRefused }
 
 func TestExchangeHTTPReportsRefusalDuringHandshake(t *testing.T) {
 	t.Parallel()
-	_, err := exchangeHTTP(t.Context(), refusedTunnel{}, hooks.HTTPRequest{Port: 80, Path: "/", TLS: true})
+	_, err := exchangeHTTP(t.Context(), refusedTunnel{}, profiles.HTTPRequest{Port: 80, Path: "/", TLS: true})
 	assert.ErrorIs(t, err, errTunnelRefused)
 }

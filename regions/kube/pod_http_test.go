@@ -15,7 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/streaming/pkg/httpstream"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // httpStream answers one request on port 8080 with the raw response for its path. It hangs if there is none.
@@ -59,7 +59,7 @@ func TestHTTPRequestToPod(t *testing.T) {
 			"/unhealthy":    "HTTP/1.1 503 x\r\nContent-Length: 10\r\n\r\nno\nleader\n",
 			"/moved":        "HTTP/1.1 302 Found\r\nLocation: /until-close\r\nContent-Length: 0\r\n\r\n",
 			"/short":        "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nok",
-			"/large":        "HTTP/1.0 200 OK\r\n\r\n" + strings.Repeat("a", hooks.MaxOutputBytes+1),
+			"/large":        "HTTP/1.0 200 OK\r\n\r\n" + strings.Repeat("a", profiles.MaxOutputBytes+1),
 			"/headers":      "HTTP/1.0 200 OK\r\nA: " + strings.Repeat("a", maxHTTPHeaderBytes) + "\r\n\r\nok",
 			"/not-http":     "imok",
 		})

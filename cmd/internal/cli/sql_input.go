@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/clientinput"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -27,7 +27,7 @@ func (a sqlCmd) runWithInput(ctx context.Context, w *session.Clusters, target se
 	args []string,
 ) (code int, err error) {
 	input := clientinput.Open(streams.In, w.Profile.Client.Loaders)
-	run := func(loader *hooks.Loader) (int, error) {
+	run := func(loader *profiles.Loader) (int, error) {
 		if loader != nil {
 			fmt.Fprintf(a.err, "the input is %s, so the arguments go to %s\n", loader.Name, loader.Argv[0])
 		}

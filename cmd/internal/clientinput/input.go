@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // EncodedError means that the input needs a program that quorate does not include.
@@ -29,12 +29,12 @@ func (e EncodedError) Error() string { return "the input is in the format " + e.
 type Input struct {
 	detected chan struct{}
 	reader   io.Reader
-	loader   *hooks.Loader
+	loader   *profiles.Loader
 	failure  atomic.Pointer[error]
 }
 
 // Open starts to detect the input's format. Without loaders, the input is passed on as it is.
-func Open(in io.Reader, loaders []hooks.Loader) *Input {
+func Open(in io.Reader, loaders []profiles.Loader) *Input {
 	input := &Input{detected: make(chan struct{}), reader: in}
 	if len(loaders) == 0 {
 		close(input.detected)
@@ -49,7 +49,7 @@ func Open(in io.Reader, loaders []hooks.Loader) *Input {
 	return input
 }
 
-func (i *Input) detect(loaders []hooks.Loader) error {
+func (i *Input) detect(loaders []profiles.Loader) error {
 	head, err := i.peek()
 	switch {
 	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
@@ -104,7 +104,7 @@ func (i *Input) HasArrived() bool {
 }
 
 // Loader returns the loader for the input. It returns nil if the client reads it, or if no input has arrived within the timeout.
-func (i *Input) Loader(timeout time.Duration) *hooks.Loader {
+func (i *Input) Loader(timeout time.Duration) *profiles.Loader {
 	if i.HasArrived() {
 		return i.loader
 	}
@@ -125,7 +125,7 @@ func (i *Input) Err() error {
 }
 
 // For returns the input of a loader, or of the client if loader is nil. It is empty if the input is for another program.
-func (i *Input) For(loader *hooks.Loader) io.Reader {
+func (i *Input) For(loader *profiles.Loader) io.Reader {
 	return readerFunc(func(p []byte) (int, error) {
 		<-i.detected
 		if i.loader != loader || i.Err() != nil {

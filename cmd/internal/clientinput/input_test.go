@@ -13,7 +13,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 func gzipped(text string) string {
@@ -32,7 +32,7 @@ func readAll(r io.Reader) string {
 func TestInputReachesTheRightProgram(t *testing.T) {
 	t.Parallel()
 	const bzipped = "BZh91AY&SY\x77\x4b\xb0\x14\x00\x00\x00\x00\x80\x00\x40\x20\x00\x21\x18\x46\x82\xee\x48\xa7\x0a\x12\x0e\xe9\x76\x02\x80"
-	loaders := []hooks.Loader{{Pattern: "^DUMP"}}
+	loaders := []profiles.Loader{{Pattern: "^DUMP"}}
 	for in, want := range map[string]struct{ client, loader string }{
 		"": {}, "select": {client: "select"}, "BZh is text": {client: "BZh is text"}, "DUMP x": {loader: "DUMP x"},
 		gzipped("select"): {client: "select"}, gzipped("DUMP x"): {loader: "DUMP x"}, gzipped(""): {}, bzipped: {client: "x"},
@@ -52,7 +52,7 @@ func TestUnreadableInputIsAnError(t *testing.T) {
 		"truncated": strings.NewReader(whole[:len(whole)-20]), "header": strings.NewReader(whole[:4]),
 		"zstd": strings.NewReader("\x28\xb5\x2f\xfd...."), "failing": iotest.TimeoutReader(strings.NewReader("select")),
 	} {
-		input := Open(in, []hooks.Loader{{Pattern: "^DUMP"}})
+		input := Open(in, []profiles.Loader{{Pattern: "^DUMP"}})
 		sent := readAll(input.For(nil))
 		assert.Check(t, input.Err() != nil, name)
 		assert.Check(t, errors.As(input.Err(), new(EncodedError)) == (name == "zstd") && (name != "zstd" || sent == ""), name)
@@ -63,7 +63,7 @@ func TestIdleInputDoesNotDelayTheClientForLong(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		reader, writer := io.Pipe()
-		input := Open(reader, []hooks.Loader{{Pattern: "^DUMP"}})
+		input := Open(reader, []profiles.Loader{{Pattern: "^DUMP"}})
 		assert.Assert(t, input.Loader(time.Second) == nil)
 		go func() { _, _ = writer.Write([]byte("DUMP")); _ = writer.Close() }()
 		assert.Equal(t, readAll(input.For(nil)), "")

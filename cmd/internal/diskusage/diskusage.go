@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -72,7 +72,7 @@ const (
 )
 
 // BuildReport combines the observations of the reachable clusters. It returns nil if there are no replicas.
-func BuildReport(t *regions.Topology, hooks hooks.Hooks, observations []ClusterObservation, unreachable []string) *Report {
+func BuildReport(t *regions.Topology, hooks profiles.Hooks, observations []ClusterObservation, unreachable []string) *Report {
 	r := &Report{}
 	profile, _ := kustomize.ProfileOf(t) // the profile of a valid topology loads
 	var states []regions.ClusterState

@@ -7,14 +7,14 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
 // newThreeClusterFixture returns a deployment with one replica in each of three clusters, and no usage data yet.
-func newThreeClusterFixture(t *testing.T, profile string) (*regions.Topology, hooks.Hooks, []ClusterObservation) {
+func newThreeClusterFixture(t *testing.T, profile string) (*regions.Topology, profiles.Hooks, []ClusterObservation) {
 	t.Helper()
 	topology, problems := regions.Parse(fmt.Appendf(nil, `apiVersion: quorate.dev/v1alpha1
 kind: Topology

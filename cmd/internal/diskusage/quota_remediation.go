@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
@@ -36,7 +36,7 @@ type QuotaRemediation struct {
 }
 
 // addRemediation sets the alarm and the remediation. clusterSamples holds the response of one member per cluster.
-func (r *Report) addRemediation(commands hooks.QuotaRecoveryAdvice, all []regions.ReplicaID, clusterSamples []dboutput.QuotaUsage) {
+func (r *Report) addRemediation(commands profiles.QuotaRecoveryAdvice, all []regions.ReplicaID, clusterSamples []dboutput.QuotaUsage) {
 	raised := slices.DeleteFunc(slices.Clone(clusterSamples), func(m dboutput.QuotaUsage) bool { return !m.Alarm })
 	if 2*len(raised) > len(clusterSamples) {
 		r.Alarm = commands.Alarm

@@ -10,7 +10,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -72,11 +72,11 @@ func TestSlowWritesDoNotAccumulateInReplica(t *testing.T) {
 	}{{"30s", 1, 3, 0}, {"5s", 2, 0, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			replica := &slowReplica{duration: func() time.Duration { return 20 * time.Second }}
-			d, quick := replica.database(), hooks.Hook{Argv: []string{"quick"}, Timeout: "5s", Value: `(\d+)`}
+			d, quick := replica.database(), profiles.Hook{Argv: []string{"quick"}, Timeout: "5s", Value: `(\d+)`}
 			var progress strings.Builder
 			d.Progress = &progress
-			d.Profile.Hooks.Audit = &hooks.WriteLossAudit{
-				Write: hooks.Hook{Argv: []string{"slow", "{target}"}, Timeout: c.timeout}, Read: quick, Remove: quick,
+			d.Profile.Hooks.Audit = &profiles.WriteLossAudit{
+				Write: profiles.Hook{Argv: []string{"slow", "{target}"}, Timeout: c.timeout}, Read: quick, Remove: quick,
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
 			defer cancel()
@@ -94,8 +94,8 @@ func TestSlowWritesDoNotAccumulateInReplica(t *testing.T) {
 
 func TestRetriedAuditCommandsDoNotAccumulateInReplica(t *testing.T) {
 	t.Parallel()
-	slow, quick := hooks.Hook{Argv: []string{"slow"}, Timeout: "5s"}, hooks.Hook{Argv: []string{"quick"}, Timeout: "5s"}
-	for _, audit := range []hooks.WriteLossAudit{{Remove: slow}, {Remove: quick, Write: quick, Read: slow}} {
+	slow, quick := profiles.Hook{Argv: []string{"slow"}, Timeout: "5s"}, profiles.Hook{Argv: []string{"quick"}, Timeout: "5s"}
+	for _, audit := range []profiles.WriteLossAudit{{Remove: slow}, {Remove: quick, Write: quick, Read: slow}} {
 		synctest.Test(t, func(t *testing.T) {
 			replica := &slowReplica{duration: func() time.Duration { return 40 * time.Second }}
 			d := replica.database()
@@ -135,9 +135,9 @@ func TestHungProbesDoNotAccumulateInReplica(t *testing.T) {
 	})
 }
 
-func decodeHooks(t *testing.T, text string) hooks.Hooks {
+func decodeHooks(t *testing.T, text string) profiles.Hooks {
 	t.Helper()
-	d, err := hooks.Decode[struct{}, struct{}, struct{}]([]byte("hooks: "+text), hooks.ConnectionOptions{})
+	d, err := profiles.Decode([]byte("hooks: "+text), profiles.ConnectionOptions{})
 	assert.NilError(t, err)
 	return d.Hooks
 }

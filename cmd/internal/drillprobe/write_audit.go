@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/drill"
@@ -28,7 +28,7 @@ func (d Database) NewWriteAuditor(replica regions.ReplicaID) *writeaudit.Auditor
 	isLeaderKnown := false
 	return &writeaudit.Auditor{
 		Hooks: d.Profile.Hooks.Audit, Progress: d.Progress,
-		Exec: func(ctx context.Context, hook hooks.Hook, argument string) (output string, err error) {
+		Exec: func(ctx context.Context, hook profiles.Hook, argument string) (output string, err error) {
 			isWrite := argument != ""
 			// A read would also succeed in a previous leader, and could miss writes there.
 			if d.Profile.Hooks.Audit.RunsOnLeader() && (!isLeaderKnown || !isWrite) {
@@ -75,7 +75,7 @@ func (d Database) findLeader(ctx context.Context, suspect regions.ReplicaID) (re
 	return id, nil
 }
 
-func (d Database) execHook(ctx context.Context, replica regions.ReplicaID, hook hooks.Hook, argument string) (string, error) {
+func (d Database) execHook(ctx context.Context, replica regions.ReplicaID, hook profiles.Hook, argument string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
 	argv, err := hook.CommandFor(d.advertisedHost(ctx, replica), d.Profile.SeedPort, argument)

@@ -12,7 +12,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -21,14 +21,14 @@ import (
 func TestWriteAuditFollowsTheLeader(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		hook := func(argv ...string) hooks.Hook { return hooks.Hook{Argv: argv, Timeout: "5s", Value: `(\d+)`} }
+		hook := func(argv ...string) profiles.Hook { return profiles.Hook{Argv: argv, Timeout: "5s", Value: `(\d+)`} }
 		d := (&slowReplica{}).database()
 		d.Topology.Spec.Regions[0].Clusters[0].Replicas, d.Progress = 3, io.Discard
-		d.Profile.Hooks.Handover = &hooks.LeadershipTransfer{
-			Ask: hooks.LeaderQuery{Hook: hook("role"), IsLeader: hooks.RowCondition{"leads": "true"}},
+		d.Profile.Hooks.Handover = &profiles.LeadershipTransfer{
+			Ask: profiles.LeaderQuery{Hook: hook("role"), IsLeader: profiles.RowCondition{"leads": "true"}},
 		}
-		d.Profile.Hooks.Audit = &hooks.WriteLossAudit{
-			RunOn: hooks.RunOnLeader, Write: hook("write", "{target}"), Read: hook("read"), Remove: hook("remove"),
+		d.Profile.Hooks.Audit = &profiles.WriteLossAudit{
+			RunOn: profiles.RunOnLeader, Write: hook("write", "{target}"), Read: hook("read"), Remove: hook("remove"),
 		}
 		var mu sync.Mutex
 		var stored []string

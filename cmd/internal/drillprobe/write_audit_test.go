@@ -6,7 +6,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -14,7 +14,7 @@ import (
 // Every audit starts by removing test data that usually does not exist, which many clients report as an error.
 func TestWriteAuditAcceptsAlreadyDoneOutput(t *testing.T) {
 	t.Parallel()
-	remove := hooks.Hook{Argv: []string{"remove"}, Timeout: "5s", AlreadyDone: "not found"}
+	remove := profiles.Hook{Argv: []string{"remove"}, Timeout: "5s", AlreadyDone: "not found"}
 	for stderr, succeeds := range map[string]bool{"bucket not found": true, "no leader": false} {
 		d := Database{
 			AdvertisedHost: func(context.Context, regions.ReplicaID) string { return "db-0.use1.example.com" },

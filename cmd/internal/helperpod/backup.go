@@ -15,7 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -225,7 +225,7 @@ func (b Backup) waitForSize(ctx context.Context, s Snapshots, host string) (int6
 	}
 	waiting := onChange(func(pending string) { b.Progress("waiting for " + pending) })
 	err := poll(ctx, connectTimeout, func() (_ string, err error) {
-		output, err = s.run(ctx, *probe, hooks.SnapshotArguments{Host: host})
+		output, err = s.run(ctx, *probe, profiles.SnapshotArguments{Host: host})
 		failed, ran := errors.AsType[*CommandError](err)
 		if !ran {
 			return "", err

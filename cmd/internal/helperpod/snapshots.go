@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/podtools"
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -39,17 +39,17 @@ type Snapshots struct {
 	trial bool
 }
 
-func (s Snapshots) command(h hooks.Hook, a hooks.SnapshotArguments) []string {
+func (s Snapshots) command(h profiles.Hook, a profiles.SnapshotArguments) []string {
 	a.Helper, a.TLS, a.Port = toolsBinary, tlsDir, s.Profile.SeedPort
 	return a.Command(h)
 }
 
-func (s Snapshots) run(ctx context.Context, h hooks.Hook, a hooks.SnapshotArguments) (string, error) {
+func (s Snapshots) run(ctx context.Context, h profiles.Hook, a profiles.SnapshotArguments) (string, error) {
 	return s.Pod.Run(ctx, h.TimeoutDuration(), s.command(h, a)...)
 }
 
 // runForNumber runs a command that prints only a number.
-func (s Snapshots) runForNumber(ctx context.Context, h hooks.Hook, a hooks.SnapshotArguments) (int64, error) {
+func (s Snapshots) runForNumber(ctx context.Context, h profiles.Hook, a profiles.SnapshotArguments) (int64, error) {
 	output, err := s.run(ctx, h, a)
 	if err != nil {
 		return 0, err
@@ -84,13 +84,13 @@ func (s Snapshots) Save(ctx context.Context, host string) error {
 	if _, err := s.Pod.Tool(ctx, "empty", scratchDir); err != nil {
 		return err
 	}
-	_, err := s.run(ctx, s.Profile.Snapshots.Save, hooks.SnapshotArguments{Host: host, File: SnapshotPath})
+	_, err := s.run(ctx, s.Profile.Snapshots.Save, profiles.SnapshotArguments{Host: host, File: SnapshotPath})
 	return err
 }
 
 // Status has the database's tools check a snapshot or a database file.
 func (s Snapshots) Status(ctx context.Context, file string) (regions.SnapshotInfo, error) {
-	status, arguments := s.Profile.Snapshots.Status, hooks.SnapshotArguments{File: file}
+	status, arguments := s.Profile.Snapshots.Status, profiles.SnapshotArguments{File: file}
 	output, err := s.run(ctx, status.Hook, arguments)
 	if err != nil {
 		return regions.SnapshotInfo{}, err
@@ -133,7 +133,7 @@ func (s Snapshots) Restore(ctx context.Context, m Member) (regions.SnapshotInfo,
 // restoreToScratch creates scratchDataDir from SnapshotPath.
 func (s Snapshots) restoreToScratch(ctx context.Context, m Member) error {
 	profile := s.Profile.Snapshots
-	arguments := hooks.SnapshotArguments{
+	arguments := profiles.SnapshotArguments{
 		File: SnapshotPath, DataDir: scratchDataDir, Name: m.Name, Members: m.MemberList, Token: m.Token, Bump: m.Bump,
 	}
 	for entry := range strings.SplitSeq(m.MemberList, ",") {
@@ -147,7 +147,7 @@ func (s Snapshots) restoreToScratch(ctx context.Context, m Member) error {
 	if _, err := s.Pod.Tool(ctx, "remove", scratchDataDir); err != nil {
 		return err
 	}
-	for _, h := range append([]hooks.Hook{profile.Restore}, profile.AfterRestore...) {
+	for _, h := range append([]profiles.Hook{profile.Restore}, profile.AfterRestore...) {
 		if _, err := s.run(ctx, h, arguments); err != nil {
 			return err
 		}
@@ -205,7 +205,7 @@ func (s Snapshots) exportIfCompatible(ctx context.Context) (report regions.Volum
 
 func (s Snapshots) exportCopy(ctx context.Context) (report regions.VolumeReport, err error) {
 	profile := s.Profile.Snapshots.Server
-	stored, err := s.runForNumber(ctx, profile.StoredIndex, hooks.SnapshotArguments{DataDir: scratchDataDir})
+	stored, err := s.runForNumber(ctx, profile.StoredIndex, profiles.SnapshotArguments{DataDir: scratchDataDir})
 	if err != nil {
 		return report, err
 	}
@@ -213,7 +213,7 @@ func (s Snapshots) exportCopy(ctx context.Context) (report regions.VolumeReport,
 	if err != nil {
 		return report, err
 	}
-	_, saveErr := s.run(ctx, profile.Save, hooks.SnapshotArguments{File: SnapshotPath})
+	_, saveErr := s.run(ctx, profile.Save, profiles.SnapshotArguments{File: SnapshotPath})
 	// If the server has exited, its error is the cause.
 	if err := server.Stop(ctx); err != nil {
 		return report, err
@@ -255,7 +255,7 @@ func (s Snapshots) StartServer(ctx context.Context, dataDir string) (*Server, er
 	if s.trial {
 		profile.Start.Argv = slices.Concat(profile.Start.Argv, profile.TrialArguments)
 	}
-	argv := s.command(profile.Start, hooks.SnapshotArguments{DataDir: dataDir})
+	argv := s.command(profile.Start, profiles.SnapshotArguments{DataDir: dataDir})
 	stdin, stdinWriter := io.Pipe()
 	serving, cancel := context.WithCancel(ctx)
 	server := &Server{stdin: stdinWriter, cancel: cancel, exited: make(chan struct{})}
@@ -286,7 +286,7 @@ func (s Snapshots) queryServer(ctx context.Context, server *Server) (string, err
 	default:
 	}
 	var err error
-	server.Status, err = s.run(ctx, s.Profile.Snapshots.Server.Status, hooks.SnapshotArguments{})
+	server.Status, err = s.run(ctx, s.Profile.Snapshots.Server.Status, profiles.SnapshotArguments{})
 	if failed, ran := errors.AsType[*CommandError](err); ran && failed.ExitCode != podtools.ExitNotStarted && failed.usageError() == "" {
 		return fmt.Sprintf("the temporary database server in %s to accept clients (%s)", s.Pod, failed.Reason()), nil
 	}

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -73,7 +73,7 @@ func (s Snapshots) readScratchData(ctx context.Context) (regions.SnapshotInfo, e
 	if err != nil {
 		return regions.SnapshotInfo{}, err
 	}
-	output, readErr := s.run(ctx, read.Hook, hooks.SnapshotArguments{})
+	output, readErr := s.run(ctx, read.Hook, profiles.SnapshotArguments{})
 	if err := server.Stop(ctx); err != nil { // if the server has exited, its error is the cause
 		return regions.SnapshotInfo{}, err
 	}
@@ -105,7 +105,7 @@ func (s Snapshots) withVersionCheck(ctx context.Context, file string, use func()
 	if versions == nil {
 		return use()
 	}
-	output, dataErr := s.run(ctx, versions.Data, hooks.SnapshotArguments{File: file})
+	output, dataErr := s.run(ctx, versions.Data, profiles.SnapshotArguments{File: file})
 	if dataErr != nil {
 		return dataErr
 	}
@@ -133,7 +133,7 @@ func (s Snapshots) withVersionCheck(ctx context.Context, file string, use func()
 
 func (s Snapshots) imageVersion(ctx context.Context) (string, error) {
 	query := s.Profile.Snapshots.Versions.Image
-	output, err := s.run(ctx, query, hooks.SnapshotArguments{})
+	output, err := s.run(ctx, query, profiles.SnapshotArguments{})
 	if err != nil {
 		return "", errors.New(err.Error()) // not wrapped, because the command reads no data
 	}

@@ -14,7 +14,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout"
@@ -234,7 +234,7 @@ func (ws *Workspaces) CopyVolume(ctx context.Context, w rollout.Workspace) (repo
 	if err != nil {
 		return report, err
 	}
-	hook := ws.Profile.Archive.Copy.WithPlaceholders(hooks.PlaceholderSource, s.Pod.sourceDataDir, hooks.PlaceholderDataDir, s.Pod.DataDir)
+	hook := ws.Profile.Archive.Copy.WithPlaceholders(profiles.PlaceholderSource, s.Pod.sourceDataDir, profiles.PlaceholderDataDir, s.Pod.DataDir)
 	stdout, err := s.Pod.Run(ctx, hook.TimeoutDuration(), hook.Argv...)
 	if err == nil {
 		err = json.Unmarshal([]byte(stdout), &report)

@@ -14,8 +14,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -226,7 +226,7 @@ func TestVolumesInDifferentZonesGetSeparatePods(t *testing.T) {
 func TestCopyNeedsVolumesInOneZone(t *testing.T) {
 	t.Parallel()
 	f := newWorkspaceFixture(t, "/var/lib/etcd/data")
-	f.Profile.Archive, f.clusters["c1"].zones = &hooks.Archive{}, map[string]string{"source": "a", "pv": "b"}
+	f.Profile.Archive, f.clusters["c1"].zones = &profiles.Archive{}, map[string]string{"source": "a", "pv": "b"}
 	_, err := f.Status(t.Context(), f.c1)
 	assert.ErrorIs(t, err, errNoCommonNode)
 }

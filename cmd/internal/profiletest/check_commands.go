@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
 )
@@ -113,7 +113,7 @@ func (c *checker) checkClient(ctx context.Context) (string, error) {
 	if len(arguments) == 0 && !client.Shell {
 		return "", skipError("the profile has no client.example to run")
 	}
-	hook := hooks.Hook{Argv: slices.Concat(client.Argv, arguments), Timeout: simpleCommandTimeout}
+	hook := profiles.Hook{Argv: slices.Concat(client.Argv, arguments), Timeout: simpleCommandTimeout}
 	_, err := c.invoke(ctx, invocation{key: "client", hook: hook, pod: c.pods()[0], inLeader: client.RunsOnLeader()})
 	return strings.Join(arguments, " "), err
 }
@@ -241,7 +241,7 @@ func (c *checker) checkCertificates(ctx context.Context) (string, error) {
 	var steps []invocation
 	if len(spec.Print) > 0 && c.topology.Spec.TLS.Files == nil {
 		argv := append(slices.Clone(spec.Print), strings.TrimSuffix(c.topology.CertificatesDirectory(), "/")+"/"+spec.Trusted)
-		steps = append(steps, invocation{key: keyPrint, hook: hooks.Hook{Argv: argv}, parse: func(stdout string) error {
+		steps = append(steps, invocation{key: keyPrint, hook: profiles.Hook{Argv: argv}, parse: func(stdout string) error {
 			if !strings.Contains(stdout, "BEGIN CERTIFICATE") {
 				return errors.New("the output is not a CA bundle")
 			}
@@ -249,7 +249,7 @@ func (c *checker) checkCertificates(ctx context.Context) (string, error) {
 		}})
 	}
 	if len(spec.Reload) > 0 {
-		steps = append(steps, invocation{key: keyReload, hook: hooks.Hook{Argv: spec.Reload}})
+		steps = append(steps, invocation{key: keyReload, hook: profiles.Hook{Argv: spec.Reload}})
 	}
 	for _, step := range steps {
 		step.pod, step.hook.Timeout = c.pods()[0], simpleCommandTimeout

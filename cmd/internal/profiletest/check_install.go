@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -83,7 +83,7 @@ func (c *checker) checkHealth(ctx context.Context) (string, error) {
 	})
 }
 
-type healthEvaluator func(check hooks.HealthCheck, port int, responses []dboutput.HealthResponse, hosts, unavailable []string) []string
+type healthEvaluator func(check profiles.HealthCheck, port int, responses []dboutput.HealthResponse, hosts, unavailable []string) []string
 
 // queryHealth runs the health check in the given pods, and expects all replicas to be healthy. It runs one table at a time, so that an
 // error has the command that caused it.
@@ -102,7 +102,7 @@ func (c *checker) queryHealth(ctx context.Context, pods []dbclient.Pod, evaluate
 			executions = append(executions, newExecution(key, id, argv, out))
 			return out, err
 		}
-		single := hooks.HealthCheck{Tables: []hooks.HealthTable{table}}
+		single := profiles.HealthCheck{Tables: []profiles.HealthTable{table}}
 		responses, _ := client.QueryHealth(ctx, single, c.profile.Hooks.Handover, pods[0].ID.Cluster, pods) // they include the errors
 		problems := evaluate(single, c.profile.SeedPort, responses, hosts, nil)
 		if table.RunsOnEveryReplica() { // that a stopped replica was not queried says nothing about the profile

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -145,7 +145,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 		return "", err
 	}
 	tables := c.profile.Hooks.Gate.Tables
-	checksOthers, limit := slices.ContainsFunc(tables, func(t hooks.HealthTable) bool { return !t.RunsOnEveryReplica() }), c.grace
+	checksOthers, limit := slices.ContainsFunc(tables, func(t profiles.HealthTable) bool { return !t.RunsOnEveryReplica() }), c.grace
 	if checksOthers {
 		limit *= slowFactor
 	}
@@ -156,7 +156,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 		return nil
 	})
 	if missed != nil && checksOthers {
-		table := tables[slices.IndexFunc(tables, func(t hooks.HealthTable) bool { return !t.RunsOnEveryReplica() })]
+		table := tables[slices.IndexFunc(tables, func(t profiles.HealthTable) bool { return !t.RunsOnEveryReplica() })]
 		return "", c.withOutputOf(ctx, missed, remaining[0], table)
 	}
 	err := cmp.Or(c.target.SetRunningReplicas(ctx, c.pool, quorumSize), ctx.Err())
@@ -173,7 +173,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 }
 
 // withOutputOf adds a health table's current output to an error.
-func (c *checker) withOutputOf(ctx context.Context, err error, pod dbclient.Pod, table hooks.HealthTable) error {
+func (c *checker) withOutputOf(ctx context.Context, err error, pod dbclient.Pod, table profiles.HealthTable) error {
 	if table.RunsOnLeader() {
 		search := dbclient.LeaderSearch{
 			Query: c.profile.Hooks.Handover.Ask, Replicas: lists.Map(c.voters(), func(p dbclient.Pod) regions.ReplicaID { return p.ID }),

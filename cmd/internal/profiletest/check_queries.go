@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/database/participation"
@@ -19,7 +19,7 @@ type query struct {
 	key string
 	// capability is the name of a check that is reported even if the profile does not declare it.
 	capability string
-	hook       *hooks.Hook
+	hook       *profiles.Hook
 	// parse is nil if a successful command may print anything.
 	parse func(stdout string) error
 	// target is the value of {target}.
@@ -59,7 +59,7 @@ func (c *checker) queries() []query {
 	return lists.Filter(all, func(q query) bool { return q.hook != nil || q.capability != "" })
 }
 
-func noQuorumQuery(key string, hook *hooks.Hook) query {
+func noQuorumQuery(key string, hook *profiles.Hook) query {
 	return query{key: key, hook: hook, parse: func(stdout string) error {
 		if hook.IsAlreadyDone(stdout) {
 			return errors.New(`the output matches "alreadyDone", although the database has a quorum`)
@@ -160,7 +160,7 @@ func (c *checker) upgradeQueries() []query {
 }
 
 // queryWithValue is a command that must yield a value.
-func queryWithValue(key string, hook *hooks.Hook) query {
+func queryWithValue(key string, hook *profiles.Hook) query {
 	return query{key: key, hook: hook, parse: func(stdout string) error {
 		if value, err := hook.Extract(stdout); err != nil || value == "" {
 			return errNoValue

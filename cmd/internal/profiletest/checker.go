@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/podlogs"
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
@@ -212,7 +212,7 @@ func (c *checker) exec(ctx context.Context, id regions.ReplicaID, argv []string)
 // invocation is one of the profile's commands, ready to run.
 type invocation struct {
 	key    string
-	hook   hooks.Hook
+	hook   profiles.Hook
 	pod    dbclient.Pod
 	target string // the value of {target}
 	// inLeader replaces pod with the current leader.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/rollout"
@@ -32,9 +32,9 @@ const (
 const slowFactor = 3
 
 // profileCommands returns all commands of a profile.
-func profileCommands(p kustomize.Profile) []hooks.NamedCommand {
-	certificates := []hooks.NamedCommand{{Path: keyPrint, Argv: p.Certificates.Print}, {Path: keyReload, Argv: p.Certificates.Reload}}
-	return lists.Filter(append(hooks.Commands(p), certificates...), func(c hooks.NamedCommand) bool { return len(c.Argv) > 0 })
+func profileCommands(p kustomize.Profile) []profiles.NamedCommand {
+	certificates := []profiles.NamedCommand{{Path: keyPrint, Argv: p.Certificates.Print}, {Path: keyReload, Argv: p.Certificates.Reload}}
+	return lists.Filter(append(profiles.Commands(p), certificates...), func(c profiles.NamedCommand) bool { return len(c.Argv) > 0 })
 }
 
 // commandMonitor sees every command that runs in a scratch replica. It holds back commands that may change the database until the members
@@ -65,9 +65,9 @@ type commandPattern struct {
 	exact, extended *regexp.Regexp
 }
 
-func compileCommands(commands []hooks.NamedCommand) []commandPattern {
+func compileCommands(commands []profiles.NamedCommand) []commandPattern {
 	placeholder := regexp.MustCompile(`\\\{[A-Za-z]+(:hex)?\\\}`)
-	return lists.Map(commands, func(c hooks.NamedCommand) commandPattern {
+	return lists.Map(commands, func(c profiles.NamedCommand) commandPattern {
 		pattern := "(?s)^" + placeholder.ReplaceAllLiteralString(regexp.QuoteMeta(strings.Join(c.Argv, "\x00")), `[^\x00]*`)
 		return commandPattern{c.Path, regexp.MustCompile(pattern + "$"), regexp.MustCompile(pattern + `(\x00|$)`)}
 	})

@@ -24,8 +24,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/cmd/internal/session"
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/regions"
@@ -54,7 +54,7 @@ type Options struct {
 type Test struct {
 	Report Report
 	// Commands are those of a profile from a directory, which the user must approve. It is empty for a built-in profile.
-	Commands []hooks.NamedCommand
+	Commands []profiles.NamedCommand
 
 	session    *session.Session
 	production *session.Deployment

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/podlogs"
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -74,8 +74,8 @@ type Execution struct {
 
 func newExecution(key string, id regions.ReplicaID, argv []string, out dboutput.Output) *Execution {
 	return &Execution{
-		Key: key, Replica: id, Command: hooks.DescribeCommand(argv), ExitCode: out.ExitCode, Stdout: truncateOutput(out.Stdout),
-		Stderr: truncateOutput(out.Stderr), Error: strings.ReplaceAll(out.Failure, strings.Join(argv, " "), hooks.ProgramName(argv)),
+		Key: key, Replica: id, Command: profiles.DescribeCommand(argv), ExitCode: out.ExitCode, Stdout: truncateOutput(out.Stdout),
+		Stderr: truncateOutput(out.Stderr), Error: strings.ReplaceAll(out.Failure, strings.Join(argv, " "), profiles.ProgramName(argv)),
 	}
 }
 

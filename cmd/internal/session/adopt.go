@@ -14,7 +14,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/dns/stub"
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/adopt"
 	"quorate.dev/quorate/planner"
@@ -101,7 +101,7 @@ func (s *Session) DiagnoseProfileHooks(ctx context.Context, clusters []adopt.Clu
 // tryReadOnlyHooks runs the profile's read-only commands in a replica and describes the first failure.
 func tryReadOnlyHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile kustomize.Profile, id regions.ReplicaID) string {
 	cluster, _ := t.ClusterByName(id.Cluster)
-	queries := []*hooks.Hook{profile.Hooks.ClusterID}
+	queries := []*profiles.Hook{profile.Hooks.ClusterID}
 	if t.UsesMemberList() && profile.Hooks.Serves != nil { // reading the cluster ID needs no login, but reading data may
 		queries = append(queries, profile.Hooks.Serves)
 	}
@@ -112,7 +112,7 @@ func tryReadOnlyHooks(ctx context.Context, exec execFunc, t *regions.Topology, p
 			Argv: hook.Command(planner.Hostname(t, id), profile.SeedPort),
 		})
 		cancel()
-		if why := describeHookFailure(t, id, hooks.ProgramName(hook.Argv), result, err); why != "" {
+		if why := describeHookFailure(t, id, profiles.ProgramName(hook.Argv), result, err); why != "" {
 			return why
 		}
 	}

@@ -3,7 +3,7 @@ package session
 import (
 	"context"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -13,7 +13,7 @@ type execFunc func(context.Context, kube.ExecRequest) (kube.ExecResult, error)
 
 // execDroppingShadowedFlags runs a profile's command, and retries without each flag that the client rejects because the container sets
 // the matching environment variable. The client rejects such flags before doing anything. It also returns the dropped flags.
-func execDroppingShadowedFlags(ctx context.Context, exec execFunc, s *hooks.EnvFlagConflict,
+func execDroppingShadowedFlags(ctx context.Context, exec execFunc, s *profiles.EnvFlagConflict,
 	request kube.ExecRequest,
 ) (kube.ExecResult, []string, error) {
 	var dropped []string

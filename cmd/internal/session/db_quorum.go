@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -21,7 +21,7 @@ func (w *Clusters) queryQuorum(ctx context.Context, in planner.Input, running []
 }
 
 // execHook runs a read-only command in a replica, with the hook's timeout.
-func (w *Clusters) execHook(ctx context.Context, id regions.ReplicaID, hook hooks.Hook) dboutput.Output {
+func (w *Clusters) execHook(ctx context.Context, id regions.ReplicaID, hook profiles.Hook) dboutput.Output {
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
 	argv := hook.Command(w.currentAdvertisedHost(ctx, id), w.Profile.SeedPort)

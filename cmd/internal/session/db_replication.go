@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -84,7 +84,7 @@ func (w *Clusters) queryReplicationRules(ctx context.Context, state regions.Clus
 
 // hooksForCluster returns the commands that the replicas of one cluster can run. It avoids PlanInput, which reads the overlays, because
 // they may still be building.
-func (w *Clusters) hooksForCluster(state regions.ClusterState) hooks.Hooks {
+func (w *Clusters) hooksForCluster(state regions.ClusterState) profiles.Hooks {
 	in := w.PartialInput
 	in.Topology, in.Profile, in.Observed = w.Topology, w.Profile, []planner.Observation{{Cluster: state.Cluster, State: state}}
 	return in.EffectiveProfile().Hooks

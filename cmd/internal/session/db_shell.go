@@ -11,8 +11,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
@@ -126,7 +126,7 @@ func (w *Clusters) findExecTargetIn(ctx context.Context, name string) (ExecTarge
 }
 
 // RunDatabaseClient runs the database client in a replica's container and returns its exit code. A loader replaces the client.
-func (w *Clusters) RunDatabaseClient(ctx context.Context, target ExecTarget, loader *hooks.Loader, streams kube.Streams,
+func (w *Clusters) RunDatabaseClient(ctx context.Context, target ExecTarget, loader *profiles.Loader, streams kube.Streams,
 	args ...string,
 ) (int, error) {
 	c, scope := w.clientAndScope(target.ID.Cluster)

@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -17,8 +17,8 @@ func TestLeaderExecTargetSelectsTheLeader(t *testing.T) {
 	t.Parallel()
 	for _, leader := range []string{"outdated", "none"} {
 		g := newGuardedClusters(t)
-		g.Profile.Hooks.Handover = &hooks.LeadershipTransfer{
-			Ask: hooks.LeaderQuery{Hook: hooks.Hook{Argv: []string{"role"}, Timeout: "5s"}, IsLeader: hooks.RowCondition{"leads": "true"}},
+		g.Profile.Hooks.Handover = &profiles.LeadershipTransfer{
+			Ask: profiles.LeaderQuery{Hook: profiles.Hook{Argv: []string{"role"}, Timeout: "5s"}, IsLeader: profiles.RowCondition{"leads": "true"}},
 		}
 		g.InterceptExec = func(_ context.Context, id regions.ReplicaID, _ []string, _ func() (rollout.ExecResult, error),
 		) (rollout.ExecResult, error) {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -67,7 +67,7 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 			var sizes sizeReading
 			switch {
 			case ownUsage != nil:
-				sizes = readDatabaseSizes(ctx, w.database(), hooks.Hooks{Stores: commands.Stores}, state)
+				sizes = readDatabaseSizes(ctx, w.database(), profiles.Hooks{Stores: commands.Stores}, state)
 				sizes.Members = ownUsage[i]
 			case prefetched:
 				sizes = prefetch.wait()
@@ -97,7 +97,7 @@ type sizePrefetch struct {
 }
 
 // sizeQueryKey identifies the size queries in one cluster.
-func sizeQueryKey(cluster string, commands hooks.Hooks) string {
+func sizeQueryKey(cluster string, commands profiles.Hooks) string {
 	words := []string{cluster}
 	if commands.Stores != nil {
 		words = append(words, commands.Stores.Show.Argv...)
@@ -124,7 +124,7 @@ func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.Clus
 	go query()
 }
 
-func readDatabaseSizes(ctx context.Context, db dbclient.Client, commands hooks.Hooks, state regions.ClusterState) sizeReading {
+func readDatabaseSizes(ctx context.Context, db dbclient.Client, commands profiles.Hooks, state regions.ClusterState) sizeReading {
 	sizes, err := collector.Collector{Database: db}.ClusterSizes(ctx, commands, state)
 	out := sizeReading{State: state, Disks: sizes.Disks, Members: sizes.Quotas}
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
@@ -51,8 +51,8 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 // commandTransports reports whether a run may execute programs in replicas, and whether it may send HTTP requests to them.
 func commandTransports(p kustomize.Profile) (execs, usesHTTP bool) {
 	p.Client, p.Snapshots = nil, nil // these have their own RBAC modes
-	for _, command := range hooks.Commands(p) {
-		invocation, _ := hooks.ParseCommand(command.Argv) // validated when the profile was loaded
+	for _, command := range profiles.Commands(p) {
+		invocation, _ := profiles.ParseCommand(command.Argv) // validated when the profile was loaded
 		execs, usesHTTP = execs || invocation.HTTP == nil, usesHTTP || invocation.HTTP != nil
 	}
 	return execs, usesHTTP

@@ -6,20 +6,20 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/access"
 )
 
 func TestApplyPermissionsFollowTheProfilesCommands(t *testing.T) {
-	get, program := &hooks.Hook{Argv: []string{"@http", "8080", "/"}}, &hooks.Hook{Argv: []string{"dbctl"}}
+	get, program := &profiles.Hook{Argv: []string{"@http", "8080", "/"}}, &profiles.Hook{Argv: []string{"dbctl"}}
 	for name, test := range map[string]struct {
 		profile           kustomize.Profile
 		exec, portForward bool
 	}{
-		"only a client": {profile: kustomize.Profile{Client: &hooks.Client{Argv: program.Argv}}},
-		"only HTTP":     {profile: kustomize.Profile{Hooks: hooks.Hooks{ClusterID: get}}, portForward: true},
-		"only programs": {profile: kustomize.Profile{Members: hooks.Members{PreRemove: program}}, exec: true},
+		"only a client": {profile: kustomize.Profile{Client: &profiles.Client{Argv: program.Argv}}},
+		"only HTTP":     {profile: kustomize.Profile{Hooks: profiles.Hooks{ClusterID: get}}, portForward: true},
+		"only programs": {profile: kustomize.Profile{Members: profiles.Members{PreRemove: program}}, exec: true},
 	} {
 		target := access.TargetCluster{Deployment: "db", Namespace: "db"}
 		target.Execs, target.UsesHTTP = commandTransports(test.profile)

@@ -3,8 +3,8 @@ package snapshotfile
 import (
 	"encoding/binary"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // headSize is how much of a file identifies its format.
@@ -66,7 +66,7 @@ func wrappers() []wrapper {
 func wrapperOf(head []byte) wrapper {
 	text := string(lists.Map(head[:min(len(head), headSize)], func(b byte) rune { return rune(b) }))
 	for _, w := range wrappers() {
-		if hooks.MustPattern(`(?s)^(?:` + w.signature + `)`).MatchString(text) {
+		if profiles.MustPattern(`(?s)^(?:` + w.signature + `)`).MatchString(text) {
 			return w
 		}
 	}

@@ -13,8 +13,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/terraform"
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -206,7 +206,7 @@ func TestConnectionDetails(t *testing.T) {
 		"service_connection_string": "",
 	})
 
-	in.Profile.Client = &hooks.Client{ConnectionString: "db://{endpoints}/a?b=c"}
+	in.Profile.Client = &profiles.Client{ConnectionString: "db://{endpoints}/a?b=c"}
 	details := terraform.ConnectionDetails(in.Topology, in.Profile, in.Desired)
 	assert.Equal(t, details["connection_string"], "db://"+details["endpoints"]+"/a?b=c")
 

@@ -8,13 +8,13 @@ import (
 	"unicode"
 
 	"quorate.dev/quorate/cmd/internal/profiletest"
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
 // WriteProfileTestPreview describes a test before it runs. commands are those that need the user's approval.
-func WriteProfileTestPreview(w io.Writer, style Style, r profiletest.Report, commands []hooks.NamedCommand) {
+func WriteProfileTestPreview(w io.Writer, style Style, r profiletest.Report, commands []profiles.NamedCommand) {
 	style.writeWrapped(w, fmt.Sprintf("Test profile %s with a scratch copy of deployment %s, in a new namespace of cluster %s. The "+
 		"namespace and its PVs are deleted afterwards.", r.Profile, r.Deployment, r.Cluster), 0)
 	for _, note := range r.Notes {
@@ -24,7 +24,7 @@ func WriteProfileTestPreview(w io.Writer, style Style, r profiletest.Report, com
 		style.writeHeading(w, "Commands that may run in the scratch pods")
 	}
 	for _, command := range commands {
-		fmt.Fprintf(Verbatim(w), "  %s:\n    %s\n", command.Path, indentUntrusted(hooks.DescribeCommand(quoteArguments(command.Argv))))
+		fmt.Fprintf(Verbatim(w), "  %s:\n    %s\n", command.Path, indentUntrusted(profiles.DescribeCommand(quoteArguments(command.Argv))))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,7 +20,7 @@ func TestRequestFormat(t *testing.T) {
 		Operation: Restore, ID: "run", Source: &Source{Generation: "db-1", Time: time.Date(2026, 3, 2, 4, 0, 0, 0, time.UTC)},
 		RecoveryOptions: RecoveryOptions{Prefer: SideArchive},
 	}
-	assert.DeepEqual(t, request.Hook(&hooks.Archive{Run: hooks.Hook{Argv: []string{"{request}"}}}, topology).Argv, []string{
+	assert.DeepEqual(t, request.Hook(&profiles.Archive{Run: profiles.Hook{Argv: []string{"{request}"}}}, topology).Argv, []string{
 		`{"format_version":"1.0","operation":"restore","id":"run","source":{"generation":"db-1","time":"2026-03-02T04:00:00Z"},` +
 			`"prefer":"archive","configuration":{"format_version":"1.0","parameters":{},"clientAuthentication":[],"replicas":0,` +
 			`"storageBytes":0,"memoryLimitBytes":0,"archive":{"repository":{"path":"/db"},"secret":"s3","retentionDays":7}}}`,
@@ -31,7 +31,7 @@ func TestCheckFormat(t *testing.T) {
 	t.Parallel()
 	topology := &regions.Topology{Spec: regions.Spec{Archive: &regions.Archive{Repository: map[string]string{"path": "/db"}, Secret: "s3"}}}
 	check := Check{ID: "run", Cluster: "us", Previous: "eu", Last: true, Generation: "db-1"}
-	assert.DeepEqual(t, check.Hook(&hooks.Archive{Check: &hooks.Hook{Argv: []string{"{request}"}}}, topology).Argv, []string{
+	assert.DeepEqual(t, check.Hook(&profiles.Archive{Check: &profiles.Hook{Argv: []string{"{request}"}}}, topology).Argv, []string{
 		`{"format_version":"1.0","id":"run","cluster":"us","previous":"eu","last":true,"generation":"db-1",` +
 			`"archive":{"repository":{"path":"/db"},"secret":"s3","retentionDays":0}}`,
 	})

@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -59,7 +59,7 @@ func checkRequest(t *testing.T, text, configuration []byte) {
 	assert.NilError(t, json.Unmarshal(text, &request))
 	assert.NilError(t, json.Unmarshal(configuration, &desired))
 	topology := &regions.Topology{Spec: regions.Spec{Archive: desired.Archive}}
-	hook := request.Hook(&hooks.Archive{Run: hooks.Hook{Argv: []string{"{request}"}}}, topology)
+	hook := request.Hook(&profiles.Archive{Run: profiles.Hook{Argv: []string{"{request}"}}}, topology)
 
 	want := decodeObject(t, text)
 	want["format_version"], want["configuration"] = FormatVersion, decodeObject(t, configuration)

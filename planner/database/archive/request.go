@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
 )
@@ -97,8 +97,8 @@ type Request struct {
 }
 
 // Hook returns the command that sends the request, together with the topology's configuration.
-func (r Request) Hook(a *hooks.Archive, t *regions.Topology) hooks.Hook {
-	return dbconfig.WithJSON(a.Run, hooks.PlaceholderRequest, struct {
+func (r Request) Hook(a *profiles.Archive, t *regions.Topology) profiles.Hook {
+	return dbconfig.WithJSON(a.Run, profiles.PlaceholderRequest, struct {
 		FormatVersion string `json:"format_version"`
 		Request
 		Configuration dbconfig.Desired `json:"configuration"`
@@ -118,8 +118,8 @@ type Check struct {
 }
 
 // Hook returns the command that runs the check for the topology's repository.
-func (c Check) Hook(a *hooks.Archive, t *regions.Topology) hooks.Hook {
-	return dbconfig.WithJSON(*a.Check, hooks.PlaceholderRequest, struct {
+func (c Check) Hook(a *profiles.Archive, t *regions.Topology) profiles.Hook {
+	return dbconfig.WithJSON(*a.Check, profiles.PlaceholderRequest, struct {
 		FormatVersion string `json:"format_version"`
 		Check
 		Archive *regions.Archive `json:"archive"`

@@ -9,7 +9,7 @@ import (
 	"context"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -121,18 +121,18 @@ func (c Client) Run(ctx context.Context, id regions.ReplicaID, argv []string, ti
 }
 
 // RunHook runs one of the profile's commands.
-func (c Client) RunHook(ctx context.Context, pod Pod, hook hooks.Hook) (dboutput.Output, error) {
+func (c Client) RunHook(ctx context.Context, pod Pod, hook profiles.Hook) (dboutput.Output, error) {
 	return c.Run(ctx, pod.ID, hook.Command(pod.Host, c.Port), cmp.Or(c.Timeout, hook.TimeoutDuration()))
 }
 
 // Quorum checks in each replica whether the database has a quorum, for at most dboutput.QuorumQueryTimeout in total. run runs a read-only
 // command, and puts the reason for a failure into the output.
-func (c Client) Quorum(ctx context.Context, commands hooks.Hooks, ids []regions.ReplicaID,
-	run func(context.Context, regions.ReplicaID, hooks.Hook) dboutput.Output,
+func (c Client) Quorum(ctx context.Context, commands profiles.Hooks, ids []regions.ReplicaID,
+	run func(context.Context, regions.ReplicaID, profiles.Hook) dboutput.Output,
 ) []dboutput.QuorumStatus {
 	ctx, cancel := c.Clock.WithTimeout(ctx, dboutput.QuorumQueryTimeout)
 	defer cancel()
-	results, checks := make([]dboutput.QuorumStatus, len(ids)), []*hooks.Hook{commands.Serves, commands.NoQuorum}
+	results, checks := make([]dboutput.QuorumStatus, len(ids)), []*profiles.Hook{commands.Serves, commands.NoQuorum}
 	c.RunConcurrently(len(ids), dboutput.QuorumQueryConcurrency, func(i int) {
 		var outputs [2]dboutput.Output
 		c.RunConcurrently(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })

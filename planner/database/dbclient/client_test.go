@@ -8,7 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -38,7 +38,7 @@ func TestQueryAnyTriesOneReadyPodPerCluster(t *testing.T) {
 	all := []planner.Observation{
 		clusterWith("a", false), clusterWith("b", false, true, true), clusterWith("c", true), clusterWith("d", true),
 	}
-	hook := hooks.Hook{Argv: []string{"query"}}
+	hook := profiles.Hook{Argv: []string{"query"}}
 
 	stdout, err := c.QueryAny(t.Context(), planner.Input{Observed: all}, hook)
 	assert.NilError(t, err)
@@ -59,7 +59,7 @@ func TestClientTimeoutReplacesTheHookTimeout(t *testing.T) {
 			assert.Equal(t, time.Until(deadline).Round(time.Hour), want)
 			return dboutput.Output{}, errors.New("connection lost")
 		}}
-		hook := hooks.Hook{Argv: []string{"query"}, Timeout: "3h"}
+		hook := profiles.Hook{Argv: []string{"query"}, Timeout: "3h"}
 		out, err := c.RunHook(t.Context(), Pod{}, hook)
 		assert.Error(t, err, "connection lost")
 		assert.Assert(t, !out.Succeeded(hook))

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
@@ -34,7 +34,7 @@ func (c Client) CompareConfiguration(ctx context.Context, p kustomize.Profile, s
 
 // Diagnose runs hooks.diagnosis in every running replica, and returns the reports of those that responded. A ready member that did not
 // has a diagnosis.FailedReport, unless the command was forbidden.
-func (c Client) Diagnose(ctx context.Context, hook hooks.Hook, states []regions.ClusterState) (diagnosis.Reports, error) {
+func (c Client) Diagnose(ctx context.Context, hook profiles.Hook, states []regions.ClusterState) (diagnosis.Reports, error) {
 	var failed diagnosis.Reports
 	c.isDiagnosis, c.onMemberFailure = true, func(id regions.ReplicaID, err error) {
 		if c.Forbidden == nil || !c.Forbidden(err) {
@@ -50,7 +50,7 @@ func (c Client) Diagnose(ctx context.Context, hook hooks.Hook, states []regions.
 }
 
 // ScriptChecksums returns the output of scripts.checksums.
-func (c Client) ScriptChecksums(ctx context.Context, spec *hooks.Scripts, pod Pod) (string, error) {
+func (c Client) ScriptChecksums(ctx context.Context, spec *profiles.Scripts, pod Pod) (string, error) {
 	return c.query(ctx, pod, spec.Checksums)
 }
 
@@ -88,7 +88,7 @@ func (c Client) ReadReplicaPods(state regions.ClusterState, matches func(regions
 
 // queryWithReadReplicas is queryRunning, and also queries the matching read replicas. It omits those that fail.
 func queryWithReadReplicas[R any](ctx context.Context, c Client, states []regions.ClusterState, matches func(regions.PodState) bool,
-	hook hooks.Hook, parse func(regions.ReplicaID, string) (R, error),
+	hook profiles.Hook, parse func(regions.ReplicaID, string) (R, error),
 ) (readers, members []R, err error) {
 	pods := lists.FlatMap(states, func(state regions.ClusterState) []Pod { return c.ReadReplicaPods(state, matches) })
 	found := make([][]R, len(pods))
@@ -104,7 +104,7 @@ func queryWithReadReplicas[R any](ctx context.Context, c Client, states []region
 	return slices.Concat(found...), members, err
 }
 
-func queryRunning[R any](ctx context.Context, c Client, states []regions.ClusterState, hook hooks.Hook,
+func queryRunning[R any](ctx context.Context, c Client, states []regions.ClusterState, hook profiles.Hook,
 	parse func(regions.ReplicaID, string) (R, error),
 ) ([]R, error) {
 	var pods []Pod

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -19,7 +19,7 @@ type dataHash struct {
 
 // DataHashes returns a hash of the same range of revisions for each ready member. It asks for the highest revision that any member has
 // reported, so that a member which has missed the latest write fails instead of matching.
-func (c Client) DataHashes(ctx context.Context, how hooks.Hashes, states []regions.ClusterState) (map[regions.ReplicaID]string, error) {
+func (c Client) DataHashes(ctx context.Context, how profiles.Hashes, states []regions.ClusterState) (map[regions.ReplicaID]string, error) {
 	pods := lists.FlatMap(states, c.ReadyPods)
 	if len(pods) == 0 {
 		return nil, ErrNoReadyPod
@@ -42,7 +42,7 @@ func (c Client) DataHashes(ctx context.Context, how hooks.Hashes, states []regio
 	return hashes, nil
 }
 
-func (c Client) queryHashes(ctx context.Context, how hooks.Hashes, pods []Pod, revision int64) ([]dataHash, error) {
+func (c Client) queryHashes(ctx context.Context, how profiles.Hashes, pods []Pod, revision int64) ([]dataHash, error) {
 	found, errs := make([]dataHash, len(pods)), make([]error, len(pods))
 	c.RunConcurrently(len(pods), 0, func(i int) {
 		stdout, err := c.query(ctx, pods[i], how.At(revision))
@@ -56,9 +56,9 @@ func (c Client) queryHashes(ctx context.Context, how hooks.Hashes, pods []Pod, r
 	return found, cmp.Or(errs...)
 }
 
-func parseDataHash(how hooks.Hashes, stdout string) (dataHash, error) {
+func parseDataHash(how profiles.Hashes, stdout string) (dataHash, error) {
 	extract := func(pattern string) (string, error) {
-		return hooks.Hook{Argv: how.Argv, Value: pattern}.Extract(stdout)
+		return profiles.Hook{Argv: how.Argv, Value: pattern}.Extract(stdout)
 	}
 	hash, hashErr := extract(how.Value)
 	compacted, compactedErr := extract(how.Compacted)

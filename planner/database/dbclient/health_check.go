@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 )
 
@@ -14,7 +14,7 @@ import (
 // pod runs the tables that need one replica per cluster, and its response comes first. If other tables run on every replica or on the
 // leader, a response for each pod follows. how is only used to find the leader. The errors are those of Exec, and are also recorded in the
 // responses.
-func (c Client) QueryHealth(ctx context.Context, check hooks.HealthCheck, how *hooks.LeadershipTransfer, cluster string,
+func (c Client) QueryHealth(ctx context.Context, check profiles.HealthCheck, how *profiles.LeadershipTransfer, cluster string,
 	pods []Pod,
 ) ([]dboutput.HealthResponse, []error) {
 	if len(pods) == 0 {

@@ -12,14 +12,14 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
-func leaderHooks(t *testing.T, rules string) hooks.Hooks {
+func leaderHooks(t *testing.T, rules string) profiles.Hooks {
 	t.Helper()
-	d, err := hooks.Decode[struct{}, struct{}, struct{}]([]byte(`
+	d, err := profiles.Decode([]byte(`
 name: db
 model: quorum-group
 hooks:
@@ -28,7 +28,7 @@ hooks:
     tables:
       - {name: alive, runOn: leader, argv: [ping]}
       - {name: followers, runOn: leader, argv: [list], format: csv, key: pod, keyValue: "{pod}", mustBeTrue: [up], `+rules+`}
-`), hooks.ConnectionOptions{})
+`), profiles.ConnectionOptions{})
 	assert.NilError(t, errors.Join(append(d.Validate(), err)...))
 	return d.Hooks
 }

@@ -3,14 +3,14 @@ package dbclient
 import (
 	"context"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/regions"
 )
 
 // UnfinishedImports returns the databases whose import is not done. The command fails in every member but the leader.
-func (c Client) UnfinishedImports(ctx context.Context, spec *hooks.Import, states []regions.ClusterState) ([]string, error) {
+func (c Client) UnfinishedImports(ctx context.Context, spec *profiles.Import, states []regions.ClusterState) ([]string, error) {
 	reports, err := queryRunning(ctx, c, states, dbimport.Request{}.Hook(spec, dbimport.Status),
 		func(_ regions.ReplicaID, stdout string) (dbimport.Report, error) { return dbimport.ParseReport(stdout) })
 	if len(reports) == 0 {

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/regions"
 )
@@ -18,7 +18,7 @@ var ErrNoLeader = errors.New("no replica reports that it is the leader")
 
 // LeaderSearch describes where FindLeader looks.
 type LeaderSearch struct {
-	Query    hooks.LeaderQuery
+	Query    profiles.LeaderQuery
 	Replicas []regions.ReplicaID
 	// HostOf returns the value of {host}. It is called concurrently, and may block.
 	HostOf func(context.Context, regions.ReplicaID) string

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -18,7 +18,7 @@ import (
 )
 
 // Leadership runs the profile's leader query in the pods, concurrently.
-func (c Client) Leadership(ctx context.Context, how *hooks.LeadershipTransfer, pods []Pod) leadership.Status {
+func (c Client) Leadership(ctx context.Context, how *profiles.LeadershipTransfer, pods []Pod) leadership.Status {
 	reports := make([]leadership.Report, len(pods))
 	c.RunConcurrently(len(pods), dboutput.QuorumQueryConcurrency, func(i int) { reports[i] = c.queryLeader(ctx, how.Ask, pods[i]) })
 	// A replica that responded before the leader seems to lag by the writes in between. Querying it afterwards gives a lower bound.
@@ -31,12 +31,12 @@ func (c Client) Leadership(ctx context.Context, how *hooks.LeadershipTransfer, p
 	return leadership.Assess(c.Topology, how, reports)
 }
 
-func (c Client) queryLeader(ctx context.Context, query hooks.LeaderQuery, pod Pod) leadership.Report {
+func (c Client) queryLeader(ctx context.Context, query profiles.LeaderQuery, pod Pod) leadership.Report {
 	out, err := c.RunHook(ctx, pod, query.Hook)
 	return c.readLeaderReport(query, pod, out, err)
 }
 
-func (c Client) readLeaderReport(query hooks.LeaderQuery, pod Pod, out dboutput.Output, err error) leadership.Report {
+func (c Client) readLeaderReport(query profiles.LeaderQuery, pod Pod, out dboutput.Output, err error) leadership.Report {
 	report := leadership.Report{ID: pod.ID, Err: err}
 	if err == nil && out.ExitCode != 0 {
 		report.Err = fmt.Errorf("exit code %d: %s", out.ExitCode, LastMessage(out.Stderr+out.Stdout))

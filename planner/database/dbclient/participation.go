@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -46,7 +46,7 @@ func (c Client) Participation(ctx context.Context, p kustomize.Profile, states [
 	return reports, denied
 }
 
-func (c Client) queryParticipation(ctx context.Context, h hooks.Hooks, pod Pod) participation.Report {
+func (c Client) queryParticipation(ctx context.Context, h profiles.Hooks, pod Pod) participation.Report {
 	if h.Voting != nil {
 		h.Serves, h.NoQuorum, h.OwnStatus = &h.Voting.Serves, &h.Voting.NoQuorum, nil
 	}
@@ -79,7 +79,7 @@ func (c Client) findMissingData(ctx context.Context, p kustomize.Profile, pod Po
 	if into.Votes != participation.Yes || c.Topology.Spec.Survive.Model != regions.ModelRanges || p.Members.List == nil {
 		return
 	}
-	run := func(hook hooks.Hook) (string, error) { return c.query(ctx, pod, hook) }
+	run := func(hook profiles.Hook) (string, error) { return c.query(ctx, pod, hook) }
 	members, err := planner.QueryMembers(c.Topology, p.Members, run, all...)
 	own := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return m.Replica == pod.ID && !m.Gone })
 	switch older := replicas.Unidentified(members[:max(own, 0)]); { // the newest member is listed last

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -26,7 +26,7 @@ var ErrNoReadyPod = errors.New("no ready replica is available to query")
 type ParseError struct{ error }
 
 // query runs a read-only command and returns its standard output, even if the command fails.
-func (c Client) query(ctx context.Context, pod Pod, hook hooks.Hook) (string, error) {
+func (c Client) query(ctx context.Context, pod Pod, hook profiles.Hook) (string, error) {
 	out, err := c.RunHook(ctx, pod, hook)
 	if err == nil && out.ExitCode != 0 {
 		err = fmt.Errorf("%s: exit code %d: %s", pod.ID, out.ExitCode, strings.TrimSpace(out.Stderr))
@@ -35,14 +35,14 @@ func (c Client) query(ctx context.Context, pod Pod, hook hooks.Hook) (string, er
 }
 
 // QueryAny returns the output of a read-only command, like QueryAndParse.
-func (c Client) QueryAny(ctx context.Context, in planner.Input, hook hooks.Hook) (output string, err error) {
+func (c Client) QueryAny(ctx context.Context, in planner.Input, hook profiles.Hook) (output string, err error) {
 	err = c.QueryAndParse(ctx, in, "output", hook, func(stdout string) error { output = stdout; return nil })
 	return output, err
 }
 
 // QueryAndParse tries a read-only command in one ready pod of each cluster until parse accepts its output. Without a quorum it would time
 // out in every cluster, so there is also a timeout for all attempts together. The error is an authorization failure only if all were.
-func (c Client) QueryAndParse(ctx context.Context, in planner.Input, what string, hook hooks.Hook, parse func(string) error) error {
+func (c Client) QueryAndParse(ctx context.Context, in planner.Input, what string, hook profiles.Hook, parse func(string) error) error {
 	ctx, cancel := c.Clock.WithTimeout(ctx, cmp.Or(c.Timeout, hook.TimeoutDuration())+2*PlanningTimeout)
 	defer cancel()
 	var errs []error
@@ -96,7 +96,7 @@ func (c Client) Members(ctx context.Context, in planner.Input) ([]planner.Observ
 	c.RunConcurrently(len(states), 0, func(i int) {
 		for _, id := range planner.MemberQueryReplicas(how, states[i], states) {
 			var queryErr error
-			responses[i], errs[i] = planner.QueryMembers(c.Topology, how, func(hook hooks.Hook) (stdout string, _ error) {
+			responses[i], errs[i] = planner.QueryMembers(c.Topology, how, func(hook profiles.Hook) (stdout string, _ error) {
 				stdout, queryErr = c.query(ctx, c.PodOf(states[i], id), hook)
 				return stdout, queryErr
 			}, states...)
@@ -135,7 +135,7 @@ func (c Client) CheckRemoval(ctx context.Context, in planner.Input, replaced ...
 }
 
 // ReplicationRules returns the database's rules for the number of voters. The profile must have such a query.
-func (c Client) ReplicationRules(ctx context.Context, pod Pod, hooks hooks.Hooks) (rules []regions.ReplicationRule, err error) {
+func (c Client) ReplicationRules(ctx context.Context, pod Pod, hooks profiles.Hooks) (rules []regions.ReplicationRule, err error) {
 	stdout, err := c.query(ctx, pod, *dboutput.VoterCountHook(hooks))
 	if err == nil {
 		rules, err = dboutput.ReadVoterCounts(hooks, stdout)

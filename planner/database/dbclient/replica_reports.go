@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -175,7 +175,7 @@ func (c Client) queryPods(pods []Pod, query func(Pod) regions.ReplicaReport) []r
 }
 
 // runReportHooks runs hooks concurrently, so that an unresponsive replica costs one timeout. A nil hook yields a failed output.
-func (c Client) runReportHooks(ctx context.Context, pod Pod, hooks ...*hooks.Hook) []dboutput.Output {
+func (c Client) runReportHooks(ctx context.Context, pod Pod, hooks ...*profiles.Hook) []dboutput.Output {
 	outputs := make([]dboutput.Output, len(hooks))
 	c.Sequential = c.Sequential || c.Schedule != nil // keep the order, because a command that hangs blocks the later ones
 	c.RunConcurrently(len(hooks), 0, func(i int) {
@@ -248,7 +248,7 @@ func (c Client) runQuorumHooks(ctx context.Context, p kustomize.Profile, pod Pod
 	return slices.Insert(c.runReportHooks(ctx, pod, p.Hooks.Serves, p.Hooks.ClusterID, memberListHook(p)), 1, noQuorum)
 }
 
-func memberListHook(p kustomize.Profile) *hooks.Hook {
+func memberListHook(p kustomize.Profile) *profiles.Hook {
 	if p.Members.List == nil {
 		return nil
 	}

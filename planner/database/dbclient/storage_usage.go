@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
@@ -16,7 +16,7 @@ import (
 // StorageUsage runs hook in a ready pod of one cluster, and passes its output to parse. The output of a failed command is parsed too,
 // because it can still have the rows of the reachable members. The error does not name the cluster, so that callers can group clusters
 // with the same problem.
-func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, hook hooks.Hook, parse func(string) error) error {
+func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, hook profiles.Hook, parse func(string) error) error {
 	pod, found := c.ReadyPod(state)
 	if !found {
 		return ErrNoReadyPod
@@ -42,7 +42,7 @@ func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, ho
 // OwnQuotaUsage queries every replica for its own quota usage, which avoids timeouts on unreachable members. It returns one slice per
 // Kubernetes cluster, in the order of states. It returns nil if hooks.quota.inOwnStatus is unset, or if any pod is not ready, cannot be
 // queried or reports no leader. The result would then be incomplete, or might contain a stale alarm.
-func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks hooks.Hooks) [][]dboutput.QuotaUsage {
+func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks profiles.Hooks) [][]dboutput.QuotaUsage {
 	if slices.ContainsFunc(states, hasUnreadyPod) {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState
 }
 
 // PartialQuotaUsage is OwnQuotaUsage, but omits only the replicas that cannot be queried or report no leader.
-func (c Client) PartialQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks hooks.Hooks) [][]dboutput.QuotaUsage {
+func (c Client) PartialQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks profiles.Hooks) [][]dboutput.QuotaUsage {
 	if hooks.Space == nil || !hooks.Space.InOwnStatus || hooks.OwnStatus == nil {
 		return nil
 	}
@@ -76,7 +76,7 @@ func hasUnreadyPod(state regions.ClusterState) bool {
 	return slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return !pod.Ready })
 }
 
-func (c Client) queryOwnQuotaUsage(ctx context.Context, pod Pod, hooks hooks.Hooks) (row dboutput.QuotaUsage, usable bool) {
+func (c Client) queryOwnQuotaUsage(ctx context.Context, pod Pod, hooks profiles.Hooks) (row dboutput.QuotaUsage, usable bool) {
 	stdout, err := c.query(ctx, pod, hooks.OwnStatus.Status)
 	if err != nil {
 		return row, false
@@ -87,7 +87,7 @@ func (c Client) queryOwnQuotaUsage(ctx context.Context, pod Pod, hooks hooks.Hoo
 }
 
 // ParseOwnQuotaUsage parses the output of hooks.ownStatus.status, for a profile that sets hooks.quota.inOwnStatus.
-func ParseOwnQuotaUsage(spec hooks.QuotaHooks, stdout string) (dboutput.QuotaUsage, error) {
+func ParseOwnQuotaUsage(spec profiles.QuotaHooks, stdout string) (dboutput.QuotaUsage, error) {
 	rows, err := dboutput.ReadQuotaUsage(spec, stdout)
 	if err != nil {
 		return dboutput.QuotaUsage{}, err

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -49,12 +49,12 @@ type Desired struct {
 var placeholderStart = regexp.MustCompile(`\{([A-Za-z])`)
 
 // WithDesired returns a hook in which {configuration} is replaced by the topology's configuration.
-func WithDesired(hook hooks.Hook, t *regions.Topology) hooks.Hook {
-	return WithJSON(hook, hooks.PlaceholderConfiguration, DesiredOf(t))
+func WithDesired(hook profiles.Hook, t *regions.Topology) profiles.Hook {
+	return WithJSON(hook, profiles.PlaceholderConfiguration, DesiredOf(t))
 }
 
 // WithJSON returns a hook in which a placeholder is replaced by a value that consists of strings, numbers and times.
-func WithJSON(hook hooks.Hook, placeholder string, value any) hooks.Hook {
+func WithJSON(hook profiles.Hook, placeholder string, value any) profiles.Hook {
 	text, _ := json.Marshal(value) // such a value always encodes
 	return hook.WithPlaceholders(placeholder, placeholderStart.ReplaceAllString(string(text), `\u007b$1`))
 }

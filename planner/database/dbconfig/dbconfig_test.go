@@ -5,7 +5,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -23,7 +23,7 @@ func TestDesiredFormat(t *testing.T) {
 			{Name: "c", Replicas: 1},
 		}}},
 	}}
-	argv := WithDesired(hooks.Hook{Argv: []string{"compare", "{configuration}"}}, topology).Command("db-0.a.example.com", 1)
+	argv := WithDesired(profiles.Hook{Argv: []string{"compare", "{configuration}"}}, topology).Command("db-0.a.example.com", 1)
 	assert.DeepEqual(t, argv, []string{
 		"compare",
 		`{"format_version":"1.0","parameters":{"prefix":"\u007bhost}"},"clientAuthentication":[],"replicas":3,"storageBytes":1024,` +
@@ -50,7 +50,7 @@ func TestIncompleteReportIsAnError(t *testing.T) {
 func TestDesiredWithRevision(t *testing.T) {
 	t.Parallel()
 	topology := &regions.Topology{Spec: regions.Spec{ProfileRevision: 2, Archive: &regions.Archive{Secret: "s3", Processes: 8}}}
-	assert.DeepEqual(t, WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}}, topology).Argv, []string{
+	assert.DeepEqual(t, WithDesired(profiles.Hook{Argv: []string{profiles.PlaceholderConfiguration}}, topology).Argv, []string{
 		`{"format_version":"1.1","parameters":{},"clientAuthentication":[],"replicas":0,"storageBytes":0,"memoryLimitBytes":0,` +
 			`"archive":{"repository":null,"secret":"s3","retentionDays":0,"processes":8},"profileRevision":2}`,
 	})
@@ -59,7 +59,7 @@ func TestDesiredWithRevision(t *testing.T) {
 func TestDesiredWithReplicationSettings(t *testing.T) {
 	t.Parallel()
 	topology := &regions.Topology{Spec: regions.Spec{FailoverTimeout: "1m", SynchronousStandbys: 2}}
-	assert.DeepEqual(t, WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}}, topology).Argv, []string{
+	assert.DeepEqual(t, WithDesired(profiles.Hook{Argv: []string{profiles.PlaceholderConfiguration}}, topology).Argv, []string{
 		`{"format_version":"1.2","parameters":{},"clientAuthentication":[],"replicas":0,"storageBytes":0,"memoryLimitBytes":0,` +
 			`"failoverTimeoutSeconds":60,"synchronousStandbys":2}`,
 	})
@@ -80,7 +80,7 @@ func TestDesiredWithReadReplicas(t *testing.T) {
 	topology := &regions.Topology{
 		Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{Profile: "postgres", Regions: []regions.Region{{Clusters: clusters}}},
 	}
-	assert.DeepEqual(t, WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}}, topology).Argv, []string{
+	assert.DeepEqual(t, WithDesired(profiles.Hook{Argv: []string{profiles.PlaceholderConfiguration}}, topology).Argv, []string{
 		`{"format_version":"1.3","parameters":{},"clientAuthentication":[],"replicas":1,"storageBytes":0,"memoryLimitBytes":0,` +
 			`"failoverTimeoutSeconds":20,"readReplicas":["bank-read-0.ase1","bank-read-0.usw1"]}`,
 	})
@@ -88,7 +88,7 @@ func TestDesiredWithReadReplicas(t *testing.T) {
 
 func TestDesiredFormatWithLogicalReplication(t *testing.T) {
 	t.Parallel()
-	hook := WithDesired(hooks.Hook{Argv: []string{hooks.PlaceholderConfiguration}},
+	hook := WithDesired(profiles.Hook{Argv: []string{profiles.PlaceholderConfiguration}},
 		&regions.Topology{Spec: regions.Spec{LogicalReplication: "enabled"}})
 	assert.Equal(t, hook.Argv[0], `{"format_version":"1.4","parameters":{},"clientAuthentication":[],"replicas":0,"storageBytes":0,`+
 		`"memoryLimitBytes":0,"logicalReplication":true}`)

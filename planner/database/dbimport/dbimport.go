@@ -15,7 +15,7 @@ import (
 	"strings"
 	"unicode"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbconfig"
 )
 
@@ -130,9 +130,9 @@ func ValidateName(name string) error {
 }
 
 // Hook returns the profile's command for one operation of the request.
-func (r Request) Hook(spec *hooks.Import, operation Operation) hooks.Hook {
+func (r Request) Hook(spec *profiles.Import, operation Operation) profiles.Hook {
 	r.FormatVersion, r.Operation = r.version(), operation
-	return dbconfig.WithJSON(spec.Run, hooks.PlaceholderRequest, r)
+	return dbconfig.WithJSON(spec.Run, profiles.PlaceholderRequest, r)
 }
 
 // Proposal says what an action would do.

@@ -7,12 +7,12 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 func TestRequestFormat(t *testing.T) {
 	t.Parallel()
-	spec := &hooks.Import{Run: hooks.Hook{Argv: []string{hooks.PlaceholderRequest}}}
+	spec := &profiles.Import{Run: profiles.Hook{Argv: []string{profiles.PlaceholderRequest}}}
 	job := Proposal{Statements: []string{"a", "b"}}.Approve(Request{
 		Action: Cutover, Database: "{host}", SourceDatabase: "old", FullComparison: true, SkipSource: true, ID: "run",
 	})
@@ -54,7 +54,7 @@ func TestNames(t *testing.T) {
 
 func TestOptions(t *testing.T) {
 	t.Parallel()
-	spec := &hooks.Import{Run: hooks.Hook{Argv: []string{hooks.PlaceholderRequest}}}
+	spec := &profiles.Import{Run: profiles.Hook{Argv: []string{profiles.PlaceholderRequest}}}
 	r := Request{Options: Options{
 		ExcludeSchemas: []string{"b", "a", "b"}, ExcludeTables: []string{"s.t"}, ExcludeExtensions: []string{"e"},
 	}}

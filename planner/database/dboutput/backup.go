@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // ReadBackupTime returns the completion time of the latest backup, or the zero time if there is none.
-func ReadBackupTime(hook hooks.Hook, stdout string) (time.Time, error) {
+func ReadBackupTime(hook profiles.Hook, stdout string) (time.Time, error) {
 	text, err := hook.Extract(stdout)
 	if err != nil {
 		return time.Time{}, nil // not an error: there is no backup

@@ -6,13 +6,13 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 )
 
 func TestReadBackupTime(t *testing.T) {
 	t.Parallel()
-	hook := hooks.Hook{Argv: []string{"ask"}, Value: `(?m)^ended (\S+)$`}
+	hook := profiles.Hook{Argv: []string{"ask"}, Value: `(?m)^ended (\S+)$`}
 	at := time.Date(2026, 3, 2, 4, 0, 0, 0, time.UTC)
 	for text, want := range map[string]time.Time{
 		"ended 1772424000\n":                at,

@@ -1,6 +1,6 @@
 package dboutput
 
-import "quorate.dev/quorate/internal/hooks"
+import "quorate.dev/quorate/internal/profiles"
 
 // Output is the result of running a command.
 type Output struct {
@@ -10,7 +10,7 @@ type Output struct {
 }
 
 // Succeeded reports whether a hook succeeded or its work was already done.
-func (o Output) Succeeded(hook hooks.Hook) bool {
+func (o Output) Succeeded(hook profiles.Hook) bool {
 	return o.Failure == "" && (o.ExitCode == 0 || hook.IsAlreadyDone(o.combinedOutput()))
 }
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // Disk is one of the database's disks. Sizes are in bytes.
@@ -20,8 +20,8 @@ type Disk struct {
 }
 
 // ReadDisks parses the output of the disk usage query.
-func ReadDisks(query hooks.DiskUsageQuery, stdout string) ([]Disk, error) {
-	parsed, err := parseCSVTable(hooks.HealthTable{
+func ReadDisks(query profiles.DiskUsageQuery, stdout string) ([]Disk, error) {
+	parsed, err := parseCSVTable(profiles.HealthTable{
 		Name: "disks", Key: query.Address, Same: []string{query.Capacity, query.Available, query.Used, query.Busy},
 	}, stdout)
 	if err != nil {

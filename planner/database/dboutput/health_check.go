@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -29,7 +29,7 @@ type HealthResponse struct {
 
 // EvaluateHealthForScaleUp is EvaluateHealthExcluding before a replica is added. It ignores missing data copies, which the new replica
 // may resolve.
-func EvaluateHealthForScaleUp(gate hooks.HealthCheck, port int, answers []HealthResponse, hosts, unavailable []string) []string {
+func EvaluateHealthForScaleUp(gate profiles.HealthCheck, port int, answers []HealthResponse, hosts, unavailable []string) []string {
 	gate.Tables = slices.Clone(gate.Tables)
 	for i, t := range gate.Tables {
 		gate.Tables[i].Zero = slices.DeleteFunc(slices.Clone(t.Zero), func(column string) bool { return slices.Contains(t.Missed, column) })
@@ -39,7 +39,7 @@ func EvaluateHealthForScaleUp(gate hooks.HealthCheck, port int, answers []Health
 
 // EvaluateHealthExcluding is EvaluateHealth while clusters are unavailable. It ignores problems of their replicas, and data copies that
 // are missing because of them.
-func EvaluateHealthExcluding(gate hooks.HealthCheck, port int, answers []HealthResponse, hosts, unavailable []string) []string {
+func EvaluateHealthExcluding(gate profiles.HealthCheck, port int, answers []HealthResponse, hosts, unavailable []string) []string {
 	report := healthReport{expected: expectedHosts{port, hosts, unavailable}, clustersByProblem: map[string][]string{}}
 	for _, a := range answers {
 		if a.Problem != "" && !report.expected.mayBeDown(a.Host) {
@@ -69,7 +69,7 @@ func EvaluateHealthExcluding(gate hooks.HealthCheck, port int, answers []HealthR
 }
 
 // responsesFor returns the responses that have the output of a table.
-func responsesFor(t hooks.HealthTable, answers []HealthResponse) (out []HealthResponse) {
+func responsesFor(t profiles.HealthTable, answers []HealthResponse) (out []HealthResponse) {
 	for _, a := range answers {
 		switch {
 		case a.Problem != "":
@@ -99,7 +99,7 @@ func (r *healthReport) add(cluster string, problems ...string) {
 }
 
 // evaluateTable evaluates the table at an index of the health check, in the responses that ran it.
-func (r *healthReport) evaluateTable(t hooks.HealthTable, index int, answers []HealthResponse) {
+func (r *healthReport) evaluateTable(t profiles.HealthTable, index int, answers []HealthResponse) {
 	outputs := lists.Map(answers, func(a HealthResponse) replicaOutput { return replicaOutput{a.Host, a.Outputs[index]} })
 	switch {
 	case len(answers) == 0:
@@ -117,7 +117,7 @@ func (r *healthReport) evaluateTable(t hooks.HealthTable, index int, answers []H
 }
 
 // evaluateMemberLists evaluates each output separately, and then compares them.
-func (r *healthReport) evaluateMemberLists(t hooks.HealthTable, answers []HealthResponse, outputs []replicaOutput) {
+func (r *healthReport) evaluateMemberLists(t profiles.HealthTable, answers []HealthResponse, outputs []replicaOutput) {
 	var views []clusterView
 	cache := map[replicaOutput]tableResult{} // most clusters print the same
 	for i, a := range answers {
@@ -145,7 +145,7 @@ type tableResult struct {
 	rows     map[string]string // as in clusterView; nil, with one problem, if the output is not a table
 }
 
-func evaluateMemberList(t hooks.HealthTable, o replicaOutput, c expectedHosts) tableResult {
+func evaluateMemberList(t profiles.HealthTable, o replicaOutput, c expectedHosts) tableResult {
 	if o.Failure != "" {
 		return tableResult{problems: []string{o.Failure}}
 	}
@@ -177,7 +177,7 @@ func truncateDetail(s string) string {
 
 // describeCommandFailure includes the first two and the last two human-readable lines of the output. A client that tries several hosts
 // reports each of them, and the first is often not the cause.
-func describeCommandFailure(t hooks.HealthTable, o Output) string {
+func describeCommandFailure(t profiles.HealthTable, o Output) string {
 	lines := readableLines(o.Stderr)
 	if len(lines) == 0 {
 		lines = readableLines(o.Stdout)
@@ -204,7 +204,7 @@ func readableLines(text string) (lines []string) {
 }
 
 // evaluateTableRules applies a table's rules to one output. degraded means that unavailable members are unhealthy or missing in it.
-func evaluateTableRules(t hooks.HealthTable, parsed parsedTable, c expectedHosts, degraded bool) []string {
+func evaluateTableRules(t profiles.HealthTable, parsed parsedTable, c expectedHosts, degraded bool) []string {
 	members, problems := parsed.matchMembers(t, c)
 	for _, m := range members {
 		if m.host != "" {
@@ -215,7 +215,7 @@ func evaluateTableRules(t hooks.HealthTable, parsed parsedTable, c expectedHosts
 }
 
 // violatedColumnRules describes the violated rules that span all rows.
-func violatedColumnRules(t hooks.HealthTable, members []memberRow, degraded bool) []string {
+func violatedColumnRules(t profiles.HealthTable, members []memberRow, degraded bool) []string {
 	problems := describeMissingColumns(t, members)
 	for _, column := range t.Zero {
 		if degraded && slices.Contains(t.Missed, column) {
@@ -235,12 +235,12 @@ func violatedColumnRules(t hooks.HealthTable, members []memberRow, degraded bool
 
 // isLiveRow reports whether all True columns are true. Rows that are neither expected nor live are previous members: their counts are
 // stale, and the live members' counts show any missing data.
-func isLiveRow(t hooks.HealthTable, r tableRow) bool {
+func isLiveRow(t profiles.HealthTable, r tableRow) bool {
 	return !slices.ContainsFunc(t.True, func(column string) bool { return !r.isTrue(column) })
 }
 
 // violatedRules describes the per-row rules that the member violates.
-func (m memberRow) violatedRules(t hooks.HealthTable, c expectedHosts) []string {
+func (m memberRow) violatedRules(t profiles.HealthTable, c expectedHosts) []string {
 	var out []string
 	for _, column := range t.True {
 		if !m.row.isTrue(column) && !m.row.isExemptByQuotaAlarm(t, column) {
@@ -256,7 +256,7 @@ func (m memberRow) violatedRules(t hooks.HealthTable, c expectedHosts) []string 
 }
 
 // describeViolation uses the profile's message for the column, if it has one. expected may be empty.
-func (m memberRow) describeViolation(t hooks.HealthTable, column, expected string) string {
+func (m memberRow) describeViolation(t profiles.HealthTable, column, expected string) string {
 	text := fmt.Sprintf("%s: %s is %s", m.displayName(t), column, m.row.describeColumn(column))
 	if slices.Contains(t.OptionalColumns, column) && m.row.columnValue(column) == nil { // the database omits false and empty values
 		text, expected = fmt.Sprintf("%s: %s is not set", m.displayName(t), column), cmp.Or(expected, "true")
@@ -290,7 +290,7 @@ func describeNonZeroColumn(column string, members []memberRow) string {
 }
 
 // describeMemberDisagreement returns "" if all members report the same non-zero value in a column.
-func describeMemberDisagreement(t hooks.HealthTable, column string, members []memberRow) string {
+func describeMemberDisagreement(t profiles.HealthTable, column string, members []memberRow) string {
 	what := t.Words[column]
 	what = cmp.Or(what, column)
 	var reports []string

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // clusterView holds the columns of one cluster's output that must match across clusters.
@@ -16,7 +16,7 @@ type clusterView struct {
 	rows   map[string]string // formatted columns by key
 }
 
-func describeClusterDisagreements(t hooks.HealthTable, views []clusterView) []string {
+func describeClusterDisagreements(t profiles.HealthTable, views []clusterView) []string {
 	if len(t.Same) == 0 {
 		return nil
 	}

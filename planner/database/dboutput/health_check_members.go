@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // expectedHosts are the stable DNS names of the replicas that the output must list.
@@ -28,7 +28,7 @@ type memberRow struct {
 	reportedBy string // the replica that printed the row, if the table runs on every replica
 }
 
-func (m memberRow) displayName(t hooks.HealthTable) string {
+func (m memberRow) displayName(t profiles.HealthTable) string {
 	key := truncateToOneLine(m.row.columnText(t.Key))
 	if key != "" && m.reportedBy != "" {
 		key += " (reported by " + m.reportedBy + ")"
@@ -37,7 +37,7 @@ func (m memberRow) displayName(t hooks.HealthTable) string {
 }
 
 // matchMembers returns the rows to evaluate, expected hosts first, and the problems with the member list.
-func (parsed parsedTable) matchMembers(t hooks.HealthTable, c expectedHosts) (members []memberRow, problems []string) {
+func (parsed parsedTable) matchMembers(t profiles.HealthTable, c expectedHosts) (members []memberRow, problems []string) {
 	matched, listed := map[int]bool{}, parsed.rowIndexesByKey(t)
 	for _, host := range c.hosts {
 		rows := listed[t.ExpectedKey(host, c.port)]
@@ -72,7 +72,7 @@ func (parsed parsedTable) matchMembers(t hooks.HealthTable, c expectedHosts) (me
 	return members, problems
 }
 
-func describeUnexpectedMember(t hooks.HealthTable, r tableRow) string {
+func describeUnexpectedMember(t profiles.HealthTable, r tableRow) string {
 	if key := r.columnText(t.Key); key != "" {
 		return fmt.Sprintf("%s is in the database's list of %s, but is not a replica in the topology", truncateToOneLine(key), t.Name)
 	}
@@ -81,7 +81,7 @@ func describeUnexpectedMember(t hooks.HealthTable, r tableRow) string {
 }
 
 // showsUnavailableMember reports whether a member of an unavailable cluster is unhealthy or missing in the table.
-func (parsed parsedTable) showsUnavailableMember(t hooks.HealthTable, c expectedHosts) bool {
+func (parsed parsedTable) showsUnavailableMember(t profiles.HealthTable, c expectedHosts) bool {
 	listed := parsed.rowIndexesByKey(t)
 	return slices.ContainsFunc(c.unavailable, func(host string) bool {
 		rows := listed[t.ExpectedKey(host, c.port)]

@@ -4,11 +4,11 @@ import (
 	"regexp"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // isExemptByQuotaAlarm reports whether a column's rule is waived: quota alarms are tolerated, and the row shows no other error.
-func (r tableRow) isExemptByQuotaAlarm(t hooks.HealthTable, column string) bool {
+func (r tableRow) isExemptByQuotaAlarm(t profiles.HealthTable, column string) bool {
 	if !t.MayBeFull || column != t.WhileFull.Excuses {
 		return false
 	}
@@ -25,7 +25,7 @@ func (r tableRow) isExemptByQuotaAlarm(t hooks.HealthTable, column string) bool 
 }
 
 // isQuotaAlarmExitCode reports whether a tolerated quota alarm explains the exit code.
-func (parsed parsedTable) isQuotaAlarmExitCode(t hooks.HealthTable, exitCode int) bool {
+func (parsed parsedTable) isQuotaAlarmExitCode(t profiles.HealthTable, exitCode int) bool {
 	return t.MayBeFull && exitCode == t.WhileFull.ExitCode &&
 		slices.ContainsFunc(parsed.rows, func(r tableRow) bool { return r.isExemptByQuotaAlarm(t, t.WhileFull.Excuses) })
 }

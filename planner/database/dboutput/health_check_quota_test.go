@@ -8,7 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dboutput"
 )
@@ -18,7 +18,7 @@ func TestHealthCheckAllowingQuotaAlarm(t *testing.T) {
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)
 	gate := *p.Hooks.Gate
-	gate.Tables = []hooks.HealthTable{gate.Tables[0], gate.Tables[2]}
+	gate.Tables = []profiles.HealthTable{gate.Tables[0], gate.Tables[2]}
 	hosts := []string{"store-0.use1.store.internal", "store-0.usw1.store.internal", "store-0.euw1.store.internal"}
 	for version, alarms := range map[string]string{"v3.6.16": "NOSPACE ", "v3.7.3": "NOSPACE NOSPACE NOSPACE "} {
 		states, err := os.ReadFile("testdata/etcd/sizes-" + version + "-full.json")
@@ -28,7 +28,7 @@ func TestHealthCheckAllowingQuotaAlarm(t *testing.T) {
 			rows = append(rows,
 				fmt.Sprintf(`{"endpoint":"http://%s:2379","health":false,"took":"5ms","error":"Active Alarm(s): %s"}`, host, alarms))
 		}
-		passes := func(gate hooks.HealthCheck, exitCode int, old, new string) bool {
+		passes := func(gate profiles.HealthCheck, exitCode int, old, new string) bool {
 			return len(dboutput.EvaluateHealth(gate, p.SeedPort, []dboutput.HealthResponse{{Cluster: "use1", Outputs: []dboutput.Output{
 				{Stdout: strings.Replace("["+strings.Join(rows, ",")+"]", old, new, 1), ExitCode: exitCode},
 				{Stdout: strings.Replace(string(states), old, new, 1)},

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // This file evaluates the tables that are not member lists: a replica's own status, or rows about something else, such as streams.
@@ -20,7 +20,7 @@ type replicaOutput struct {
 }
 
 // evaluateCombinedRows applies a table's rules to the rows of all outputs together.
-func evaluateCombinedRows(t hooks.HealthTable, outputs []replicaOutput, c expectedHosts) []string {
+func evaluateCombinedRows(t profiles.HealthTable, outputs []replicaOutput, c expectedHosts) []string {
 	var all []memberRow
 	var problems []string
 	mayBeEmpty := t.EmptyPattern != ""
@@ -50,7 +50,7 @@ func evaluateCombinedRows(t hooks.HealthTable, outputs []replicaOutput, c expect
 }
 
 // parseSuccessfulOutput returns a problem if the command failed or its output cannot be parsed.
-func parseSuccessfulOutput(t hooks.HealthTable, o replicaOutput, port int) (rows []tableRow, problem string) {
+func parseSuccessfulOutput(t profiles.HealthTable, o replicaOutput, port int) (rows []tableRow, problem string) {
 	switch {
 	case o.Failure != "":
 		return nil, o.Failure
@@ -66,7 +66,7 @@ func parseSuccessfulOutput(t hooks.HealthTable, o replicaOutput, port int) (rows
 	return parsed.rows, ""
 }
 
-func describeNoRows(t hooks.HealthTable) string {
+func describeNoRows(t profiles.HealthTable) string {
 	if len(t.Where) > 0 {
 		return fmt.Sprintf("the %s query returned no row with %s", t.Name, t.Where)
 	}
@@ -75,7 +75,7 @@ func describeNoRows(t hooks.HealthTable) string {
 
 // excusesRow reports whether a row describes a replica that may be down. A row that Where has selected, such as the leader's, describes
 // the whole database.
-func (c expectedHosts) excusesRow(t hooks.HealthTable, m memberRow) bool {
+func (c expectedHosts) excusesRow(t profiles.HealthTable, m memberRow) bool {
 	if t.KeyValue == "" {
 		return c.mayBeDown(m.reportedBy) && len(t.Where) == 0
 	}
@@ -83,7 +83,7 @@ func (c expectedHosts) excusesRow(t hooks.HealthTable, m memberRow) bool {
 	return slices.ContainsFunc(c.unavailable, func(host string) bool { return t.ExpectedKey(host, c.port) == key && c.mayBeDown(host) })
 }
 
-func limitProblems(t hooks.HealthTable, problems []string) []string {
+func limitProblems(t profiles.HealthTable, problems []string) []string {
 	if more := len(problems) - maxProblemsPerTable; more > 1 {
 		return append(problems[:maxProblemsPerTable], fmt.Sprintf("the %s query shows %d more problems", t.Name, more))
 	}

@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // violatedValueRules describes the mustBeOneOf, mustBeAtMost and mustEqual rules that a row violates.
-func (m memberRow) violatedValueRules(t hooks.HealthTable, c expectedHosts) []string {
+func (m memberRow) violatedValueRules(t profiles.HealthTable, c expectedHosts) []string {
 	var out []string
 	for _, column := range slices.Sorted(maps.Keys(t.OneOf)) {
 		matches := func(value string) bool {
@@ -40,7 +40,7 @@ func (m memberRow) violatedValueRules(t hooks.HealthTable, c expectedHosts) []st
 type countRange struct{ low, high int }
 
 // allowedCounts accepts a count with or without each replica that may be down.
-func (c expectedHosts) allowedCounts(count hooks.ReplicaCount) countRange {
+func (c expectedHosts) allowedCounts(count profiles.ReplicaCount) countRange {
 	return countRange{count.Of(len(c.hosts)), count.Of(len(lists.SortedUnique(slices.Concat(c.hosts, c.unavailable))))}
 }
 
@@ -55,7 +55,7 @@ func (r countRange) String() string {
 
 // violatedCountRules describes the exactlyOne and rowCount rules that a table violates. They also count the rows of replicas that may be
 // down, since one of those can be the leader.
-func violatedCountRules(t hooks.HealthTable, all []memberRow, c expectedHosts) []string {
+func violatedCountRules(t profiles.HealthTable, all []memberRow, c expectedHosts) []string {
 	var out []string
 	if want := c.allowedCounts(t.RowCount); t.RowCount != "" && !want.contains(float64(len(all))) {
 		out = append(out, fmt.Sprintf("the %s query returned %d rows, expected %s", t.Name, len(all), want))
@@ -77,7 +77,7 @@ func violatedCountRules(t hooks.HealthTable, all []memberRow, c expectedHosts) [
 }
 
 // describeMissingColumns reports the required columns whose rules would otherwise pass on output that lacks them.
-func describeMissingColumns(t hooks.HealthTable, members []memberRow) []string {
+func describeMissingColumns(t profiles.HealthTable, members []memberRow) []string {
 	var out []string
 	for _, column := range slices.Concat(t.Zero, t.Empty, t.ExactlyOne.Columns(), slices.Sorted(maps.Keys(t.OneOf)), t.Same) {
 		missing := lists.Filter(members, func(m memberRow) bool { return !m.row.hasColumn(column) })

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // Leadership is what a replica reports about itself and the leader.
@@ -25,7 +25,7 @@ type Leadership struct {
 }
 
 // ReadLeadership parses the output of the leader query in the replica whose stable DNS name is host. port is the profile's SeedPort.
-func ReadLeadership(query hooks.LeaderQuery, stdout, host string, port int) (Leadership, error) {
+func ReadLeadership(query profiles.LeaderQuery, stdout, host string, port int) (Leadership, error) {
 	status, err := parseLeadership(query, stdout, querySource{host, port})
 	if err != nil {
 		return Leadership{}, fmt.Errorf("quorate ran the database's status command in the pod, but its output %w. Check that the pod "+
@@ -34,7 +34,7 @@ func ReadLeadership(query hooks.LeaderQuery, stdout, host string, port int) (Lea
 	return status, nil
 }
 
-func parseLeadership(query hooks.LeaderQuery, stdout string, source querySource) (Leadership, error) {
+func parseLeadership(query profiles.LeaderQuery, stdout string, source querySource) (Leadership, error) {
 	rows, err := parseRows(singleRowShape(query.Shape(), stdout), []string{query.Member, query.Leader}, stdout, source)
 	if err == nil {
 		err = requireColumns(rows, query.RowOptions, query.IsLeader.Columns()...)
@@ -63,7 +63,7 @@ func parseLeadership(query hooks.LeaderQuery, stdout string, source querySource)
 	return status.withProgress(query, rows[0]), nil
 }
 
-func (status Leadership) withProgress(query hooks.LeaderQuery, row tableRow) Leadership {
+func (status Leadership) withProgress(query profiles.LeaderQuery, row tableRow) Leadership {
 	if position, err := strconv.ParseInt(row.columnText(query.Position), 10, 64); query.Position != "" && err == nil && position >= 0 {
 		status.Position, status.HasPosition = position, true
 	}
@@ -72,15 +72,15 @@ func (status Leadership) withProgress(query hooks.LeaderQuery, row tableRow) Lea
 }
 
 // ownMemberID validates the ID, because it becomes an argument of the transfer command.
-func ownMemberID(query hooks.LeaderQuery, row tableRow, source querySource) (string, error) {
-	id := hooks.ExpandPlaceholders(cmp.Or(query.MemberValue, "{host}"), source.host, source.port)
+func ownMemberID(query profiles.LeaderQuery, row tableRow, source querySource) (string, error) {
+	id := profiles.ExpandPlaceholders(cmp.Or(query.MemberValue, "{host}"), source.host, source.port)
 	if query.Member != "" {
 		if id = row.columnText(query.Member); id == "" || id == "0" {
 			return "", fmt.Errorf("has no field \"%s\"", query.Member)
 		}
 	}
-	if !hooks.IsValidMemberID(id) {
-		return "", fmt.Errorf("has the invalid member ID %q (%s)", truncateText(id), hooks.MemberIDRule)
+	if !profiles.IsValidMemberID(id) {
+		return "", fmt.Errorf("has the invalid member ID %q (%s)", truncateText(id), profiles.MemberIDRule)
 	}
 	return id, nil
 }

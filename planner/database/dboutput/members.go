@@ -6,15 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
 // ReadMembers parses the database's member list; the caller maps members to replicas. An empty list is an error, because it would suggest
 // that all members were removed.
-func ReadMembers(query hooks.MemberTable, stdout string) (regions.DatabaseMembers, error) {
+func ReadMembers(query profiles.MemberTable, stdout string) (regions.DatabaseMembers, error) {
 	columns := slices.DeleteFunc([]string{query.Address, query.Live, query.State, query.Holds}, func(c string) bool { return c == "" })
-	parsed, err := parseTable(hooks.HealthTable{
+	parsed, err := parseTable(profiles.HealthTable{
 		Name: "members", Format: query.Format, Rows: query.Rows, Key: query.Member,
 		Same: columns, RowOptions: query.RowOptions,
 	}, stdout)
@@ -28,9 +28,9 @@ func ReadMembers(query hooks.MemberTable, stdout string) (regions.DatabaseMember
 	var out regions.DatabaseMembers
 	for _, r := range parsed.rows {
 		m := parseMemberRow(query, r)
-		if !hooks.IsValidMemberID(m.ID) { // the ID is later passed as an argument
+		if !profiles.IsValidMemberID(m.ID) { // the ID is later passed as an argument
 			return nil, fmt.Errorf("quorate listed the database's members, but the output has an invalid ID in field \"%s\": %s (%s). "+
-				"Check that the pod runs a supported database version", query.Member, r.describeColumn(query.Member), hooks.MemberIDRule)
+				"Check that the pod runs a supported database version", query.Member, r.describeColumn(query.Member), profiles.MemberIDRule)
 		}
 		if slices.ContainsFunc(out, func(other regions.DatabaseMember) bool { return other.ID == m.ID }) {
 			return nil, fmt.Errorf("quorate listed the database's members, but the output has member %s twice. Check members.list in "+
@@ -45,7 +45,7 @@ func ReadMembers(query hooks.MemberTable, stdout string) (regions.DatabaseMember
 	return out, nil
 }
 
-func parseMemberRow(query hooks.MemberTable, r tableRow) regions.DatabaseMember {
+func parseMemberRow(query profiles.MemberTable, r tableRow) regions.DatabaseMember {
 	m := regions.DatabaseMember{
 		ID: r.columnText(query.Member), Address: r.columnText(query.Address),
 		Started: query.Started == "" || !r.isEmpty(query.Started), Live: query.Live == "" || r.isTrue(query.Live),

@@ -3,12 +3,12 @@ package dboutput
 import (
 	"fmt"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // CheckMemberAddress finds the replica host in the member list, and returns its member ID and whether its peer address is up to date. An
 // outdated address that must not be changed yet is an error.
-func CheckMemberAddress(query hooks.PeerAddressHooks, stdout, host string, port int) (member string, upToDate bool, err error) {
+func CheckMemberAddress(query profiles.PeerAddressHooks, stdout, host string, port int) (member string, upToDate bool, err error) {
 	rows, err := parseJSONRows(query.Rows, stdout)
 	if err != nil {
 		return "", false, fmt.Errorf("quorate listed the database's members, but the output %w. Check that the pod runs a supported "+

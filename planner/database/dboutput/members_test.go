@@ -7,13 +7,13 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
-func loadMemberHooks(t *testing.T, profile string) hooks.Members {
+func loadMemberHooks(t *testing.T, profile string) profiles.Members {
 	t.Helper()
 	p, err := kustomize.LoadProfile(profile)
 	assert.NilError(t, err)
@@ -63,7 +63,7 @@ func TestReadMembersRejectsInvalidOutput(t *testing.T) {
 func TestEtcdMembershipErrorsAreClassified(t *testing.T) {
 	m := loadMemberHooks(t, "etcd")
 	for file, want := range map[string]struct {
-		hook            *hooks.Hook
+		hook            *profiles.Hook
 		done, retryable bool
 	}{
 		"add-too-early.txt":      {hook: m.PreAdd, retryable: true},

@@ -3,12 +3,12 @@ package dboutput
 import (
 	"strconv"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
 // ReadOwnStatus evaluates the output of the OwnStatus and Serves hooks in one replica. It does not set the report's Members.
-func ReadOwnStatus(query hooks.OwnStatusQuery, id regions.ReplicaID, status, serves Output) regions.ReplicaReport {
+func ReadOwnStatus(query profiles.OwnStatusQuery, id regions.ReplicaID, status, serves Output) regions.ReplicaReport {
 	report := regions.ReplicaReport{Replica: id, Serves: serves.Failure == "" && serves.ExitCode == 0}
 	rows, _ := parseRows(singleRowShape(query.Shape(), status.Stdout), nil, status.Stdout, querySource{}) // a failed command prints no row
 	if status.Failure == "" && len(rows) == 1 && rows[0].columnText(query.Member) != "" {
@@ -28,7 +28,7 @@ func ReadOwnStatus(query hooks.OwnStatusQuery, id regions.ReplicaID, status, ser
 	case status.Failure != "":
 		report.Unqueried, report.Problem = true, truncateToOneLine(status.Failure)
 	default:
-		report.Problem = describeCommandFailure(hooks.HealthTable{Name: "status"}, status)
+		report.Problem = describeCommandFailure(profiles.HealthTable{Name: "status"}, status)
 	}
 	return report
 }

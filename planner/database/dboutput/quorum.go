@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -19,7 +19,7 @@ type QuorumStatus struct {
 
 // ReadQuorum evaluates the output of the Serves and NoQuorum hooks, which run concurrently. Only the database's own report counts as
 // quorum loss; a denied, interrupted or otherwise failed command is inconclusive.
-func ReadQuorum(profile hooks.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumStatus {
+func ReadQuorum(profile profiles.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumStatus {
 	answer := QuorumStatus{Replica: id}
 	switch {
 	case serves.Failure == "" && serves.ExitCode == 0:
@@ -31,14 +31,14 @@ func ReadQuorum(profile hooks.Hooks, id regions.ReplicaID, serves, noQuorum Outp
 		answer.Problem = "cannot determine whether the database has a quorum. A test read failed or timed out, but the replica does not " +
 			"report that quorum is lost"
 	default:
-		answer.Problem = describeCommandFailure(hooks.HealthTable{Name: "quorum"}, noQuorum)
+		answer.Problem = describeCommandFailure(profiles.HealthTable{Name: "quorum"}, noQuorum)
 	}
 	return answer
 }
 
 // FailedOutput returns the Output of a command that could not run or finish. The command's arguments are removed from the reason.
 func FailedOutput(argv []string, reason string) Output {
-	return Output{Failure: strings.ReplaceAll(reason, hooks.DescribeCommand(argv), hooks.ProgramName(argv))}
+	return Output{Failure: strings.ReplaceAll(reason, profiles.DescribeCommand(argv), profiles.ProgramName(argv))}
 }
 
 // QuorumQueryTimeout is the total time allowed for probing the replicas.
@@ -48,6 +48,6 @@ const QuorumQueryTimeout = 30 * time.Second
 const QuorumQueryConcurrency = 64
 
 // SupportsQuorumQuery reports whether the profile has both quorum hooks.
-func SupportsQuorumQuery(profile hooks.Hooks) bool {
+func SupportsQuorumQuery(profile profiles.Hooks) bool {
 	return profile.Serves != nil && profile.NoQuorum != nil
 }

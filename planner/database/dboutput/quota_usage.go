@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // QuotaUsage is one member's data size and quota, in bytes.
@@ -22,12 +22,12 @@ type QuotaUsage struct {
 func HasQuotaAlarm(m QuotaUsage) bool { return m.Alarm }
 
 // ReadQuotaUsage parses the output of the data size query. Unreachable members are omitted.
-func ReadQuotaUsage(query hooks.QuotaHooks, stdout string) ([]QuotaUsage, error) {
-	alarm, err := hooks.Pattern(query.Alarm)
+func ReadQuotaUsage(query profiles.QuotaHooks, stdout string) ([]QuotaUsage, error) {
+	alarm, err := profiles.Pattern(query.Alarm)
 	if err != nil {
 		return nil, fmt.Errorf("invalid alarm pattern in the profile: %w", err)
 	}
-	parsed, err := parseTable(hooks.HealthTable{Name: "size", Format: hooks.FormatJSON}, stdout)
+	parsed, err := parseTable(profiles.HealthTable{Name: "size", Format: profiles.FormatJSON}, stdout)
 	if err != nil {
 		return nil, err
 	}

@@ -6,12 +6,12 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dboutput"
 )
 
-func etcdQuotaHooks(t *testing.T) hooks.QuotaHooks {
+func etcdQuotaHooks(t *testing.T) profiles.QuotaHooks {
 	t.Helper()
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)

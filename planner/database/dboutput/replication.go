@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strconv"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
 // VoterCountHook returns the command that reads the voter count, or nil if the profile has none.
-func VoterCountHook(hooks hooks.Hooks) *hooks.Hook {
+func VoterCountHook(hooks profiles.Hooks) *profiles.Hook {
 	switch {
 	case hooks.Replication != nil:
 		return &hooks.Replication.Show
@@ -21,7 +21,7 @@ func VoterCountHook(hooks hooks.Hooks) *hooks.Hook {
 }
 
 // ReadVoterCounts parses the output of VoterCountHook.
-func ReadVoterCounts(hooks hooks.Hooks, stdout string) ([]regions.ReplicationRule, error) {
+func ReadVoterCounts(hooks profiles.Hooks, stdout string) ([]regions.ReplicationRule, error) {
 	if hooks.Replication != nil {
 		return ReadReplication(*hooks.Replication, stdout)
 	}
@@ -29,7 +29,7 @@ func ReadVoterCounts(hooks hooks.Hooks, stdout string) ([]regions.ReplicationRul
 }
 
 // ReadPlacement parses the number of ranges that would lose quorum if one region failed.
-func ReadPlacement(query hooks.Hook, stdout string) (regions.RangePlacement, error) {
+func ReadPlacement(query profiles.Hook, stdout string) (regions.RangePlacement, error) {
 	text, err := query.Extract(stdout)
 	if err != nil {
 		return regions.RangePlacement{Unknown: true}, err
@@ -39,7 +39,7 @@ func ReadPlacement(query hooks.Hook, stdout string) (regions.RangePlacement, err
 }
 
 // CountVotingMembers counts the voting members of a database with a single quorum group.
-func CountVotingMembers(query hooks.VoterCountQuery, stdout string) ([]regions.ReplicationRule, error) {
+func CountVotingMembers(query profiles.VoterCountQuery, stdout string) ([]regions.ReplicationRule, error) {
 	rows, err := parseRows(query.Shape(), nil, stdout, querySource{})
 	if err == nil {
 		err = requireColumns(rows, query.RowOptions, query.Unless)

@@ -7,15 +7,15 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/survival"
 	"quorate.dev/quorate/regions"
 )
 
 // ReadReplication parses the replication rules for user and system data, resolves their inherited fields, and returns them in the
 // database's order. It omits a rule that sets neither a voter count nor constraints, because its parent stands for it.
-func ReadReplication(query hooks.Replication, stdout string) ([]regions.ReplicationRule, error) {
-	parsed, err := parseCSVTable(hooks.HealthTable{Name: "replication rules", Key: query.Name, Same: []string{query.Rule}}, stdout)
+func ReadReplication(query profiles.Replication, stdout string) ([]regions.ReplicationRule, error) {
+	parsed, err := parseCSVTable(profiles.HealthTable{Name: "replication rules", Key: query.Name, Same: []string{query.Rule}}, stdout)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func ReadReplication(query hooks.Replication, stdout string) ([]regions.Replicat
 
 // ruleTree has the texts of a database's replication rules, by name.
 type ruleTree struct {
-	query hooks.Replication
+	query profiles.Replication
 	texts map[string]string
 }
 
@@ -82,7 +82,7 @@ func (t ruleTree) lineage(own ruleText) []ruleText {
 
 func (t ruleTree) parentName(name string) string {
 	for _, p := range t.query.Parents {
-		pattern := hooks.MustPattern(p.Match)
+		pattern := profiles.MustPattern(p.Match)
 		if m := pattern.FindStringSubmatchIndex(name); m != nil {
 			return string(pattern.ExpandString(nil, p.Parent, name, m))
 		}
@@ -104,7 +104,7 @@ func (t ruleTree) voterCount(lineage []ruleText) (voters int, from string) {
 // inheritField returns what a pattern captures in the nearest rule that it matches, and that rule's name.
 func inheritField(field string, lineage []ruleText) (value, from string) {
 	for _, rule := range lineage {
-		if m := hooks.MustPattern(field).FindStringSubmatch(rule.text); m != nil {
+		if m := profiles.MustPattern(field).FindStringSubmatch(rule.text); m != nil {
 			return m[1], rule.name
 		}
 	}
@@ -112,11 +112,11 @@ func inheritField(field string, lineage []ruleText) (value, from string) {
 }
 
 func matchesPattern(pattern, text string) bool {
-	return pattern != "" && hooks.MustPattern(pattern).MatchString(text)
+	return pattern != "" && profiles.MustPattern(pattern).MatchString(text)
 }
 
 // resolveConstraints returns nil if the lineage constrains nothing.
-func resolveConstraints(syntax hooks.ConstraintSyntax, lineage []ruleText) *survival.PlacementConstraints {
+func resolveConstraints(syntax profiles.ConstraintSyntax, lineage []ruleText) *survival.PlacementConstraints {
 	var sets [][]survival.Constraint
 	var texts []string
 	for _, field := range syntax.Fields {
@@ -135,14 +135,14 @@ func resolveConstraints(syntax hooks.ConstraintSyntax, lineage []ruleText) *surv
 }
 
 // parseConstraints turns a value that it cannot parse into an unknown term on all replicas.
-func parseConstraints(syntax hooks.ConstraintSyntax, value string) []survival.Constraint {
-	if m := hooks.MustPattern(syntax.All).FindStringSubmatch(value); m != nil {
+func parseConstraints(syntax profiles.ConstraintSyntax, value string) []survival.Constraint {
+	if m := profiles.MustPattern(syntax.All).FindStringSubmatch(value); m != nil {
 		if strings.TrimSpace(m[1]) == "" {
 			return nil
 		}
 		return []survival.Constraint{{Terms: parseConstraintTerms(syntax, m[1])}}
 	}
-	counted := hooks.MustPattern(syntax.Counted)
+	counted := profiles.MustPattern(syntax.Counted)
 	if value == "" || strings.TrimSpace(counted.ReplaceAllString(value, "")) != "" {
 		return []survival.Constraint{{Terms: []survival.ConstraintTerm{{}}}}
 	}
@@ -154,11 +154,11 @@ func parseConstraints(syntax hooks.ConstraintSyntax, value string) []survival.Co
 	return out
 }
 
-func parseConstraintTerms(syntax hooks.ConstraintSyntax, terms string) []survival.ConstraintTerm {
+func parseConstraintTerms(syntax profiles.ConstraintSyntax, terms string) []survival.ConstraintTerm {
 	var out []survival.ConstraintTerm
 	for text := range strings.SplitSeq(terms, ",") {
 		var term survival.ConstraintTerm
-		if m := hooks.MustPattern(syntax.Term).FindStringSubmatch(strings.TrimSpace(text)); m != nil {
+		if m := profiles.MustPattern(syntax.Term).FindStringSubmatch(strings.TrimSpace(text)); m != nil {
 			term = survival.ConstraintTerm{Prohibited: m[1] != "", Region: m[2], Zone: m[3]}
 		}
 		out = append(out, term)

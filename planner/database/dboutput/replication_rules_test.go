@@ -9,14 +9,14 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
 // layoutWithZoneConfigurations has regions a, b and c with three zones (a1, a2, …) of one node each. Each configuration is
 // "TARGET: FIELD; FIELD", and RANGE default has five replicas.
-func layoutWithZoneConfigurations(t *testing.T, query hooks.Replication, configurations []string) regions.Layout {
+func layoutWithZoneConfigurations(t *testing.T, query profiles.Replication, configurations []string) regions.Layout {
 	t.Helper()
 	rows := [][]string{{"target", "raw_config_sql"}}
 	for _, c := range append([]string{"RANGE default: num_replicas = 5; constraints = '[]'"}, configurations...) {

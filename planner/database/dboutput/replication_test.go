@@ -5,7 +5,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -44,7 +44,7 @@ TABLE bank.public.log,"ALTER TABLE bank.public.log CONFIGURE ZONE USING
 	gc.ttlseconds = 600"
 `
 
-func cockroachReplicationHooks(t *testing.T) hooks.Replication {
+func cockroachReplicationHooks(t *testing.T) profiles.Replication {
 	t.Helper()
 	profile, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // The columns that a JSON row has in addition to its own fields. Each enclosing list element is also a column, such as groups[].
@@ -33,9 +33,9 @@ func parseJSONRows(path, text string) ([]tableRow, error) {
 	root := jsonNode{value: document, scope: tableRow{columnDocument: document}}
 	object, isObject := document.(map[string]any)
 	switch {
-	case path == hooks.RowsDocument && !isObject:
+	case path == profiles.RowsDocument && !isObject:
 		return nil, errors.New("is not a JSON object")
-	case path == hooks.RowsDocument:
+	case path == profiles.RowsDocument:
 		return []tableRow{root.row()}, nil
 	case path == "" && isObject:
 		return nil, errors.New(`does not contain the expected JSON array, but an object (to read it as one row, set rows: ".")`)

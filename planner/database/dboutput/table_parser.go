@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -25,17 +25,17 @@ type querySource struct {
 }
 
 // parseTable parses output in the table's format.
-func parseTable(t hooks.HealthTable, text string) (*parsedTable, error) {
+func parseTable(t profiles.HealthTable, text string) (*parsedTable, error) {
 	return parseTableFrom(t, text, querySource{})
 }
 
-func parseCSVTable(t hooks.HealthTable, text string) (*parsedTable, error) {
-	t.Format = hooks.FormatCSV
+func parseCSVTable(t profiles.HealthTable, text string) (*parsedTable, error) {
+	t.Format = profiles.FormatCSV
 	return parseTable(t, text)
 }
 
-func parseTableFrom(t hooks.HealthTable, text string, source querySource) (*parsedTable, error) {
-	if strings.TrimSpace(text) == "" && (t.Format != hooks.FormatLines || t.EmptyPattern == "") {
+func parseTableFrom(t profiles.HealthTable, text string, source querySource) (*parsedTable, error) {
+	if strings.TrimSpace(text) == "" && (t.Format != profiles.FormatLines || t.EmptyPattern == "") {
 		return nil, fmt.Errorf("quorate ran the %s query in the database, but it returned no output. Check that the pod runs a "+
 			"supported database version", t.Name)
 	}
@@ -48,17 +48,17 @@ func parseTableFrom(t hooks.HealthTable, text string, source querySource) (*pars
 }
 
 // parseRows parses output of any shape. A CSV header must have the given columns. Its errors complete the sentence "the output ...".
-func parseRows(shape hooks.OutputShape, columns []string, text string, source querySource) (rows []tableRow, err error) {
+func parseRows(shape profiles.OutputShape, columns []string, text string, source querySource) (rows []tableRow, err error) {
 	switch {
-	case len(text) >= hooks.MaxOutputBytes: // the rest was dropped
-		err = fmt.Errorf("exceeds the limit of %d MiB", hooks.MaxOutputBytes>>20)
-	case shape.Format == hooks.FormatJSON:
+	case len(text) >= profiles.MaxOutputBytes: // the rest was dropped
+		err = fmt.Errorf("exceeds the limit of %d MiB", profiles.MaxOutputBytes>>20)
+	case shape.Format == profiles.FormatJSON:
 		if rows, err = parseJSONRows(shape.Rows, text); err == nil {
 			rows, err = withExtraRow(rows, shape.ExtraRow)
 		}
-	case shape.Format == hooks.FormatLines:
+	case shape.Format == profiles.FormatLines:
 		rows, err = parseLineRows(shape.Pattern, shape.IgnorePattern, text)
-	case shape.Format == hooks.FormatKeyValue:
+	case shape.Format == profiles.FormatKeyValue:
 		rows, err = parseKeyValueRow(shape, text)
 	default:
 		rows, err = parseCSVRows(text, storedColumns(columns, shape.RowOptions))
@@ -76,15 +76,15 @@ func parseRows(shape hooks.OutputShape, columns []string, text string, source qu
 }
 
 // singleRowShape adapts the shape of a query that prints one row: without a rows path, a JSON object is that row.
-func singleRowShape(shape hooks.OutputShape, text string) hooks.OutputShape {
+func singleRowShape(shape profiles.OutputShape, text string) profiles.OutputShape {
 	if shape.Rows == "" && strings.HasPrefix(strings.TrimSpace(text), "{") {
-		shape.Rows = hooks.RowsDocument
+		shape.Rows = profiles.RowsDocument
 	}
 	return shape
 }
 
 // requireColumns fails if a row lacks one of the columns that are not optional.
-func requireColumns(rows []tableRow, options hooks.RowOptions, columns ...string) error {
+func requireColumns(rows []tableRow, options profiles.RowOptions, columns ...string) error {
 	for _, column := range columns {
 		if options.IsColumnRequired(column) && slices.ContainsFunc(rows, func(r tableRow) bool { return !r.hasColumn(column) }) {
 			return fmt.Errorf("has no column %s, which the profile does not list in optionalColumns", column)
@@ -94,7 +94,7 @@ func requireColumns(rows []tableRow, options hooks.RowOptions, columns ...string
 }
 
 // meets reports whether the row matches a condition. A missing column is empty.
-func (r tableRow) meets(condition hooks.RowCondition, source querySource) bool {
+func (r tableRow) meets(condition profiles.RowCondition, source querySource) bool {
 	for column := range condition {
 		if !r.isBooleanSpelledAs(column, condition[column]) && !condition.Matches(column, r.columnText(column), source.host, source.port) {
 			return false
@@ -134,7 +134,7 @@ func (r tableRow) columnValue(column string) any {
 }
 
 // columnNumber returns a finite number, or false. An optional column that is missing counts as zero.
-func (r tableRow) columnNumber(t hooks.HealthTable, column string) (float64, bool) {
+func (r tableRow) columnNumber(t profiles.HealthTable, column string) (float64, bool) {
 	if !r.hasColumn(column) {
 		return 0, slices.Contains(t.OptionalColumns, column)
 	}
@@ -213,20 +213,20 @@ func (r tableRow) columnInt(column string) (int, bool) {
 	return n, err == nil && n >= 0
 }
 
-func (r tableRow) memberKey(t hooks.HealthTable) string {
+func (r tableRow) memberKey(t profiles.HealthTable) string {
 	value := r.columnText(t.Key)
 	if t.KeyAfter != "" {
 		if _, after, found := strings.Cut(value, t.KeyAfter); found {
 			value = after
 		}
 	}
-	if name, generation, _ := hooks.CutGeneration(t.KeyValue, value); generation != "" {
-		return name + hooks.PlaceholderGeneration // as in ExpectedKey, so that every generation matches
+	if name, generation, _ := profiles.CutGeneration(t.KeyValue, value); generation != "" {
+		return name + profiles.PlaceholderGeneration // as in ExpectedKey, so that every generation matches
 	}
 	return value
 }
 
-func (t parsedTable) rowIndexesByKey(by hooks.HealthTable) map[string][]int {
+func (t parsedTable) rowIndexesByKey(by profiles.HealthTable) map[string][]int {
 	out := map[string][]int{}
 	for i, r := range t.rows {
 		value := r.memberKey(by)
@@ -236,7 +236,7 @@ func (t parsedTable) rowIndexesByKey(by hooks.HealthTable) map[string][]int {
 }
 
 // crossClusterColumns formats the Same columns of each row, by member key.
-func (t parsedTable) crossClusterColumns(want hooks.HealthTable) map[string]string {
+func (t parsedTable) crossClusterColumns(want profiles.HealthTable) map[string]string {
 	out := map[string]string{}
 	for _, r := range t.rows {
 		columns := lists.Map(want.Same, func(column string) string { return column + " " + truncateToOneLine(r.columnText(column)) })

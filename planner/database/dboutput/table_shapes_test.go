@@ -10,22 +10,22 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
-func decodeCommands(t *testing.T, text string) hooks.Definition[struct{}, struct{}, struct{}] {
+func decodeCommands(t *testing.T, text string) profiles.Definition {
 	t.Helper()
 	const head = "apiVersion: quorate.dev/v1alpha1\nkind: Profile\nname: db\nmodel: quorum-group\n"
-	d, err := hooks.Decode[struct{}, struct{}, struct{}]([]byte(head+text), hooks.ConnectionOptions{})
+	d, err := profiles.Decode([]byte(head+text), profiles.ConnectionOptions{})
 	assert.NilError(t, err)
 	assert.NilError(t, errors.Join(d.Validate()...))
 	return d
 }
 
-func decodeTable(t *testing.T, fields string) hooks.HealthCheck {
+func decodeTable(t *testing.T, fields string) profiles.HealthCheck {
 	t.Helper()
 	return *decodeCommands(t, "hooks: {healthCheck: {interval: 1s, tables: [{name: n, argv: [a], timeout: 1s, "+fields+"}]}}").Hooks.Gate
 }
@@ -105,7 +105,7 @@ func TestOwnRowsOfAllReplicasFormOneTable(t *testing.T) {
 			"lag was renamed":      {outputs: [3]string{leader, follower, keyValueStatus("follower", "delay 0")}},
 			"a sentence":           {outputs: [3]string{leader, follower, "This instance is not serving requests\n"}},
 			"no output":            {outputs: [3]string{leader, follower, ""}},
-			"output was truncated": {outputs: [3]string{leader, follower, follower + strings.Repeat("\n", hooks.MaxOutputBytes)}},
+			"output was truncated": {outputs: [3]string{leader, follower, follower + strings.Repeat("\n", profiles.MaxOutputBytes)}},
 			"a joiner's own row":   {outputs: [3]string{leader, follower, keyValueStatus("observer")}, lastMayBeDown: true, healthy: true},
 			"the leader departs":   {outputs: [3]string{follower, follower, leader}, lastMayBeDown: true, healthy: true},
 			"the leader is unseen": {outputs: [3]string{follower, follower, notQueried}, lastMayBeDown: true},

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // The errors in this file complete the sentence "the output ...".
@@ -65,7 +65,7 @@ func parseLineRows(pattern, ignorePattern, text string) ([]tableRow, error) {
 const defaultKeyValuePattern = `^\s*(?P<key>[^\s=:]+)(?:\s*[=:]\s*|\s+|$)(?P<value>.*)$`
 
 // parseKeyValueRow returns a single row with a column for each line.
-func parseKeyValueRow(shape hooks.OutputShape, text string) ([]tableRow, error) {
+func parseKeyValueRow(shape profiles.OutputShape, text string) ([]tableRow, error) {
 	lines, err := parseLineRows(cmp.Or(shape.Pattern, defaultKeyValuePattern), shape.IgnorePattern, text)
 	row := tableRow{}
 	for _, line := range slices.Backward(lines) { // the first of duplicate keys wins
@@ -89,7 +89,7 @@ func (r tableRow) addNamedGroups(re *regexp.Regexp, text string) bool {
 }
 
 // addExtractedColumns applies RowOptions.Extractions.
-func addExtractedColumns(rows []tableRow, options hooks.RowOptions) error {
+func addExtractedColumns(rows []tableRow, options profiles.RowOptions) error {
 	for _, column := range slices.Sorted(maps.Keys(options.Extractions)) {
 		re, err := regexp.Compile(options.Extractions[column])
 		if err != nil {
@@ -105,7 +105,7 @@ func addExtractedColumns(rows []tableRow, options hooks.RowOptions) error {
 }
 
 // storedColumns returns the columns that must be in the output itself: those that are neither optional nor extracted from another one.
-func storedColumns(columns []string, options hooks.RowOptions) []string {
+func storedColumns(columns []string, options profiles.RowOptions) []string {
 	derived := slices.Concat(options.OptionalColumns, []string{""})
 	for _, pattern := range options.Extractions {
 		if re, err := regexp.Compile(pattern); err == nil { // addExtractedColumns reports the error

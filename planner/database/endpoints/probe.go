@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
 )
@@ -49,8 +49,8 @@ type ProbeRequest struct {
 }
 
 // ProbeCommand returns the command that probes the Service from a replica.
-func (s Service) ProbeCommand(probe hooks.Hook, write bool) []string {
-	return dbconfig.WithJSON(probe, hooks.PlaceholderRequest, ProbeRequest{
+func (s Service) ProbeCommand(probe profiles.Hook, write bool) []string {
+	return dbconfig.WithJSON(probe, profiles.PlaceholderRequest, ProbeRequest{
 		ProbeFormatVersion, s.Host, s.Port, write, ProbeInterval.Seconds(), int(ProbeTimeout.Seconds()), ProbeIdleTime.Seconds(),
 	}).Argv
 }

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
@@ -56,7 +56,7 @@ type Status struct {
 }
 
 // Assess compares the reports. A deposed leader may still claim the role, so the leader is the member that most replicas name.
-func Assess(t *regions.Topology, profile *hooks.LeadershipTransfer, reports []Report) Status {
+func Assess(t *regions.Topology, profile *profiles.LeadershipTransfer, reports []Report) Status {
 	s := Status{LeaderMember: mostNamedLeader(reports), LagUnit: profile.Ask.PositionUnit, MaxLag: profile.MaxLag}
 	var leader Report
 	if claims := lists.Filter(reports, func(r Report) bool { return r.IsLeader && r.Leader == s.LeaderMember }); len(claims) == 1 {

@@ -6,8 +6,8 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
@@ -19,7 +19,7 @@ func report(member, leader string, position int64) Report {
 }
 
 func assess(reports ...Report) Status {
-	return Assess(&regions.Topology{}, &hooks.LeadershipTransfer{MaxLag: new(int64(10))}, reports)
+	return Assess(&regions.Topology{}, &profiles.LeadershipTransfer{MaxLag: new(int64(10))}, reports)
 }
 
 func TestRoles(t *testing.T) {

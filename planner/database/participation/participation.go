@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -82,7 +82,7 @@ type Health struct {
 
 // Evidence is everything that a View is built from.
 type Evidence struct {
-	Hooks  hooks.Hooks
+	Hooks  profiles.Hooks
 	Layout regions.Layout
 	States []regions.ClusterState // of the reachable clusters
 	// Reports count only if IsQueried is set. Otherwise the pods' status and Health have to stand in for them.
@@ -219,7 +219,7 @@ func isStopped(state regions.ClusterState, pod *regions.PodState, container stri
 }
 
 // IsStopped reports whether the kubelet shows that a replica neither serves nor votes, so that no query is needed.
-func IsStopped(h hooks.Hooks, state regions.ClusterState, id regions.ReplicaID) bool {
+func IsStopped(h profiles.Hooks, state regions.ClusterState, id regions.ReplicaID) bool {
 	pod := regions.FindPod(state, id)
 	return isStopped(state, pod, "") && isStopped(state, pod, h.Voting.ContainerName())
 }

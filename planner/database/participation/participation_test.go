@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/participation"
 	"quorate.dev/quorate/regions"
 )
@@ -20,7 +20,7 @@ func id(n int) regions.ReplicaID {
 
 // observe builds a view from one word list for each replica. No pod is ready, since readiness must not matter. A replica without words runs
 // and fails every query.
-func observe(h hooks.Hooks, replicas string) participation.View {
+func observe(h profiles.Hooks, replicas string) participation.View {
 	e := participation.Evidence{Hooks: h, IsQueried: true, Layout: regions.Layout{Model: regions.ModelQuorumGroup}}
 	acknowledgers := map[regions.ReplicaID]bool{}
 	for n, words := range strings.Split(replicas, ",") {
@@ -76,14 +76,14 @@ func TestVotesOfAQuorumGroup(t *testing.T) {
 		"votes, votes, votes, votes,":     {no, no},
 		"votes, votes, votes, isolated, ": {yes, no},
 	} {
-		got := judgeFirst(observe(hooks.Hooks{}, replicas))
+		got := judgeFirst(observe(profiles.Hooks{}, replicas))
 		assert.Check(t, got == want, "%s: %v", replicas, got)
 	}
 }
 
 func TestVotesAndAcknowledgementsCountSeparately(t *testing.T) {
 	t.Parallel()
-	h := hooks.Hooks{Voting: &hooks.Voting{Sidecar: "voter"}, Acknowledgements: &hooks.Hook{}}
+	h := profiles.Hooks{Voting: &profiles.Voting{Sidecar: "voter"}, Acknowledgements: &profiles.Hook{}}
 	const leader, standby, broken = "votes leader", "votes follower listed", "votes detached"
 	for _, c := range []struct {
 		replicas []string
@@ -110,12 +110,12 @@ func TestVotesAndAcknowledgementsCountSeparately(t *testing.T) {
 
 func TestRecoveredReplicasVoteOnlyWithAQuorum(t *testing.T) {
 	t.Parallel()
-	view := observe(hooks.Hooks{}, ",,,, isolated")
+	view := observe(profiles.Hooks{}, ",,,, isolated")
 	assert.Check(t, !view.With(id(1)).HasQuorum())
 	assert.Equal(t, judgeFirst(view.With(id(1))).Stop, unknown)
 	assert.Check(t, view.With(id(1)).With(id(2)).HasQuorum())
 	assert.Equal(t, judgeFirst(view.With(id(1), id(2))).Stop, no)
-	assert.Equal(t, judgeFirst(observe(hooks.Hooks{}, "votes, votes, votes").Doubting(id(1))).Stop, yes)
+	assert.Equal(t, judgeFirst(observe(profiles.Hooks{}, "votes, votes, votes").Doubting(id(1))).Stop, yes)
 }
 
 func TestParseAcknowledgements(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -62,7 +62,7 @@ func (a Assessment) UnrecordedDatabaseID(states []regions.ClusterState) string {
 
 // AcceptDatabaseIDHint returns the next step for replicas that agree on an ID other than the recorded one.
 func AcceptDatabaseIDHint(id string) string {
-	if !hooks.IsValidMemberID(id) { // the ID comes from the database, and must not become shell syntax
+	if !profiles.IsValidMemberID(id) { // the ID comes from the database, and must not become shell syntax
 		id = "ID"
 	}
 	return "if you restored the database manually, check its data, then run `quorate recover --accept-database-id " + id + "`"

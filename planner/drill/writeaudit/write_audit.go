@@ -11,16 +11,16 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/drill"
 )
 
 // Auditor checks one drill for lost writes.
 type Auditor struct {
-	Hooks *hooks.WriteLossAudit
+	Hooks *profiles.WriteLossAudit
 	// Exec runs a hook in a replica and returns its standard output. It fails if the hook fails or exceeds its timeout, and with a
 	// drill.ProbeSkippedError if the hook could not run. The auditor makes one call at a time.
-	Exec     func(ctx context.Context, hook hooks.Hook, argument string) (string, error)
+	Exec     func(ctx context.Context, hook profiles.Hook, argument string) (string, error)
 	Progress io.Writer
 	// RetryPreparation is for a drill that waits for the first acknowledged write. Any other drill could miss its failure while retrying.
 	RetryPreparation bool

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -200,7 +200,7 @@ type Sizes struct {
 }
 
 // ClusterSizes queries one cluster's replica for the usage that the hooks can report. The result may be partial if there is an error.
-func (c Collector) ClusterSizes(ctx context.Context, hooks hooks.Hooks, state regions.ClusterState) (Sizes, error) {
+func (c Collector) ClusterSizes(ctx context.Context, hooks profiles.Hooks, state regions.ClusterState) (Sizes, error) {
 	var out Sizes
 	var disksErr, quotasErr error
 	if spec := hooks.Stores; spec != nil {
@@ -220,12 +220,12 @@ func (c Collector) ClusterSizes(ctx context.Context, hooks hooks.Hooks, state re
 }
 
 // OwnQuotaUsage queries each replica for its own quota usage, which does not wait for members in unreachable clusters.
-func (c Collector) OwnQuotaUsage(ctx context.Context, hooks hooks.Hooks, states []regions.ClusterState) [][]dboutput.QuotaUsage {
+func (c Collector) OwnQuotaUsage(ctx context.Context, hooks profiles.Hooks, states []regions.ClusterState) [][]dboutput.QuotaUsage {
 	return c.Database.OwnQuotaUsage(ctx, states, hooks)
 }
 
 // PartialQuotaUsage is OwnQuotaUsage for the replicas that respond and have a leader.
-func (c Collector) PartialQuotaUsage(ctx context.Context, hooks hooks.Hooks, states []regions.ClusterState) [][]dboutput.QuotaUsage {
+func (c Collector) PartialQuotaUsage(ctx context.Context, hooks profiles.Hooks, states []regions.ClusterState) [][]dboutput.QuotaUsage {
 	return c.Database.PartialQuotaUsage(ctx, states, hooks)
 }
 

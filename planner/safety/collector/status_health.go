@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -37,7 +37,7 @@ func (c Collector) checkHealth(ctx context.Context, in planner.Input) (problems 
 }
 
 // queryHealth runs the health check's commands in the ready pods. It also returns the messages of markTimeouts.
-func (c Collector) queryHealth(ctx context.Context, hooks hooks.Hooks, states []regions.ClusterState) (
+func (c Collector) queryHealth(ctx context.Context, hooks profiles.Hooks, states []regions.ClusterState) (
 	[]dboutput.HealthResponse, []string, error,
 ) {
 	results, denials := make([][]dboutput.HealthResponse, len(states)), make([]error, len(states))
@@ -94,8 +94,8 @@ func collapseTimeouts(problems, messages []string) (out []string) {
 
 // expectedHealth returns the rules of the health check and the hosts that must pass it. Unavailable replicas, and members that are joining
 // or leaving, may be absent.
-func expectedHealth(t *regions.Topology, healthCheck hooks.HealthCheck, states []regions.ClusterState) (
-	_ hooks.HealthCheck, hosts, absent []string,
+func expectedHealth(t *regions.Topology, healthCheck profiles.HealthCheck, states []regions.ClusterState) (
+	_ profiles.HealthCheck, hosts, absent []string,
 ) {
 	absent, changes := planner.UnavailableHostnames(t, states), regions.PendingMembershipChanges(states...)
 	for _, m := range changes {

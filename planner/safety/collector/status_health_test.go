@@ -8,7 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
@@ -84,7 +84,7 @@ func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 func TestTimeoutsAreReportedOncePerReplica(t *testing.T) {
 	t.Parallel()
 	topology, _ := regions.Parse([]byte(etcdTopologyYAML), "topology.yaml")
-	d, err := hooks.Decode[struct{}, struct{}, struct{}]([]byte(`
+	d, err := profiles.Decode([]byte(`
 hooks:
   leadershipTransfer: {query: {argv: [role], isLeader: {leads: "true"}}}
   healthCheck:
@@ -93,7 +93,7 @@ hooks:
       - {name: b, argv: [b], runOn: everyReplica}
       - {name: c, argv: [c], runOn: everyReplica}
       - {name: d, argv: [d], runOn: leader}
-`), hooks.ConnectionOptions{})
+`), profiles.ConnectionOptions{})
 	assert.NilError(t, err)
 	state := regions.ClusterState{Cluster: "e1", StatefulSets: []regions.StatefulSetState{{Name: "db", Replicas: 3}}}
 	state.Record.Database.ClusterID = "7"

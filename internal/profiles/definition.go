@@ -1,0 +1,174 @@
+package profiles
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/survival"
+)
+
+// Definition is a decoded profile.yaml, from which both kustomize.Profile and profiles.Facts are built. kustomize.Profile documents
+// the fields.
+//
+// C, T and R are the Certificates, Topology and Running types of package internal/profiles. They are type parameters because that
+// package imports this one.
+type Definition struct {
+	APIVersion     string                   `yaml:"apiVersion"`
+	Kind           string                   `yaml:"kind"`
+	Name           string                   `yaml:"name"`
+	Formerly       []string                 `yaml:"compatibleDigests"`
+	Model          survival.Model           `yaml:"model"`
+	Container      string                   `yaml:"container"`
+	Ports          map[string]int           `yaml:"ports"`
+	SeedPort       int                      `yaml:"seedPort"`
+	DefaultVoters  map[survival.Failure]int `yaml:"defaultVoters"`
+	Members        Members                  `yaml:"members"`
+	FixedFlags     []string                 `yaml:"fixedFlags"`
+	FixedVariables []string                 `yaml:"fixedVariables"`
+	Upgrade        Upgrade                  `yaml:"upgrade"`
+	Hooks          Hooks                    `yaml:"hooks"`
+	Settings       []Setting                `yaml:"settings"`
+	Client         *Client                  `yaml:"client"`
+	Shadowing      *EnvFlagConflict         `yaml:"envFlagConflict"`
+	Snapshots      *Snapshots               `yaml:"snapshots"`
+	// DataPaths lists, by container name, the absolute paths that must be on a PVC. A full-restart drill requires them.
+	DataPaths map[string][]string `yaml:"dataPaths"`
+	// Layout restricts the topology's regions and replica counts.
+	Layout Layout `yaml:"layout"`
+	// MemberName limits the names by which the database knows its members.
+	MemberName MemberName `yaml:"memberName"`
+	// Images are rules that warn about a spec.image with which the built-in manifests probably cannot start.
+	Images []ValueRule `yaml:"images"`
+	// Sidecars are the further containers that hold part of the database's state.
+	Sidecars []Sidecar `yaml:"sidecars"`
+	// GeneratedSecrets are environment variables of the database container. Each gets a random value that is the same in all clusters.
+	GeneratedSecrets []string `yaml:"generatedSecrets"`
+	// Configuration reconciles spec.parameters and spec.clientAuthentication.
+	Configuration *Configuration `yaml:"configuration"`
+	// Archive backs up to and restores from the repository of spec.archive.
+	Archive *Archive `yaml:"archive"`
+	// Import copies a database from a running server, for `quorate import`.
+	Import *Import `yaml:"import"`
+	// Scripts describes the ConfigMap with the files that the commands run.
+	Scripts *Scripts `yaml:"scripts"`
+	// Endpoints describes the proxies of spec.endpoints.
+	Endpoints *Endpoints `yaml:"endpoints"`
+	// Identity describes the replica IDs and the peer list that the database needs from spec.identity.
+	Identity     Identity `yaml:"identity"`
+	Certificates Certificates      `yaml:"certificates"`
+	Topology     Topology      `yaml:"topology"`
+	Running      CommandLine      `yaml:"commandLine"`
+}
+
+// Decode decodes the content of a profile.yaml, with commands that connect to the database as opts specifies. It rejects unknown
+// fields. Call Validate on the result before using its commands.
+func Decode(data []byte, opts ConnectionOptions) (Definition, error) {
+	var d Definition
+	data, err := expandConnection(data, opts)
+	if err != nil {
+		return d, err
+	}
+	dec := yaml.NewDecoder(bytes.NewReader(data))
+	dec.KnownFields(true)
+	err = dec.Decode(&d)
+	normalizeCommands(&d)
+	d.applyDefaults()
+	return d, withoutGoTypes(err)
+}
+
+// unknownFieldPattern matches the YAML decoder's error for an unknown field, which prints a Go type.
+var unknownFieldPattern = regexp.MustCompile(`field (.+) not found in type .*`)
+
+// DecodeBuiltin is Decode for an embedded profile. It ignores unknown fields, which saves encoding and parsing the document again.
+func DecodeBuiltin(data []byte, opts ConnectionOptions) (Definition, error) {
+	var d Definition
+	var root yaml.Node
+	if err := yaml.Unmarshal(data, &root); err != nil || len(root.Content) == 0 {
+		return d, err
+	}
+	if _, err := expandConnectionNode(root.Content[0], opts); err != nil {
+		return d, err
+	}
+	err := root.Decode(&d)
+	normalizeCommands(&d)
+	d.applyDefaults()
+	return d, err
+}
+
+// withoutGoTypes rewords the YAML decoder's errors about unknown fields, and drops its heading.
+func withoutGoTypes(err error) error {
+	mismatch, ok := errors.AsType[*yaml.TypeError](err)
+	if !ok {
+		return err
+	}
+	return errors.New(unknownFieldPattern.ReplaceAllString(strings.Join(mismatch.Errors, "\n"), `unknown field "$1"`))
+}
+
+// Validate returns every error in the definition.
+func (d Definition) Validate() []error {
+	var errs []error
+	if d.Name == "" {
+		errs = append(errs, errors.New("the field \"name\" is missing"))
+	}
+	if d.Model == "" {
+		errs = append(errs, errors.New("the field \"model\" is missing"))
+	}
+	if h := d.Hooks.Init; h != nil {
+		errs = append(errs, h.WithPlaceholders(PlaceholderConfiguration, "").validate("hooks.init", d.SeedPort)...)
+	}
+	for fieldPath, h := range map[string]*Hook{
+		"hooks.quorumRead": d.Hooks.Serves, "hooks.noQuorum": d.Hooks.NoQuorum, "hooks.diagnosis": d.Hooks.Diagnosis,
+	} {
+		if h != nil {
+			errs = append(errs, h.validate(fieldPath, d.SeedPort)...)
+		}
+	}
+	for fieldPath, h := range map[string]*Hook{
+		"hooks.clusterID": d.Hooks.ClusterID, "hooks.backup": d.Hooks.Backup,
+		"hooks.memberIdentity": d.Hooks.Who, "hooks.startupProgress": d.Hooks.StartupProgress,
+	} {
+		errs = append(errs, h.validateQuery(fieldPath, d.SeedPort)...)
+	}
+	errs = slices.Concat(errs, d.Layout.validate("layout"), validateSidecars("sidecars", d.Sidecars),
+		validateGeneratedSecrets("generatedSecrets", d.GeneratedSecrets), d.Configuration.validate("configuration", d.SeedPort),
+		d.Hooks.validateParticipationHooks(d.SeedPort), d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
+	errs = slices.Concat(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort),
+		d.Endpoints.validate("endpoints", d.SeedPort), d.Import.validate("import", d.SeedPort, d.Hooks.Handover))
+	errs = slices.Concat(errs, d.Configuration.AccountRules().validate("configuration.accounts", d.SeedPort, d.Hooks.Handover))
+	errs = slices.Concat(errs, d.MemberName.validate("memberName"), validateValueRules("images", d.Images))
+	if g := d.Hooks.Gate; g != nil {
+		errs = append(errs, g.validate("hooks.healthCheck", d.SeedPort)...)
+	}
+	if h := d.Hooks.Handover; h != nil {
+		errs = append(errs, h.validate("hooks.leadershipTransfer", d.SeedPort)...)
+	}
+	if r := d.Hooks.Replication; r != nil {
+		errs = append(errs, r.validate("hooks.replication", d.SeedPort)...)
+	}
+	if v := d.Hooks.Voters; v != nil {
+		errs = append(errs, v.validate("hooks.voters", d.SeedPort)...)
+	}
+	errs = append(errs, d.Hooks.validateDrillAndCapacityHooks(d.SeedPort)...)
+	errs = append(errs, d.Hooks.validatePlacement(d.SeedPort)...)
+	errs = append(errs, d.Hooks.OwnStatus.validate("hooks.ownStatus", d.SeedPort)...)
+	if d.Client != nil {
+		errs = append(errs, validateInvocation("client", d.Client.Argv, d.Client.Container, nil)...)
+	}
+	for i, setting := range d.Settings {
+		fieldPath := fmt.Sprintf("settings[%d]", i)
+		errs = append(errs, setting.Show.validate(fieldPath+".show", d.SeedPort)...)
+		errs = append(errs, setting.Set.validate(fieldPath+".set", d.SeedPort)...)
+	}
+	errs = append(errs, d.Snapshots.validate("snapshots", d.SeedPort)...)
+	errs = append(errs, d.Members.validate("members", d.SeedPort)...)
+	errs = append(errs, d.Members.validateOrder("members", d.Model, d.SeedPort)...)
+	errs = append(errs, d.Identity.validate("identity", d.SeedPort)...)
+	errs = append(errs, d.Upgrade.validate("upgrade", d.SeedPort)...)
+	return errs
+}
