@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
@@ -88,7 +89,7 @@ func TestCommandsUseConfiguredTLSFiles(t *testing.T) {
 		"--cacert=/a/root.pem --cert=/b/tls.crt --key=/b/tls.key")
 }
 
-func mustProfileOf(t *testing.T, top *regions.Topology) kustomize.Profile {
+func mustProfileOf(t *testing.T, top *regions.Topology) profiles.Profile {
 	t.Helper()
 	p, err := kustomize.ProfileOf(top)
 	if err != nil {

@@ -10,42 +10,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// forUserBase replaces the profile's manifests with the generic overlays if the topology sets spec.base. Hooks, ports and the quorum model
-// are kept.
-func (p Profile) forUserBase(t *regions.Topology) (Profile, error) {
-	if t.Spec.Base == "" && p.HasBuiltinManifests() {
-		return p, nil
-	}
-	generic, err := LoadProfile(profiles.Generic)
-	p.userBaseTemplates, p.manifests = p.manifests, generic.manifests
-	return p, err
-}
-
-// applyUserBaseOverrides switches to the health table keys and the quota advice that apply to a user base.
-func (p *Profile) applyUserBaseOverrides() {
-	if p.withoutTLS != nil {
-		p.withoutTLS.applyUserBaseOverrides()
-	}
-	if space := p.Hooks.Space; space != nil && space.WayOut.BaseField != "" {
-		space.WayOut.Field = space.WayOut.BaseField
-	}
-	if p.Hooks.Gate == nil {
-		return
-	}
-	for i, t := range p.Hooks.Gate.Tables {
-		if override := t.OwnKey; override != nil {
-			t.Key, t.KeyValue, t.KeyAfter = override.Key, override.KeyValue, override.KeyAfter
-			p.Hooks.Gate.Tables[i] = t
-		}
-	}
-}
-
 // renderRegionExpansionPatch writes the patch that gives the replicas of a user base their DNS names and locality.
-func renderRegionExpansionPatch(files map[string][]byte, dir string, p Profile, v templateValues) error {
+func renderRegionExpansionPatch(files map[string][]byte, dir string, p profiles.Profile, v templateValues) error {
 	if !v.Spread {
 		return nil
 	}
-	return renderTemplateDir(files, p.userBaseTemplates, "own", dir, v)
+	return renderTemplateDir(files, p.UserBaseTemplates(), "own", dir, v)
 }
 
 // userClusterComponentsDir holds a user base's per-cluster components, clusters/<cluster>. The cluster's overlay applies its component

@@ -1,6 +1,7 @@
 package kustomize
 
 import (
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -12,7 +13,7 @@ type certManagerCertificate struct {
 	Filled string // names the Secret that cert-manager writes
 }
 
-func certManagerCertificates(t *regions.Topology, c regions.Cluster, p Profile) []certManagerCertificate {
+func certManagerCertificates(t *regions.Topology, c regions.Cluster, p profiles.Profile) []certManagerCertificate {
 	if !t.UsesCertManager() {
 		return nil
 	}

@@ -141,8 +141,8 @@ func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cl
 		v.LoadBalancerRole, v.RemoteAccounts = v.Object+"-load-balancers", remoteDNSAccounts(t, c)
 	}
 	if source := t.ProfileSource; source != nil {
-		for _, name := range slices.Sorted(maps.Keys(source.Facts.Ports)) {
-			v.SRVPorts = append(v.SRVPorts, name+"="+strconv.Itoa(source.Facts.Ports[name]))
+		for _, name := range slices.Sorted(maps.Keys(source.Profile.Ports)) {
+			v.SRVPorts = append(v.SRVPorts, name+"="+strconv.Itoa(source.Profile.Ports[name]))
 		}
 	}
 	for _, server := range c.DNSServers {

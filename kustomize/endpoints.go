@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -23,7 +24,7 @@ type proxyValues struct {
 // proxyServer is a replica. Its Name is POD.CLUSTER.
 type proxyServer struct{ Name, Host string }
 
-func proxyTemplateValues(t *regions.Topology, p Profile, region string) proxyValues {
+func proxyTemplateValues(t *regions.Topology, p profiles.Profile, region string) proxyValues {
 	if t.Spec.Endpoints == nil || p.Endpoints == nil {
 		return proxyValues{}
 	}
@@ -48,11 +49,11 @@ func proxyTemplateValues(t *regions.Topology, p Profile, region string) proxyVal
 	return v
 }
 
-func renderEndpoints(files map[string][]byte, dir string, p Profile, v templateValues) error {
+func renderEndpoints(files map[string][]byte, dir string, p profiles.Profile, v templateValues) error {
 	if v.Proxy.Image == "" {
 		return nil
 	}
-	err := renderTemplateDir(files, p.manifests, endpointsDir, path.Join(dir, endpointsDir), v)
+	err := renderTemplateDir(files, p.Templates(), endpointsDir, path.Join(dir, endpointsDir), v)
 	if !v.Policy {
 		delete(files, path.Join(dir, endpointsDir, networkPolicyFile))
 	}

@@ -35,7 +35,7 @@ type webhookValues struct {
 	SleepsWithCommand                    bool // instead of preStop.sleep
 }
 
-func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topology, p Profile, c regions.Cluster) error {
+func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topology, p profiles.Profile, c regions.Cluster) error {
 	config, name := t.Spec.EvictionWebhook, t.Metadata.Name
 	if config == nil {
 		return nil
@@ -81,7 +81,7 @@ func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topol
 	return renderTemplateDir(files, webhookTemplates, webhookDir, path.Join(dir, webhookDir), v)
 }
 
-func commandSubresources(p Profile) (out []string) {
+func commandSubresources(p profiles.Profile) (out []string) {
 	p.Client, p.Snapshots = nil, nil
 	for _, command := range profiles.Commands(p) {
 		if invocation, _ := profiles.ParseCommand(command.Argv); invocation.HTTP == nil { // validated when the profile was loaded

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
@@ -18,7 +19,7 @@ import (
 //
 // The patches are JSON patches for the final list of containers. A strategic merge patch would reorder the containers, and could not
 // cover sidecars that other patches add.
-func (r Rendering) AddIdentity(t *regions.Topology, p Profile, built map[string][]map[string]any) error {
+func (r Rendering) AddIdentity(t *regions.Topology, p profiles.Profile, built map[string][]map[string]any) error {
 	if !t.HasIdentity() {
 		return nil
 	}
@@ -59,7 +60,7 @@ func (r Rendering) appendIdentityPatch(t *regions.Topology, o Overlay, pool stri
 }
 
 // identityPatch returns the operations for one StatefulSet, or the conflicts with its manifest.
-func identityPatch(t *regions.Topology, p Profile, c regions.Cluster, sts map[string]any) ([]jsonPatchOperation, []error) {
+func identityPatch(t *regions.Topology, p profiles.Profile, c regions.Cluster, sts map[string]any) ([]jsonPatchOperation, []error) {
 	const podPath = "/spec/template/spec"
 	additions, pod := identityAdditions(t, p, c, objectName(sts)), asMap(nestedField(sts, "spec", "template", "spec"))
 	database, err := additions.databaseContainerOf(t, p, sts)

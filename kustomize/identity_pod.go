@@ -28,7 +28,7 @@ type podAdditions struct {
 	volumes        []map[string]any
 }
 
-func identityAdditions(t *regions.Topology, p Profile, c regions.Cluster, pool string) podAdditions {
+func identityAdditions(t *regions.Topology, p profiles.Profile, c regions.Cluster, pool string) podAdditions {
 	a := podAdditions{
 		env: identityVariables(t, p, c, pool),
 		mounts: []map[string]any{
@@ -57,7 +57,7 @@ func identityAdditions(t *regions.Topology, p Profile, c regions.Cluster, pool s
 }
 
 // identityVariables returns the variables in dependency order. Those that own/spread.yaml also sets have the same values.
-func identityVariables(t *regions.Topology, p Profile, c regions.Cluster, pool string) []map[string]any {
+func identityVariables(t *regions.Topology, p profiles.Profile, c regions.Cluster, pool string) []map[string]any {
 	zone := normalizedDNSZone(t)
 	env := []map[string]any{
 		fieldVariable("QUORATE_POD", "metadata.name"),
@@ -104,7 +104,7 @@ func configMapVariable(name, configMap, key string) map[string]any {
 }
 
 // certificatesVolume is the volume of the shared template "certificates", for a user base.
-func certificatesVolume(t *regions.Topology, p Profile, c regions.Cluster) map[string]any {
+func certificatesVolume(t *regions.Topology, p profiles.Profile, c regions.Cluster) map[string]any {
 	mode := 0o444 // the image's user is unknown
 	if p.Certificates.ReadableBy == profiles.ReadableByGroup {
 		mode = 0o440
@@ -124,7 +124,7 @@ func certificatesVolume(t *regions.Topology, p Profile, c regions.Cluster) map[s
 }
 
 // databaseContainerOf returns the name of the container that gets databaseMounts and databaseEnv, or "" if there are none.
-func (a podAdditions) databaseContainerOf(t *regions.Topology, p Profile, sts map[string]any) (string, error) {
+func (a podAdditions) databaseContainerOf(t *regions.Topology, p profiles.Profile, sts map[string]any) (string, error) {
 	if len(a.databaseMounts)+len(a.databaseEnv) == 0 {
 		return "", nil
 	}

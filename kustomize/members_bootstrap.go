@@ -13,7 +13,7 @@ import (
 )
 
 // BootstrapMemberList returns the member list with which the replicas bootstrap the database.
-func BootstrapMemberList(t *regions.Topology, p Profile) regions.MemberList {
+func BootstrapMemberList(t *regions.Topology, p profiles.Profile) regions.MemberList {
 	if p.Members.StartupState {
 		ids := lists.Map(t.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID })
 		return t.WithInitialState(regions.BootstrappingState(ids, StartupListEntries(t, p, ids)))
@@ -23,7 +23,7 @@ func BootstrapMemberList(t *regions.Topology, p Profile) regions.MemberList {
 }
 
 // StartupListEntries returns the replicas' entries in the member list of a startup state.
-func StartupListEntries(t *regions.Topology, p Profile, ids []regions.ReplicaID) []string {
+func StartupListEntries(t *regions.Topology, p profiles.Profile, ids []regions.ReplicaID) []string {
 	return lists.Map(ids, func(id regions.ReplicaID) string {
 		entry := t.ExpandReplicaID(cmp.Or(p.Members.ListedAs, "{host}"), id)
 		return profiles.ExpandPlaceholders(entry, id.Pod()+"."+id.Cluster+"."+normalizedDNSZone(t), p.SeedPort)
@@ -53,7 +53,7 @@ data:
 %[8]s`
 
 // renderBootstrapFiles does nothing unless quorate manages the member list.
-func renderBootstrapFiles(files map[string][]byte, t *regions.Topology, p Profile) {
+func renderBootstrapFiles(files map[string][]byte, t *regions.Topology, p profiles.Profile) {
 	if !t.HasDynamicMembership() {
 		return
 	}

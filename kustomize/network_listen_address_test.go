@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -47,7 +48,7 @@ func TestListenAddressFollowsIPFamilies(t *testing.T) {
 	}
 }
 
-func assertListenAddress(t *testing.T, top *regions.Topology, p kustomize.Profile, host string) {
+func assertListenAddress(t *testing.T, top *regions.Topology, p profiles.Profile, host string) {
 	t.Helper()
 	r, err := kustomize.Render(top, p, nil)
 	if err != nil {

@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
-func etcdProfile(t testing.TB) kustomize.Profile {
+func etcdProfile(t testing.TB) profiles.Profile {
 	t.Helper()
 	p, err := kustomize.LoadProfile("etcd")
 	if err != nil {
@@ -101,7 +102,7 @@ func TestEtcdHooks(t *testing.T) {
 }
 
 func TestDeclaresMembersMatchesProfile(t *testing.T) {
-	for _, name := range kustomize.ProfileNames() {
+	for _, name := range profiles.Names() {
 		p, err := kustomize.LoadProfile(name)
 		if err != nil {
 			t.Fatal(err)

@@ -2,14 +2,10 @@ package kustomize
 
 import (
 	"fmt"
-	"io/fs"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"gotest.tools/v3/assert"
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/internal/profiles"
@@ -132,28 +128,8 @@ func TestInvalidProfilesAreRejected(t *testing.T) {
 	}
 	var output strings.Builder
 	for _, test := range tests {
-		_, err := decodeProfile([]byte(test.yaml), nil, "p/profile.yaml", profiles.ConnectionOptions{})
+		_, err := (&profiles.Source{Definition: []byte(test.yaml)}).Load("p", profiles.ConnectionOptions{})
 		fmt.Fprintf(&output, "%s: %s\n", test.name, strings.TrimSpace(fmt.Sprint(err)))
 	}
 	golden.Assert(t, output.String(), "errors-profiles.golden")
-}
-
-// Profile is copied field by field from the decoded definition, and a field that was missed would silently be unset.
-func TestProfileHasEveryDecodedField(t *testing.T) {
-	for _, name := range ProfileNames() {
-		dir, err := fs.Sub(profiles.FS(), name)
-		assert.NilError(t, err)
-		data, err := fs.ReadFile(dir, "profile.yaml")
-		assert.NilError(t, err)
-		definition, err := profiles.Decode(data, profiles.ConnectionOptions{})
-		assert.NilError(t, err)
-		profile, err := readProfile(dir, name, profiles.ConnectionOptions{})
-		assert.NilError(t, err)
-		for field, want := range reflect.ValueOf(definition).Fields() {
-			// The last five are only in profiles.Facts.
-			if !slices.Contains([]string{"APIVersion", "Kind", "Identity", "DataPaths", "Layout", "MemberName", "Images"}, field.Name) {
-				assert.DeepEqual(t, reflect.ValueOf(profile).FieldByName(field.Name).Interface(), want.Interface())
-			}
-		}
-	}
 }

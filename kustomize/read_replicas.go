@@ -27,9 +27,9 @@ func readReplicaTemplateValues(t *regions.Topology, c regions.Cluster) (v readRe
 	return v
 }
 
-func renderReadReplicas(files map[string][]byte, dir string, p Profile, v templateValues) error {
+func renderReadReplicas(files map[string][]byte, dir string, p profiles.Profile, v templateValues) error {
 	if v.Readers.Name == "" {
 		return nil
 	}
-	return renderTemplateDir(files, p.manifests, profiles.ReadReplicasDir, path.Join(dir, profiles.ReadReplicasDir), v)
+	return renderTemplateDir(files, p.Templates(), profiles.ReadReplicasDir, path.Join(dir, profiles.ReadReplicasDir), v)
 }

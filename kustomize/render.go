@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/regions"
 )
@@ -37,22 +38,22 @@ type Overlay struct {
 // is unset. The output is deterministic. Complete it with [Rendering.AddIdentity] and [Rendering.CompleteSyncOptions].
 //
 // The error lists every unsupported or ineffective setting, with its field path or its file and line.
-func Render(t *regions.Topology, p Profile, base fs.FS) (Rendering, error) {
+func Render(t *regions.Topology, p profiles.Profile, base fs.FS) (Rendering, error) {
 	return RenderWithin(t, p, base, ".")
 }
 
 // RenderWithin is Render for a user base at dir in root. The base may include other directories of root, such as ../../base. Each is read
 // through fs.Sub, and symlinks are only followed within it.
-func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rendering, error) {
-	p, err := p.forUserBase(t)
-	if err != nil {
-		return Rendering{}, err
+func RenderWithin(t *regions.Topology, p profiles.Profile, root fs.FS, dir string) (Rendering, error) {
+	if t.Spec.Base != "" || !p.HasBuiltinManifests() {
+		p = p.WithGenericTemplates()
 	}
 	if err := validateRenderable(t, p, root); err != nil {
 		return Rendering{}, fmt.Errorf("cannot render deployment %s: %w", t.Metadata.Name, err)
 	}
 	r := Rendering{Files: map[string][]byte{}}
 	var userManifests userBase
+	var err error
 	if p.HasBuiltinManifests() {
 		err = renderBase(r.Files, t, p)
 		if err == nil && t.InClusterDNSServer() != nil {
@@ -74,17 +75,17 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 }
 
 // renderBase writes the profile's shared base.
-func renderBase(files map[string][]byte, t *regions.Topology, p Profile) error {
+func renderBase(files map[string][]byte, t *regions.Topology, p profiles.Profile) error {
 	v := baseTemplateValues(t, p)
-	err := errors.Join(renderTemplateDir(files, p.manifests, "base", "base", v), scripts.RenderPacked(files, p.manifests, "base"))
+	err := errors.Join(renderTemplateDir(files, p.Templates(), "base", "base", v), scripts.RenderPacked(files, p.Templates(), "base"))
 	if err != nil || !v.PerZone {
 		return err
 	}
 	return moveStatefulSetToSubdir(files, v)
 }
 
-func renderOverlays(r *Rendering, t *regions.Topology, p Profile, userManifests userBase) error {
-	templates, err := readTemplateDir(p.manifests, "overlay")
+func renderOverlays(r *Rendering, t *regions.Topology, p profiles.Profile, userManifests userBase) error {
+	templates, err := readTemplateDir(p.Templates(), "overlay")
 	if err != nil {
 		return err
 	}
@@ -125,7 +126,8 @@ const networkPolicyFile = "networkpolicy.yaml"
 const certificatesFile = "certificates.yaml"
 
 func renderOverlay(
-	files map[string][]byte, dir string, templates templateList, t *regions.Topology, p Profile, c regions.Cluster, v templateValues,
+	files map[string][]byte, dir string, templates templateList, t *regions.Topology, p profiles.Profile, c regions.Cluster,
+	v templateValues,
 ) error {
 	if err := templates.renderInto(files, dir, v); err != nil {
 		return err
@@ -157,7 +159,7 @@ func renderOverlay(
 	return renderDNSServer(files, dir, t, c, v)
 }
 
-func validateRenderable(t *regions.Topology, p Profile, base fs.FS) error {
+func validateRenderable(t *regions.Topology, p profiles.Profile, base fs.FS) error {
 	problems := validateForUserBase
 	if p.HasBuiltinManifests() {
 		problems = validateForBuiltinManifests

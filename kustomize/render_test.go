@@ -14,6 +14,7 @@ import (
 
 	"gotest.tools/v3/golden"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/regions"
@@ -34,7 +35,7 @@ func mustParseTopology(t testing.TB, name string) *regions.Topology {
 	return top
 }
 
-func mustLoadProfile(t testing.TB, top *regions.Topology) kustomize.Profile {
+func mustLoadProfile(t testing.TB, top *regions.Topology) profiles.Profile {
 	t.Helper()
 	p, err := kustomize.LoadProfile(top.Spec.Profile)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -22,13 +23,13 @@ func moveStatefulSetToSubdir(files map[string][]byte, v templateValues) error {
 }
 
 // renderZoneStatefulSets replaces the overlay's StatefulSet patch with one StatefulSet per availability zone.
-func renderZoneStatefulSets(files map[string][]byte, p Profile, dir string, v templateValues) error {
+func renderZoneStatefulSets(files map[string][]byte, p profiles.Profile, dir string, v templateValues) error {
 	delete(files, path.Join(dir, "statefulset.yaml"))
 	for _, pool := range v.Pools {
 		zoneValues := v
 		zoneValues.Set, zoneValues.Zone, zoneValues.Pools = pool.Name, pool.Zone, []poolValues{pool}
 		to := path.Join(dir, pool.Dir)
-		if err := renderTemplateFile(files, p.manifests, "overlay/statefulset.yaml", path.Join(to, "statefulset.yaml"),
+		if err := renderTemplateFile(files, p.Templates(), "overlay/statefulset.yaml", path.Join(to, "statefulset.yaml"),
 			zoneValues); err != nil {
 			return err
 		}

@@ -91,7 +91,7 @@ type sidecarValues struct {
 	Requests, Limits                 map[string]string
 }
 
-func sidecarTemplateValues(t *regions.Topology, p Profile) map[string]sidecarValues {
+func sidecarTemplateValues(t *regions.Topology, p profiles.Profile) map[string]sidecarValues {
 	out := map[string]sidecarValues{}
 	for _, declared := range p.Sidecars {
 		s := t.SidecarOf(declared.Name, regions.Cluster{})
@@ -116,7 +116,7 @@ type poolValues struct {
 
 const basePathFromOverlay = "../../base"
 
-func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
+func baseTemplateValues(t *regions.Topology, p profiles.Profile) templateValues {
 	requests, limits := t.Spec.Resources.WithDefaults()
 	volume, mountedAt := "certificates", ""
 	if t.Spec.Base != "" && t.MountsCertificates() {
@@ -130,7 +130,7 @@ func baseTemplateValues(t *regions.Topology, p Profile) templateValues {
 		Image:        t.Spec.Image,
 		Container:    p.Container,
 		Ports:        p.Ports,
-		Anywhere:     cmp.Or(p.listenAddress, wildcardListenAddress(t)),
+		Anywhere:     cmp.Or(p.ListenAddress, wildcardListenAddress(t)),
 		Join:         seedAddressList(normalizedDNSZone(t), p.SeedPort),
 		Replicas:     replicaDNSNames(t),
 		MemberList:   memberListConfigMapName(t),
@@ -175,7 +175,8 @@ func generatedFileHeader(t *regions.Topology) string {
 }
 
 // overlayTemplateValues extends the base values with those of a cluster.
-func overlayTemplateValues(base templateValues, t *regions.Topology, p Profile, region regions.Region, c regions.Cluster) templateValues {
+func overlayTemplateValues(base templateValues, t *regions.Topology, p profiles.Profile, region regions.Region,
+	c regions.Cluster) templateValues {
 	v := base
 	v.OverlayNote, v.Set = overlayHeaderComment(c), t.Metadata.Name
 	v.Base, v.Cluster, v.Region, v.Namespace = basePathFromOverlay, c.Name, region.Name, c.Namespace

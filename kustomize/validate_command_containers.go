@@ -9,7 +9,7 @@ import (
 )
 
 // checkCommandContainers reports each container that the profile's commands run in, but that a StatefulSet's pods do not keep running.
-func checkCommandContainers(p Profile, sts map[string]any) []error {
+func checkCommandContainers(p profiles.Profile, sts map[string]any) []error {
 	running := runningContainerNames(sts)
 	var errs []error
 	var reported []string

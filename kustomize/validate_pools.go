@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -14,7 +15,7 @@ import (
 // replica count and image, RollingUpdate with no partition but 0, ordinals from 0, and a governing Service that selects its pods. Any other
 // StatefulSet is an error, because quorate would not coordinate its rollout. Autoscalers of a pool, Jobs with a TTL, and invalid or
 // implausible values are also errors. The error lists every problem with its cluster.
-func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map[string]any) error {
+func CheckPools(t *regions.Topology, p profiles.Profile, c regions.Cluster, objects []map[string]any) error {
 	if errs := checkAPIVersions(objects); len(errs) > 0 {
 		return asError(prefixWithCluster(c, errs)) // the other checks would report follow-on errors
 	}
@@ -71,7 +72,7 @@ func asError(all *multierror.Error) error {
 // expectedImage is the image that a pool's StatefulSet must run. An empty image accepts any.
 type expectedImage struct{ container, image string }
 
-func expectedImageFor(t *regions.Topology, p Profile, c regions.Cluster) expectedImage {
+func expectedImageFor(t *regions.Topology, p profiles.Profile, c regions.Cluster) expectedImage {
 	container := userBaseContainer(t)
 	if container == "" && t.Spec.Base == "" {
 		container = p.Container

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
@@ -18,7 +19,7 @@ const topologyZoneLabel = "topology.kubernetes.io/zone"
 // CheckProtectedFields checks that components and patches leave unchanged what quorate and the other replicas depend on: the selectors,
 // ports and names of the profile's objects, and the discovery and locality flags. before and after are a cluster's built objects without
 // and with those additions. The error lists every change. With spec.base nothing is checked.
-func CheckProtectedFields(t *regions.Topology, p Profile, c regions.Cluster, before, after []map[string]any) error {
+func CheckProtectedFields(t *regions.Topology, p profiles.Profile, c regions.Cluster, before, after []map[string]any) error {
 	if t.Spec.Base != "" {
 		return nil
 	}
@@ -158,7 +159,7 @@ func (k *protectedFieldChecker) checkZoneAffinity() {
 }
 
 // checkContainer compares the database container's ports, its fixed flags and variables, and the variables that those flags reference.
-func (k *protectedFieldChecker) checkContainer(p Profile) {
+func (k *protectedFieldChecker) checkContainer(p profiles.Profile) {
 	before, after := findContainer(k.before, p.Container), findContainer(k.after, p.Container)
 	if after == nil {
 		k.reportChange("the name of the database container", p.Container, nil)

@@ -8,7 +8,6 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -79,7 +78,7 @@ func TestCAKeyRefusals(t *testing.T) {
 		in := Input{
 			Topology: topology, Observed: []Observation{{Cluster: "use1", State: state}, second}, CA: test.ca, Rotation: test.rotation,
 			Now:     time.Now(),
-			Profile: kustomize.Profile{Certificates: profiles.Certificates{TrustedAtStart: test.trustedAtStart}},
+			Profile: profiles.Profile{Certificates: profiles.Certificates{TrustedAtStart: test.trustedAtStart}},
 		}
 		refusal, code := CARefusal(in), ""
 		if refusal != nil {

@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -59,7 +59,7 @@ func certificateSecretMounts(t *regions.Topology, template map[string]any) (dire
 }
 
 // EffectiveProfile returns the profile with commands that every replica can run: without TLS while any replica lacks certificates.
-func (in Input) EffectiveProfile() kustomize.Profile {
+func (in Input) EffectiveProfile() profiles.Profile {
 	for _, state := range in.availableStates() {
 		for _, pod := range state.AllPods() {
 			if RunsWithoutTLS(in.Topology, state, pod) {
@@ -96,7 +96,7 @@ func templateOfPod(state regions.ClusterState, pod regions.PodState) map[string]
 }
 
 // EffectiveProfileForPod returns the profile with commands that one pod can run.
-func EffectiveProfileForPod(t *regions.Topology, profile kustomize.Profile, pod map[string]any) kustomize.Profile {
+func EffectiveProfileForPod(t *regions.Topology, profile profiles.Profile, pod map[string]any) profiles.Profile {
 	if tlsLevelOf(t, pod) == tlsDisabled {
 		return profile.WithoutTLS()
 	}

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/lifecycle"
 )
@@ -39,7 +38,7 @@ func TestTLSToggleRefusals(t *testing.T) {
 		topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}}
 		stage := map[bool]lifecycle.Stage{true: lifecycle.Installed, false: lifecycle.CannotServe}[test.initialised]
 		pic := &planState{stage: stage, Input: Input{
-			Topology: topology, Profile: kustomize.Profile{Certificates: profiles.Certificates{Trusted: "ca.crt"}},
+			Topology: topology, Profile: profiles.Profile{Certificates: profiles.Certificates{Trusted: "ca.crt"}},
 		}}
 		s := &targetCluster{name: "use1", desired: []map[string]any{{
 			"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": map[string]any{"name": "bank"},

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"slices"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -14,7 +14,7 @@ var literalNamePattern = regexp.MustCompile(`^[-._A-Za-z0-9]+$`)
 
 // WithClusterName appends the cluster name flag to a command for a replica's container, if the replica was started with a cluster name
 // and the command must repeat it ([kustomize.ClusterName]).
-func WithClusterName(profile kustomize.Profile, state regions.ClusterState, id regions.ReplicaID, argv []string) []string {
+func WithClusterName(profile profiles.Profile, state regions.ClusterState, id regions.ReplicaID, argv []string) []string {
 	cfg, pod := profile.Members.ClusterName, FindPod(state, id)
 	if pod == nil || !cfg.RequiredBy(argv) {
 		return argv

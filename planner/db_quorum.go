@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -18,7 +18,7 @@ func PossiblyRunningReplicas(states []regions.ClusterState) []regions.ReplicaID 
 
 // PossibleQuorumReason explains why the database may have a quorum. It is empty only if every cluster is reachable, and every running pod
 // reported that there is no quorum.
-func PossibleQuorumReason(p kustomize.Profile, unreachable []string, running []regions.ReplicaID, statuses []dboutput.QuorumStatus) string {
+func PossibleQuorumReason(p profiles.Profile, unreachable []string, running []regions.ReplicaID, statuses []dboutput.QuorumStatus) string {
 	switch {
 	case len(unreachable) > 0:
 		return "replicas may be serving in " + strings.Join(unreachable, ", ") + ", which cannot be reached"

@@ -7,21 +7,21 @@ import (
 	"slices"
 	"strconv"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
 
 // quotaFlagPattern matches the data quota flag in an argument list as fmt prints it. It captures the number of bytes.
-func quotaFlagPattern(profile kustomize.Profile) *regexp.Regexp {
+func quotaFlagPattern(profile profiles.Profile) *regexp.Regexp {
 	return regexp.MustCompile(regexp.QuoteMeta(profile.Topology.DataQuota.Flag) + `[= ](\d+)`)
 }
 
 // configuredQuota returns the quota in bytes that a pod template sets by flag or environment variable, or else the default. It is 0
 // if the database has none, or if the value may come from a ConfigMap, a Secret or a configuration file. It is not taken from the
 // topology, since a patch or the base may set it too.
-func configuredQuota(t *regions.Topology, profile kustomize.Profile, template map[string]any) int64 {
+func configuredQuota(t *regions.Topology, profile profiles.Profile, template map[string]any) int64 {
 	rules := profile.Topology.DataQuota
 	if rules.Flag == "" || template == nil {
 		return 0
@@ -46,7 +46,7 @@ func configuredQuota(t *regions.Topology, profile kustomize.Profile, template ma
 	return quota
 }
 
-func quotaInContainer(profile kustomize.Profile, container map[string]any) (value string, found bool) {
+func quotaInContainer(profile profiles.Profile, container map[string]any) (value string, found bool) {
 	rules := profile.Topology.DataQuota
 	if flags := quotaFlagPattern(profile).FindAllStringSubmatch(fmt.Sprint(container["command"], container["args"]), -1); flags != nil {
 		return flags[len(flags)-1][1], true // the last flag wins
@@ -64,7 +64,7 @@ func quotaInContainer(profile kustomize.Profile, container map[string]any) (valu
 
 // WithConfiguredQuotas fills in the quota of members whose version does not report it, from the template that their pod runs.
 func WithConfiguredQuotas(
-	t *regions.Topology, profile kustomize.Profile, members []dboutput.QuotaUsage, states ...regions.ClusterState,
+	t *regions.Topology, profile profiles.Profile, members []dboutput.QuotaUsage, states ...regions.ClusterState,
 ) []dboutput.QuotaUsage {
 	if !slices.ContainsFunc(members, func(m dboutput.QuotaUsage) bool { return m.Quota == 0 }) {
 		return members
@@ -83,7 +83,7 @@ func WithConfiguredQuotas(
 
 // LivenessWindowSeconds returns the shortest time for which a replica may be unresponsive before its liveness probe restarts it, or 0 if
 // there is no such probe. TCP probes are ignored, because a member still accepts connections during defragmentation.
-func LivenessWindowSeconds(t *regions.Topology, profile kustomize.Profile, states []regions.ClusterState) int {
+func LivenessWindowSeconds(t *regions.Topology, profile profiles.Profile, states []regions.ClusterState) int {
 	const defaultFailures, defaultPeriod = 3, 10
 	var windows []int
 	for _, state := range states {

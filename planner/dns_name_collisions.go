@@ -108,7 +108,7 @@ func describeNameCollisions(all []NameCollision) string {
 }
 
 func uniqueHostnamesHint(t *regions.Topology, id regions.ReplicaID) string {
-	if t.ProfileFacts().BringsManifests {
+	if t.ProfileFacts().HasBuiltinManifests() {
 		return "use `quorate adopt --into` to generate a topology that first gives the running replicas unique names in the DNS zone"
 	}
 	fix := manifest.IdentityHint(t, "advertise $(QUORATE_HOST) in the manifests of spec.base")

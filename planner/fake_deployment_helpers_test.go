@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -23,7 +24,7 @@ type testingT interface {
 type fakeDeployment struct {
 	testingT
 	topology   *regions.Topology
-	profile    kustomize.Profile
+	profile    profiles.Profile
 	image      string   // the desired image, which represents the whole pod template
 	configMaps []string // names of ConfigMaps in every overlay
 	clusters   map[string]*fakeCluster
@@ -73,7 +74,7 @@ func newFakeDeployment(f testingT, t *regions.Topology, image string) *fakeDeplo
 		}
 		profileCache.Store(t.Spec.Profile, profile)
 	}
-	w := &fakeDeployment{testingT: f, topology: t, profile: profile.(kustomize.Profile), image: image, clusters: map[string]*fakeCluster{}}
+	w := &fakeDeployment{testingT: f, topology: t, profile: profile.(profiles.Profile), image: image, clusters: map[string]*fakeCluster{}}
 	w.addMissingClusters()
 	return w
 }

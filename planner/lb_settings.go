@@ -7,14 +7,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/loadbalancer"
 )
 
 // LoadBalancerSettings returns the settings of a replica's load balancer Service. objects are the overlay of its cluster, from which the
 // default ports come: the profile's port, and the TCP ports of the replica's containers and of its headless Service.
-func LoadBalancerSettings(t *regions.Topology, p kustomize.Profile, objects []map[string]any, id regions.ReplicaID) regions.LoadBalancer {
+func LoadBalancerSettings(t *regions.Topology, p profiles.Profile, objects []map[string]any, id regions.ReplicaID) regions.LoadBalancer {
 	find := func(kind, name string) map[string]any {
 		at := slices.IndexFunc(objects, func(o map[string]any) bool { return RefOf(o).IsBuiltinKind(kind) && RefOf(o).Name == name })
 		if at < 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -169,7 +170,7 @@ func noteStaticMembership(ps *planState, b *planBuilder) {
 
 // StartsWithStaticMembers reports whether the replica's next pod would have a static member list in its arguments, and ignore the member
 // list ConfigMap.
-func StartsWithStaticMembers(profile kustomize.Profile, state regions.ClusterState, id regions.ReplicaID) bool {
+func StartsWithStaticMembers(profile profiles.Profile, state regions.ClusterState, id regions.ReplicaID) bool {
 	sts := FindStatefulSet(state, id.Pool)
 	if sts == nil {
 		return false

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/database/dbconfig"
@@ -19,7 +19,7 @@ import (
 // Input is everything from which a plan is built.
 type Input struct {
 	Topology *regions.Topology // must be valid: Parse returned no errors
-	Profile  kustomize.Profile
+	Profile  profiles.Profile
 	// Desired has each cluster's built objects, in build order.
 	Desired map[string][]map[string]any
 	// Observed has one entry for each cluster of the topology, in any order.

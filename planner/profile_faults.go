@@ -36,7 +36,7 @@ var listIndexPattern = regexp.MustCompile(`\[\d+\]`)
 
 // approvesFault reports whether an approval, which may be nil, has the same values for the keys that cause a fault. A list element, such
 // as a health table, may have had another index.
-func approvesFault(approval *regions.ProfileApproval, profile *regions.ProfileSource, f profiles.Fault) bool {
+func approvesFault(approval *regions.ProfileApproval, profile *profiles.Source, f profiles.Fault) bool {
 	if approval == nil || approval.Approves(profile) {
 		return approval != nil
 	}

@@ -6,7 +6,6 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -76,7 +75,7 @@ func diffProfile(entries []profiles.Entry, approvals []*regions.ProfileApproval)
 	return out
 }
 
-func missingCapabilities(p kustomize.Profile) []MissingCapability {
+func missingCapabilities(p profiles.Profile) []MissingCapability {
 	var out []MissingCapability
 	for _, c := range []struct {
 		isPresent   bool

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -78,12 +79,12 @@ func (p *pool) templateOfReplica(ordinal int) map[string]any {
 
 // DatabaseImage returns the image of the database container in a pod template: the container that the topology or the profile names, or
 // else the first one, as in [regions.PodState].
-func DatabaseImage(template map[string]any, t *regions.Topology, p kustomize.Profile) string {
+func DatabaseImage(template map[string]any, t *regions.Topology, p profiles.Profile) string {
 	image, _ := databaseContainer(template, t, p)["image"].(string)
 	return image
 }
 
-func databaseContainer(template map[string]any, t *regions.Topology, p kustomize.Profile) map[string]any {
+func databaseContainer(template map[string]any, t *regions.Topology, p profiles.Profile) map[string]any {
 	containers, _ := specOf(template)["containers"].([]any)
 	var found map[string]any
 	for i, c := range containers {

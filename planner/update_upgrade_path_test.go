@@ -3,6 +3,7 @@ package planner
 import (
 	"testing"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -65,7 +66,7 @@ func TestDatabaseImage(t *testing.T) {
 		map[string]any{"name": "db", "image": "db:1"},
 		map[string]any{"name": "cockroachdb", "image": "crdb:1"},
 	}}}
-	profile := kustomize.Profile{Container: "cockroachdb"}
+	profile := profiles.Profile{Container: "cockroachdb"}
 	for container, want := range map[string]string{"db": "db:1", "": "crdb:1", "gone": "proxy:1"} {
 		if got := DatabaseImage(template, &regions.Topology{Spec: regions.Spec{Container: container}}, profile); got != want {
 			t.Errorf("container %q: %s, want %s", container, got, want)

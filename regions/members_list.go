@@ -17,14 +17,14 @@ func membershipModes() []string { return []string{MembershipStatic, MembershipDy
 // UsesMemberList reports whether a replica with an empty volume needs a member list to start.
 func (t *Topology) UsesMemberList() bool {
 	facts := t.ProfileFacts()
-	return facts.Members.ListedIn != "" || facts.StartupState
+	return facts.Members.ListedIn != "" || facts.Members.StartupState
 }
 
 // HasDynamicMembership reports whether the member list comes from a ConfigMap that runs write, so that members can be added and removed.
 func (t *Topology) HasDynamicMembership() bool {
 	facts := t.ProfileFacts()
 	return facts.Members.ListedIn != "" && (t.Spec.Membership == MembershipDynamic || t.usesPodDefault(SettingMembership)) ||
-		facts.StartupState
+		facts.Members.StartupState
 }
 
 // MemberListName returns the name of the member list's ConfigMap.

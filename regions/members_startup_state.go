@@ -35,7 +35,7 @@ const (
 const initialGeneration = "0"
 
 // HasStartupState reports whether the profile's replicas read the startup state, which controls who may start with an empty volume.
-func (t *Topology) HasStartupState() bool { return t.ProfileFacts().StartupState }
+func (t *Topology) HasStartupState() bool { return t.ProfileFacts().Members.StartupState }
 
 // StartupVariables returns the environment variables that carry the startup state, each with its key in the member list ConfigMap.
 func StartupVariables() [][2]string {
@@ -58,7 +58,7 @@ func (t *Topology) ClosedMemberList() MemberList {
 // WithInitialState completes a startup state, if the profile has members.initialStateVariable.
 func (t *Topology) WithInitialState(l MemberList) MemberList {
 	switch {
-	case !t.ProfileFacts().InitialStateVariable:
+	case !t.ProfileFacts().Members.InitialStateVariable:
 	case l.State == startupBootstrapping:
 		l.InitialState = clusterStateNew
 	default:

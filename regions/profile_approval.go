@@ -3,6 +3,8 @@ package regions
 import (
 	"errors"
 	"strings"
+
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // ErrProfileNotApproved is the cause of an error for a command that did not run, because its profile comes from a directory and the
@@ -21,7 +23,7 @@ type ProfileApproval struct {
 }
 
 // NewProfileApproval returns the record that approves a profile.
-func NewProfileApproval(profile *ProfileSource) *ProfileApproval {
+func NewProfileApproval(profile *profiles.Source) *ProfileApproval {
 	approval := &ProfileApproval{FormatVersion: profileApprovalVersion, Digest: profile.Digest, Entries: map[string]string{}}
 	for _, e := range profile.Entries {
 		approval.Entries[e.Path] = e.Hash()
@@ -30,6 +32,6 @@ func NewProfileApproval(profile *ProfileSource) *ProfileApproval {
 }
 
 // Approves reports whether a profile's commands may run. A built-in profile, whose source is nil, needs no approval.
-func (a *ProfileApproval) Approves(profile *ProfileSource) bool {
+func (a *ProfileApproval) Approves(profile *profiles.Source) bool {
 	return profile == nil || a != nil && strings.HasPrefix(a.FormatVersion, "1.") && profile.HasDigest(a.Digest, a.Entries)
 }

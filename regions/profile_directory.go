@@ -15,7 +15,7 @@ import (
 const maxProfileSize = 256 << 10
 
 // ReadProfileFacts returns the facts of the profile that a value of spec.profile selects, or the reasons why it cannot be used.
-func ReadProfileFacts(profile string, open ProfileOpener) (profiles.Facts, Problems) {
+func ReadProfileFacts(profile string, open ProfileOpener) (profiles.Profile, Problems) {
 	c := validator{problemCollector: newProblemCollector(), t: &Topology{Spec: Spec{Profile: profile}}}
 	c.readProfileDirectory("", open)
 	return c.t.ProfileFacts(), c.sortedProblems()

@@ -6,16 +6,14 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 )
 
-// ProfileSource is a profile that was read from a directory.
-type ProfileSource = profiles.Source
-
 // UsesProfileDirectory reports whether spec.profile names a directory instead of a built-in profile.
 func (t *Topology) UsesProfileDirectory() bool { return profiles.IsPath(t.Spec.Profile) }
 
-// ProfileFacts returns the facts of the topology's profile, or the zero value if the profile is unknown or was not read.
-func (t *Topology) ProfileFacts() profiles.Facts {
+// ProfileFacts returns the topology's profile, or the zero value if it is unknown or was not read. Its commands have no connection
+// settings; to run them, use kustomize.ProfileOf.
+func (t *Topology) ProfileFacts() profiles.Profile {
 	if t.ProfileSource != nil {
-		return t.ProfileSource.Facts
+		return t.ProfileSource.Profile
 	}
 	facts, _ := profiles.Of(t.Spec.Profile)
 	return facts
@@ -24,11 +22,11 @@ func (t *Topology) ProfileFacts() profiles.Facts {
 // needsUserManifests reports whether the topology has a user base, or a profile that requires one.
 func (t *Topology) needsUserManifests() bool {
 	facts := t.ProfileFacts()
-	return t.Spec.Base != "" || facts.Name != "" && !facts.BringsManifests
+	return t.Spec.Base != "" || facts.Name != "" && !facts.HasBuiltinManifests()
 }
 
 // profileNamesWhere returns the sorted names of the profiles that match.
-func profileNamesWhere(has func(profiles.Facts) bool) []string {
+func profileNamesWhere(has func(profiles.Profile) bool) []string {
 	var names []string
 	for _, facts := range profiles.All() {
 		if has(facts) {
@@ -48,7 +46,7 @@ func exampleImage() string {
 	return "registry.example.com/database:v1"
 }
 
-func missingImageHint(database profiles.Facts) string {
+func missingImageHint(database profiles.Profile) string {
 	if name, _, ok := strings.Cut(database.Topology.Image, ":"); ok {
 		return "set image: " + name + ":<version>"
 	}
@@ -62,9 +60,9 @@ func (t *Topology) defaultVoterCount(goal Failure, total int) int {
 	}
 	voters := t.ProfileFacts().DefaultVoters
 	if goal != FailureNone {
-		return voters[string(goal)]
+		return voters[goal]
 	}
-	if fewest := voters[string(FailureNode)]; total >= fewest {
+	if fewest := voters[FailureNode]; total >= fewest {
 		return fewest
 	}
 	return 1

@@ -10,7 +10,7 @@ import (
 )
 
 // profileWithTable has the given fields on line 9.
-func profileWithTable(t *testing.T, fields string) (*ProfileSource, Problems) {
+func profileWithTable(t *testing.T, fields string) (*profiles.Source, Problems) {
 	t.Helper()
 	source, problems := parseProfile([]byte("apiVersion: quorate.dev/v1alpha1\nkind: Profile\nname: db\nmodel: quorum-group\nhooks:\n"+
 		"  healthCheck:\n    tables:\n      - {name: health,\n         "+fields+"}\n"), "profile.yaml")
@@ -125,7 +125,7 @@ valid    csv, mustBeZero: ["Lag in MB", "lag[0]", "count(*)"]`)
 
 func TestBooleanSpellingNeedsNoNewApproval(t *testing.T) {
 	t.Parallel()
-	profile := func(exact, argument string) *ProfileSource {
+	profile := func(exact, argument string) *profiles.Source {
 		source, _ := profileWithTable(t, `format: json, key: name, keyValue: "{pod}", mustBeTrue: [up], exact: `+exact+
 			", argv: [dbctl, "+argument+"]")
 		return source

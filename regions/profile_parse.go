@@ -20,7 +20,7 @@ const (
 )
 
 // parseProfile decodes and validates a user's profile.yaml. The profile is nil if it has errors. The problems are in file order.
-func parseProfile(data []byte, file string) (*ProfileSource, Problems) {
+func parseProfile(data []byte, file string) (*profiles.Source, Problems) {
 	p := profileParser{problemCollector: newProblemCollector(), file: file}
 	source := p.parse(data)
 	problems := addInvisibleCharacterHints(p.sortedProblems(), data)
@@ -35,7 +35,7 @@ type profileParser struct {
 	file string
 }
 
-func (p profileParser) parse(data []byte) *ProfileSource {
+func (p profileParser) parse(data []byte) *profiles.Source {
 	root := p.readDocument(data)
 	if root == nil || !p.validateTypeMeta(root) {
 		return nil
@@ -54,7 +54,7 @@ func (p profileParser) parse(data []byte) *ProfileSource {
 	return source
 }
 
-func (p profileParser) reportFaults(source *ProfileSource) {
+func (p profileParser) reportFaults(source *profiles.Source) {
 	for _, f := range source.Faults {
 		p.warnf(f.Path, f.Code, f.Hint, "%s", f.Message)
 		source.FaultLocations = append(source.FaultLocations, fmt.Sprintf("%s:%d", p.file, p.positionOf(f.Path).line))

@@ -57,7 +57,7 @@ func parseWithProfileText(topology, profile string) (*Topology, Problems) {
 	return t, problems.Errors()
 }
 
-func mustParseProfile(t *testing.T, text string) *ProfileSource {
+func mustParseProfile(t *testing.T, text string) *profiles.Source {
 	t.Helper()
 	source, problems := parseProfile([]byte(text), "profile.yaml")
 	assert.Assert(t, len(problems) == 0, problems)
@@ -200,10 +200,10 @@ func TestBuiltinProfilesAreValidStartingPoints(t *testing.T) {
 	assert.NilError(t, compiler.AddResource("profile.json", doc))
 	schema, err := compiler.Compile("profile.json")
 	assert.NilError(t, err)
-	for _, name := range ProfileNames() {
+	for _, name := range profiles.Names() {
 		data, err := profiles.StartingPoint(name)
 		assert.NilError(t, err)
-		assert.Equal(t, mustParseProfile(t, string(data)).Facts.Name, name)
+		assert.Equal(t, mustParseProfile(t, string(data)).Profile.Name, name)
 		assert.NilError(t, schema.Validate(yamlToJSONValue(t, data)))
 	}
 	examples, err := filepath.Glob("../docs/examples/profiles/*/profile.yaml")

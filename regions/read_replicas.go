@@ -13,7 +13,7 @@ import (
 // replicas, or if an availability zone's StatefulSet has that name.
 func (t *Topology) ReadPool() string {
 	const suffix = "read"
-	if facts := t.ProfileFacts(); !facts.ReadReplicas || t.Spec.Base != "" || t.HasStatefulSetPerZone() &&
+	if facts := t.ProfileFacts(); !facts.HasReadReplicas() || t.Spec.Base != "" || t.HasStatefulSetPerZone() &&
 		slices.ContainsFunc(t.OrderedClusters(), func(c Cluster) bool { return slices.Contains(c.Zones, suffix) }) {
 		return ""
 	}

@@ -36,7 +36,7 @@ func (c profileValidator) validateRegionExpansion() {
 	case !own:
 		c.errorf(path, codeNotForProfile, "remove spec.spread", "spec.spread (multi-region expansion) requires your own manifests "+
 			"in spec.base, and profile %s",
-			strings.Join(profileNamesWhere(func(f profiles.Facts) bool { return f.Topology.OwnBase }),
+			strings.Join(profileNamesWhere(func(f profiles.Profile) bool { return f.Topology.OwnBase }),
 				" or "))
 	case s.Advertised != "":
 		c.errorf("spec.advertised", codeNotForProfile, "remove spec.advertised", "spec.advertised cannot be combined with `spread: "+

@@ -44,7 +44,7 @@ func (t *Topology) InstalledIn(cluster, setting string) string {
 // PodDefaults returns the settings that the topology omits, and that the profile's manifests therefore enable in the pod template.
 func (t *Topology) PodDefaults() []profiles.PodDefault {
 	s, facts := t.Spec, t.ProfileFacts()
-	if s.Base != "" || !facts.BringsManifests {
+	if s.Base != "" || !facts.HasBuiltinManifests() {
 		return nil
 	}
 	isOmitted := map[string]bool{

@@ -52,7 +52,7 @@ func requiredSpecFieldsRule(s *schemaNode) {
 	profile := func(names ...string) *schemaNode {
 		return &schemaNode{Properties: map[string]*schemaNode{"profile": {Enum: names}}, Required: []string{"profile"}}
 	}
-	known := profileNamesWhere(func(f profiles.Facts) bool { return f.BringsManifests })
+	known := profileNamesWhere(func(f profiles.Profile) bool { return f.HasBuiltinManifests() })
 	ownManifests := profile(known...)
 	ownManifests.Not = &schemaNode{Required: []string{"base"}}
 	ownBase := profile(known...)
@@ -165,8 +165,8 @@ func identityRules() map[string]func(*schemaNode) {
 
 // profileRule accepts a built-in profile or a directory, as profiles.IsPath defines it.
 func profileRule(s *schemaNode) {
-	s.OneOf = []*schemaNode{{Enum: ProfileNames()}, {Pattern: `^\.|/`}}
-	s.Examples = append(ProfileNames(), "./profiles/mydb")
+	s.OneOf = []*schemaNode{{Enum: profiles.Names()}, {Pattern: `^\.|/`}}
+	s.Examples = append(profiles.Names(), "./profiles/mydb")
 }
 
 func networkPeerRule(s *schemaNode) { s.MinProperties = 1 }

@@ -6,6 +6,8 @@
 // The package is pure: it uses no disk, network or clock.
 package regions
 
+import "quorate.dev/quorate/internal/profiles"
+
 // APIVersion and Kind identify the topology format.
 const (
 	APIVersion = "quorate.dev/v1alpha1"
@@ -20,7 +22,7 @@ type Topology struct {
 	Spec       Spec     `yaml:"spec" json:"spec"`
 	// ProfileSource is the profile in the directory that spec.profile names. It is nil for a built-in profile, and after Parse, which
 	// reads no directory.
-	ProfileSource *ProfileSource `yaml:"-" json:"-"`
+	ProfileSource *profiles.Source `yaml:"-" json:"-"`
 	// Installed has the omitted settings that keep the values of the running deployment. It is nil after Parse.
 	Installed InstalledValues `yaml:"-" json:"-"`
 	// Omitted reports which fields of spec.survive Parse has computed from the layout.

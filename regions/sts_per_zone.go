@@ -17,7 +17,7 @@ func (t *Topology) HasStatefulSetPerZone() bool {
 
 // usesProfileManifests reports whether the StatefulSets come from the profile instead of spec.base.
 func (t *Topology) usesProfileManifests() bool {
-	return t.Spec.Base == "" && t.ProfileFacts().BringsManifests
+	return t.Spec.Base == "" && t.ProfileFacts().HasBuiltinManifests()
 }
 
 func (t *Topology) zonePoolName(zone string) string { return t.Metadata.Name + "-" + zone }

@@ -8,7 +8,7 @@ import (
 
 // IsSurvivalConditional reports whether the topology has a quorum model, but its profile cannot verify that the replicas form one database.
 func (t *Topology) IsSurvivalConditional() bool {
-	return t.Spec.Survive.Model != ModelNone && !t.ProfileFacts().VerifiesMembership
+	return t.Spec.Survive.Model != ModelNone && !t.ProfileFacts().VerifiesMembership()
 }
 
 // DeclaredLayout returns the layout that the topology declares, with each voting replica on its own node in its declared availability
@@ -24,7 +24,7 @@ func DeclaredLayout(t *Topology) Layout {
 func (t *Topology) emptyLayout() Layout {
 	s := t.Spec.Survive
 	return Layout{
-		Model: s.Model, Voters: s.Voters, SystemVoters: t.ProfileFacts().SystemVoters, Promise: s.Failure,
+		Model: s.Model, Voters: s.Voters, SystemVoters: t.ProfileFacts().SystemVoters(), Promise: s.Failure,
 		Unverified: t.IsSurvivalConditional(),
 	}
 }

@@ -18,7 +18,7 @@ type dnsValidator struct{ validator }
 func (c dnsValidator) validate() {
 	d := c.t.Spec.DNS
 	switch {
-	case d.Zone == "" && (!c.t.ProfileFacts().DNSZoneOptional || c.t.HasIdentity() || len(d.Publish)+len(d.Authorities) > 0):
+	case d.Zone == "" && (!c.t.ProfileFacts().IsDNSZoneOptional() || c.t.HasIdentity() || len(d.Publish)+len(d.Authorities) > 0):
 		c.errorf("spec.dns.zone", codeMissingDNSZone, "use a dedicated DNS zone, such as bank.db.example.com",
 			"spec.dns.zone is missing; every replica needs a DNS name in this zone")
 	case d.Zone != "" && (len(validation.IsDNS1123Subdomain(d.Zone)) > 0 || hasOverlongLabel(d.Zone) || looksLikeIPv4(d.Zone)):

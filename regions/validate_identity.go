@@ -43,7 +43,7 @@ func (c identityValidator) validate() {
 	switch {
 	case !c.t.HasIdentity():
 		c.validateWithoutIdentity()
-	case facts.BringsManifests:
+	case facts.HasBuiltinManifests():
 		c.errorf(path, codeNotForProfile, "remove spec.identity. If you use your own manifests (spec.base), set `spread: enabled` instead",
 			"profile %q does not support spec.identity, because it configures the replicas' names itself", truncateForMessage(s.Profile))
 	case s.Advertised != "" || HasRegionExpansion(c.t):
@@ -59,7 +59,7 @@ func (c identityValidator) validate() {
 func (c identityValidator) validateWithoutIdentity() {
 	const hint = "set `identity: " + IdentityEnabled + "` under spec, and set replicaIDBase for each cluster"
 	if facts := c.t.ProfileFacts(); facts.Identity.IsRequired() ||
-		(facts.StartupState || len(facts.GeneratedSecrets) > 0) && c.t.Spec.Base != "" {
+		(facts.Members.StartupState || len(facts.GeneratedSecrets) > 0) && c.t.Spec.Base != "" {
 		c.errorf("spec.identity", codeIdentityRequired, hint, "profile %q requires `identity: %s`", truncateForMessage(c.t.Spec.Profile),
 			IdentityEnabled)
 		return

@@ -11,7 +11,7 @@ const nonVotingPoolsPath = "spec.nonVotingPools"
 
 // supportsNonVotingPools is false if the profile itself makes every replica a voter.
 func (t *Topology) supportsNonVotingPools() bool {
-	return !t.ProfileFacts().BringsManifests && !t.UsesMemberList()
+	return !t.ProfileFacts().HasBuiltinManifests() && !t.UsesMemberList()
 }
 
 // validateNonVotingPools requires each entry to name a pool, and at least one replica to vote.
@@ -22,7 +22,7 @@ func (c survivalValidator) validateNonVotingPools() {
 	}
 	if !c.t.supportsNonVotingPools() {
 		hint := "remove " + nonVotingPoolsPath
-		if c.t.ProfileFacts().ReadReplicas {
+		if c.t.ProfileFacts().HasReadReplicas() {
 			hint += ". For replicas without a vote, set a cluster's readReplicas"
 		}
 		c.errorf(nonVotingPoolsPath, codeNotForProfile, hint,

@@ -16,11 +16,11 @@ func (c profileValidator) validate() {
 	s := c.t.Spec
 	switch {
 	case s.Profile == "":
-		c.errorf("spec.profile", codeMissingProfile, "use one of: "+strings.Join(ProfileNames(), ", "), "spec.profile is missing")
-	case !c.t.UsesProfileDirectory() && !slices.Contains(ProfileNames(), s.Profile):
-		c.errorf("spec.profile", codeUnknownProfile, didYouMeanHint(s.Profile, ProfileNames())+directoryHint(s.Profile),
+		c.errorf("spec.profile", codeMissingProfile, "use one of: "+strings.Join(profiles.Names(), ", "), "spec.profile is missing")
+	case !c.t.UsesProfileDirectory() && !slices.Contains(profiles.Names(), s.Profile):
+		c.errorf("spec.profile", codeUnknownProfile, didYouMeanHint(s.Profile, profiles.Names())+directoryHint(s.Profile),
 			"unknown profile %q", truncateForMessage(s.Profile))
-	case !c.t.ProfileFacts().BringsManifests:
+	case !c.t.ProfileFacts().HasBuiltinManifests():
 		c.validateProfileWithoutManifests()
 	case s.Base != "" && c.t.ProfileFacts().Topology.OwnBase:
 		c.validateProfileWithBase()
@@ -46,7 +46,7 @@ func (c profileValidator) validate() {
 
 // directoryHint explains how to name a directory, unless the name looks like a misspelled built-in profile.
 func directoryHint(profile string) string {
-	if closestMatch(profile, ProfileNames()) != "" {
+	if closestMatch(profile, profiles.Names()) != "" {
 		return ""
 	}
 	return "; or a directory that starts with ./"
@@ -143,7 +143,7 @@ func (c profileValidator) validateAdvertisedPattern() {
 		c.errorf(path, codeNotForProfile, "remove spec.advertised",
 			"spec.advertised requires your own manifests in spec.base, and profile %s. In all other cases, replicas "+
 				"advertise DNS names in spec.dns.zone",
-			strings.Join(profileNamesWhere(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
+			strings.Join(profileNamesWhere(func(f profiles.Profile) bool { return f.Topology.OwnBase }), " or "))
 		return
 	}
 	if !strings.Contains(s.Advertised, "{pod}") || len(validation.IsDNS1123Subdomain(expandAdvertisedPattern(s.Advertised, "pod",

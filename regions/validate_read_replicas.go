@@ -9,14 +9,14 @@ import (
 func (c databaseValidator) validateReadReplicas() {
 	const resources = "spec.readReplicaResources"
 	pool, profile := c.t.ReadPool(), truncateForMessage(c.t.Spec.Profile)
-	if c.isSet(resources) && !c.t.ProfileFacts().ReadReplicas {
+	if c.isSet(resources) && !c.t.ProfileFacts().HasReadReplicas() {
 		c.errorf(resources, codeNotForProfile, "remove the field", "the manifests of profile %q have no read replicas", profile)
 		return
 	}
 	c.forEachCluster(func(cl Cluster, _ Region, path string) {
 		switch path += ".readReplicas"; {
 		case cl.ReadReplicas <= 0:
-		case !c.t.ProfileFacts().ReadReplicas:
+		case !c.t.ProfileFacts().HasReadReplicas():
 			c.errorf(path, codeNotForProfile, "remove the field. With your own manifests, use pools and "+nonVotingPoolsPath,
 				"the manifests of profile %q have no read replicas", profile)
 		case pool == "":

@@ -79,7 +79,7 @@ func (c rolloutValidator) validateBackupSettings(r Rollout) {
 		return
 	}
 	c.validateDuration("spec.rollout.requireBackup", r.RequireBackup, time.Minute)
-	if facts := c.t.ProfileFacts(); len(r.BackupCommand) == 0 && facts.Hooks.Backup == nil && !facts.Snapshots {
+	if facts := c.t.ProfileFacts(); len(r.BackupCommand) == 0 && facts.Hooks.Backup == nil && facts.Snapshots == nil {
 		c.errorf("spec.rollout.requireBackup", codeNotForProfile, "set rollout.backupCommand to a command that prints when the latest "+
 			"backup finished",
 			"rollout.backupCommand is required, because profile \"%s\" cannot query the database for its latest backup",

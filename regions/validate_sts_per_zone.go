@@ -13,9 +13,9 @@ func (c statefulSetPerZoneValidator) validate() {
 	if c.t.Spec.Locality.Zone != localityStatefulSetPerZone {
 		return
 	}
-	if facts := c.t.ProfileFacts(); c.t.needsUserManifests() && (!facts.BringsManifests || facts.Topology.OwnBase) {
+	if facts := c.t.ProfileFacts(); c.t.needsUserManifests() && (!facts.HasBuiltinManifests() || facts.Topology.OwnBase) {
 		whose := "spec.base"
-		if !facts.BringsManifests {
+		if !facts.HasBuiltinManifests() {
 			whose = "profile \"" + c.t.Spec.Profile + "\""
 		}
 		c.errorf("spec.locality.zone", codeNotSupportedYet, "set locality.zone: none. To control placement, pin each StatefulSet in "+

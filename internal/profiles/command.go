@@ -194,8 +194,8 @@ type NamedCommand struct {
 	Argv []string
 }
 
-// Commands returns every command in a profile or definition, in the order of its fields.
-func Commands[T any](profile T) []NamedCommand {
+// Commands returns every command in a profile, in the order of its fields.
+func Commands(profile Profile) []NamedCommand {
 	var out []NamedCommand
 	visitStructs(reflect.ValueOf(&profile), "", func(path string, pointer any) {
 		var argv []string

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 )
 
-type testDefinition = profiles.Definition
+type testDefinition = profiles.Profile
 
 func decodeDefinition(t *testing.T, text string) (testDefinition, error) {
 	t.Helper()

@@ -28,7 +28,7 @@ type Fault struct {
 }
 
 // Faults returns the faults of a definition that Validate accepts, in the order of its fields.
-func Faults[T any](definition T) []Fault {
+func Faults(definition Profile) []Fault {
 	var out []Fault
 	for _, c := range Commands(definition) {
 		invocation, _ := ParseCommand(c.Argv)

@@ -8,7 +8,7 @@ import (
 
 // MatchesImage reports whether an image's name, without its registry, path and tag, has a word of the profile's name, title or example
 // image. A profile without an example image is for no particular database, and matches none.
-func (f Facts) MatchesImage(image string) bool {
+func (f Profile) MatchesImage(image string) bool {
 	if f.Topology.Image == "" {
 		return false
 	}

@@ -12,7 +12,7 @@ func TestVerifiesMembership(t *testing.T) {
 	t.Parallel()
 	verifies := func(members profiles.Members, table profiles.HealthTable) bool {
 		commands := profiles.Hooks{Gate: &profiles.HealthCheck{Tables: []profiles.HealthTable{table}}}
-		return profiles.Definition{Members: members, Hooks: commands}.VerifiesMembership()
+		return profiles.Profile{Members: members, Hooks: commands}.VerifiesMembership()
 	}
 	assert.Check(t, verifies(profiles.Members{}, profiles.HealthTable{KeyValue: "{host}"}))
 	assert.Check(t, verifies(profiles.Members{List: &profiles.MemberTable{}, StartupState: true}, profiles.HealthTable{}))

@@ -1,6 +1,9 @@
-// Package profiles holds all database-specific knowledge as embedded data. Start with Facts in facts.go. Each profile has a directory:
+// Package profiles holds all database-specific knowledge. Start with Profile in profile.go. Hook is one command that runs in the database's
+// pods, and Hooks lists the commands by purpose. The package runs none of them; planner/database/dboutput parses their tabular output.
 //
-//	profile.yaml  ports, hooks, health check and Facts; decoded by internal/hooks
+// Each built-in profile has an embedded directory:
+//
+//	profile.yaml  the Profile
 //	base/         templates shared by all clusters; absent if the user provides the base
 //	packed/       the scripts of base/ in compressed form, and their loader; see kustomize/scripts
 //	overlay/      templates of one cluster's overlay
@@ -9,8 +12,7 @@
 //	own/          templates that an overlay adds to a user base (spec.spread)
 //	example/      placeholder manifests for `quorate init --example`, if there is no base/
 //
-// shared/ has named templates that several profiles use. No other package refers to a database by name. This package imports only
-// internal/hooks, so that package regions and everything above it can import it.
+// shared/ has named templates that several profiles use. No other package refers to a database by name.
 //
 // Templates use a subset of text/template (fields, if, range, template and a few functions) with the values that kustomize.Render
 // documents. Write values with the scalar function, which quotes anything that YAML would not parse as a string.

@@ -17,17 +17,18 @@ const (
 	Kind       = "Profile"
 )
 
-// Document has the keys of a profile.yaml, for its JSON Schema and for the check of its structure. hooks.Decode substitutes the
-// connections into the commands, so a Definition has no such field.
+// Document has the keys of a profile.yaml, for its JSON Schema and for the check of its structure. Decode substitutes the
+// connections into the commands, so a Profile has no such field.
 type Document struct {
-	Definition `yaml:",inline"`
+	Profile `yaml:",inline"`
 	// Connections has the values of {scheme}, {arguments} and {parameters} in commands, without and with TLS.
 	Connections Connections `yaml:"connections"`
 }
 
 // Source is a profile that was read from a user's directory.
 type Source struct {
-	Facts Facts
+	// Profile has commands without connection settings; to run them, use Load.
+	Profile Profile
 	// Definition is profile.yaml without comments and aliases. The file is read once, so Digest covers exactly the commands that run.
 	Definition []byte
 	// Digest is the SHA-256 digest of every value in Definition. Comments, formatting and the order of keys do not affect it.
@@ -60,21 +61,21 @@ func NewSource(root *yaml.Node, booleanKeys []string) (*Source, []error) {
 	if len(errs) > 0 {
 		return nil, errs
 	}
-	facts, err := decodeFacts(data)
+	p, err := Decode(data, ConnectionOptions{})
 	if err != nil {
 		return nil, []error{err}
 	}
-	facts.Topology.OwnBase = false // spec.spread needs the templates of a built-in profile
+	p.Topology.OwnBase = false // spec.spread needs the templates of a built-in profile
 	literal := listEntries(root)
 	entries := withCanonicalBooleans(literal, booleanKeys)
-	s := &Source{Facts: facts, Definition: data, Digest: digestOf(entries), Entries: entries, LiteralDigest: digestOf(literal)}
+	s := &Source{Profile: p, Definition: data, Digest: digestOf(entries), Entries: entries, LiteralDigest: digestOf(literal)}
 	for _, d := range definitions {
 		s.addCommands(d)
 	}
 	return s, nil
 }
 
-func (s *Source) addCommands(d Definition) {
+func (s *Source) addCommands(d Profile) {
 	s.Commands = append(s.Commands, Commands(d)...)
 	for _, f := range slices.Concat(Faults(d), CommandFaults("certificates.reload", d.Certificates.Reload),
 		CommandFaults("certificates.print", d.Certificates.Print)) {

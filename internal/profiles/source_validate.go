@@ -13,13 +13,13 @@ import (
 // This file has the rules that the built-in profiles meet by construction, and on which the rest of quorate relies.
 
 // validateUserProfile validates a profile with its plain and its secure connection, because a topology may select either.
-func validateUserProfile(data []byte) (definitions []Definition, errs []error) {
+func validateUserProfile(data []byte) (definitions []Profile, errs []error) {
 	for _, opts := range []ConnectionOptions{{AdvertisedScheme: "http"}, {AdvertisedScheme: "https", CertDir: "/certificates"}} {
 		d, err := Decode(data, opts)
 		if err != nil {
 			return nil, []error{err}
 		}
-		v := &userProfileValidator{Definition: d, errs: d.Validate()}
+		v := &userProfileValidator{Profile: d, errs: d.Validate()}
 		v.validateNames()
 		v.validateVoters()
 		v.validateCertificates()
@@ -36,7 +36,7 @@ func validateUserProfile(data []byte) (definitions []Definition, errs []error) {
 }
 
 type userProfileValidator struct {
-	Definition
+	Profile
 	errs []error
 }
 

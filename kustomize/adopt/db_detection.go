@@ -24,7 +24,7 @@ type detectedDatabase struct {
 	expanding     bool // describes the target of a multi-region expansion
 }
 
-func (db *detectedDatabase) profileFacts() profiles.Facts {
+func (db *detectedDatabase) profileFacts() profiles.Profile {
 	facts, _ := profiles.Of(db.profile)
 	return facts
 }

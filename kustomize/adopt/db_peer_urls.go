@@ -72,7 +72,7 @@ func describeUnsupportedURL(s startup.Invocation, scheme, host string) string {
 }
 
 // findMembershipScript names the hook, script or ConfigMap that adds or removes members, or returns "".
-func findMembershipScript(facts profiles.Facts, c clusterInventory, sts map[string]any) string {
+func findMembershipScript(facts profiles.Profile, c clusterInventory, sts map[string]any) string {
 	if facts.Running.ChangesMembers == "" {
 		return ""
 	}

@@ -65,7 +65,7 @@ func parsePodTemplate(c clusterInventory, sts map[string]any) (startup.PodTempla
 // use a fixed one.
 func parseStartupConfig(invocation startup.Invocation, c clusterInventory, sts map[string]any) startupConfig {
 	facts, line := invocation.Known, invocation.Command
-	config, flags := startupConfig{profile: facts.Name, title: facts.Running.Title, model: facts.Model}, facts.Running
+	config, flags := startupConfig{profile: facts.Name, title: facts.Running.Title, model: string(facts.Model)}, facts.Running
 	unsupported := func(format string, args ...any) startupConfig {
 		config.unsupportedReason = fmt.Sprintf(format, args...)
 		return config

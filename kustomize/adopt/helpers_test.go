@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/adopt"
 	"quorate.dev/quorate/kustomize/build"
@@ -19,7 +20,7 @@ type adoptionResult struct {
 	statefulSets map[string]map[string]any // by cluster
 	notes        []string
 	objects      map[string][]map[string]any // by cluster
-	profile      kustomize.Profile
+	profile      profiles.Profile
 }
 
 // mustAdopt converts live objects to built ones, like `quorate adopt` followed by `quorate plan`.

@@ -36,7 +36,7 @@ spec:
 		"a misspelled container":    {paths{"db": {"/data/a"}, "sid": {"/raft"}}, false, 0},
 		"no paths":                  {nil, false, 0},
 	} {
-		topology := &regions.Topology{ProfileSource: &regions.ProfileSource{Facts: profiles.Facts{DataPaths: c.paths}}}
+		topology := &regions.Topology{ProfileSource: &profiles.Source{Profile: profiles.Profile{DataPaths: c.paths}}}
 		w := NewWorkload(topology, regions.Cluster{Name: "use1"}, sts, nil)
 		assert.Equal(t, w.VerifyDataOnClaimTemplates() == nil, c.verified, name)
 		assert.Equal(t, len(w.CheckDataOnPVC()), c.findings, name)

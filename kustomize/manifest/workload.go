@@ -16,7 +16,7 @@ import (
 type Workload struct {
 	topology    *regions.Topology
 	cluster     regions.Cluster
-	profile     profiles.Facts
+	profile     profiles.Profile
 	statefulSet map[string]any
 	objects     []map[string]any
 	pods        startup.PodTemplate

@@ -56,7 +56,7 @@ func (s Invocation) advertisedAddresses(vars envVars) []Address {
 }
 
 // advertisedFromEnv handles a container whose image entrypoint starts the database.
-func advertisedFromEnv(container corev1.Container, vars envVars, facts profiles.Facts) (value string, found bool) {
+func advertisedFromEnv(container corev1.Container, vars envVars, facts profiles.Profile) (value string, found bool) {
 	for _, e := range container.Env {
 		if slices.Contains(facts.Running.AdvertisedIn, e.Name) {
 			return vars[e.Name], true
@@ -66,7 +66,7 @@ func advertisedFromEnv(container corev1.Container, vars envVars, facts profiles.
 }
 
 // parseAddresses parses HOST, HOST:PORT or a list of URLs, and skips IP addresses and unresolved values.
-func parseAddresses(value, port string, facts profiles.Facts) []Address {
+func parseAddresses(value, port string, facts profiles.Profile) []Address {
 	var out []Address
 	for part := range strings.SplitSeq(value, ",") {
 		if _, rest, isURL := strings.Cut(part, "://"); isURL {

@@ -47,7 +47,7 @@ func (p PodTemplate) PodFQDN() string {
 // Invocation describes how a container starts a database that has a profile.
 type Invocation struct {
 	Container string
-	Known     profiles.Facts
+	Known     profiles.Profile
 	// Command is the first call that starts the database; a script may have several. With an image entrypoint, it has only the arguments.
 	Command      Command
 	calls        []Command
@@ -144,7 +144,7 @@ func invocationFromEntrypoint(container corev1.Container, vars envVars) (Invocat
 }
 
 // startsDatabase excludes file utilities, because a directory may be named after the database's program.
-func startsDatabase(facts profiles.Facts, command Command) bool {
+func startsDatabase(facts profiles.Profile, command Command) bool {
 	if len(command) == 0 || slices.Contains(command, "--version") || slices.Contains(command, "--help") {
 		return false
 	}
@@ -155,7 +155,7 @@ func startsDatabase(facts profiles.Facts, command Command) bool {
 var fileUtilityPattern = regexp.MustCompile(`^(\[|cat|cd|chgrp|chmod|chown|cp|df|du|echo|find|install|ln|ls|mkdir|mv|printf|rm|stat|test|touch)$`)
 
 // normalizeFlagDashes converts -flag to --flag, since Go programs accept both.
-func normalizeFlagDashes(facts profiles.Facts, command Command) Command {
+func normalizeFlagDashes(facts profiles.Profile, command Command) Command {
 	out := slices.Clone(command)
 	for i, word := range out {
 		flag, _, _ := strings.Cut("-"+word, "=")

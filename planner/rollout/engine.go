@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout/journal"
@@ -32,7 +32,7 @@ var ErrStopped = errors.New("stopped after the current step, as requested")
 type RunConfig struct {
 	Run      string // a unique run ID
 	Topology *regions.Topology
-	Profile  kustomize.Profile
+	Profile  profiles.Profile
 	Desired  map[string][]map[string]any // built objects, per cluster
 	Slots    []regions.ReplicaID
 	// Templates are the planned pod templates ([planner.PlannedTemplates]); no others are rolled out. For a pool without an entry, the

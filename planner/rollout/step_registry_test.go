@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/database/dbimport"
@@ -16,8 +15,8 @@ import (
 func TestEveryStepKindHasHandler(t *testing.T) {
 	t.Parallel()
 	unimplemented := []planner.Kind{planner.KindDNS, planner.KindApprove}
-	topology := &regions.Topology{ProfileSource: &regions.ProfileSource{}}
-	x := &planExecution{RunConfig: RunConfig{Topology: topology, Profile: kustomize.Profile{
+	topology := &regions.Topology{ProfileSource: &profiles.Source{}}
+	x := &planExecution{RunConfig: RunConfig{Topology: topology, Profile: profiles.Profile{
 		Hooks: profiles.Hooks{
 			ClusterID: &profiles.Hook{}, Replication: &profiles.Replication{}, Who: &profiles.Hook{},
 			Gate: &profiles.HealthCheck{}, Space: &profiles.QuotaHooks{}, Placement: &profiles.RangePlacementQuery{},

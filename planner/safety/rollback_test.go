@@ -5,6 +5,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -43,7 +44,7 @@ func TestAutomaticRollbackRemovesNoMembers(t *testing.T) {
 
 func TestUnattendedRollbackApprovesNoOtherProfile(t *testing.T) {
 	t.Parallel()
-	builtIn, directory := &regions.Topology{}, &regions.Topology{ProfileSource: &regions.ProfileSource{Digest: "current"}}
+	builtIn, directory := &regions.Topology{}, &regions.Topology{ProfileSource: &profiles.Source{Digest: "current"}}
 	plan := func(digest string, approveIn ...string) *planner.Plan {
 		return &planner.Plan{Profile: &planner.ProfileView{Digest: digest, ApproveIn: approveIn}}
 	}

@@ -11,7 +11,6 @@ import (
 
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/sampling"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -56,7 +55,7 @@ func (w testTopology) withSouth() testTopology {
 }
 
 func (w testTopology) withMembers(edit func(*profiles.Members)) testTopology {
-	w.editProfile = func(p *kustomize.Profile) { edit(&p.Members) }
+	w.editProfile = func(p *profiles.Profile) { edit(&p.Members) }
 	return w
 }
 

@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/sampling"
-	"quorate.dev/quorate/kustomize"
 )
 
 // withoutHealthChecks removes the database health check and the soak, so that a run can check only pod readiness.
 func withoutHealthChecks(w testTopology) testTopology {
 	w.soak = "0s"
-	w.editProfile = func(p *kustomize.Profile) { p.Hooks.Gate = nil }
+	w.editProfile = func(p *profiles.Profile) { p.Hooks.Gate = nil }
 	return w
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/planner/simulator/judge"
@@ -18,7 +18,7 @@ import (
 // strict: a database that has no protection of its own would accept the orders of operations that are reported as violations here.
 type fakeDeclared struct {
 	genericDatabase
-	profile       kustomize.Profile // with simulated commands
+	profile       profiles.Profile  // with simulated commands
 	leader        regions.ReplicaID // zero if there is no leader
 	electing      bool
 	systemVoters  int // of the system ranges; 0 if the profile declares none
@@ -49,12 +49,12 @@ func newFakeDeclared(base genericDatabase) *fakeDeclared {
 }
 
 // simulateProfile returns the profile whose commands the simulated database understands.
-func (f *Simulator) simulateProfile(p kustomize.Profile) kustomize.Profile {
+func (f *Simulator) simulateProfile(p profiles.Profile) profiles.Profile {
 	d := f.declaredDatabase()
 	if d == nil {
 		return p
 	}
-	d.systemVoters = f.topology.ProfileFacts().SystemVoters
+	d.systemVoters = f.topology.ProfileFacts().SystemVoters()
 	if d.profile, d.id = withSimulatedCommands(p), ""; p.Hooks.ClusterID != nil {
 		d.id = declaredClusterID + d.archive.recovery
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -53,8 +52,8 @@ func simulatedValueHook(declared *profiles.Hook, words ...string) *profiles.Hook
 }
 
 // withSimulatedCommands returns the copy of a profile. It is idempotent.
-func withSimulatedCommands(p kustomize.Profile) kustomize.Profile {
-	return p.Edited(func(p *kustomize.Profile) {
+func withSimulatedCommands(p profiles.Profile) profiles.Profile {
+	return p.Edited(func(p *profiles.Profile) {
 		p.Hooks, p.Members = simulatedHooks(p.Hooks), simulatedMembers(p.Members)
 		if finalization := p.Upgrade.Finalization; finalization != nil {
 			p.Upgrade.Version = &finalization.Version
@@ -161,7 +160,7 @@ func simulatedMemberList(declared profiles.Members) *profiles.MemberTable {
 }
 
 // unsimulatedKeys returns the keys of a profile whose commands withSimulatedCommands drops.
-func unsimulatedKeys(p kustomize.Profile) []string {
+func unsimulatedKeys(p profiles.Profile) []string {
 	declared := map[string]bool{
 		"hooks.replication": p.Hooks.Replication != nil, "hooks.placement": p.Hooks.Placement != nil, "hooks.voters": p.Hooks.Voters != nil,
 		"hooks.ownStatus": p.Hooks.OwnStatus != nil, "hooks.diskUsage": p.Hooks.Stores != nil, "hooks.quota": p.Hooks.Space != nil,
@@ -188,7 +187,7 @@ func withoutUnsimulatedSteps(plan *planner.Plan) *planner.Plan {
 
 // ProfileAssumptions describes how the simulator models the database of a topology, in sentences that start in lower case. It returns
 // nil if the simulator implements the profile's own commands.
-func ProfileAssumptions(t *regions.Topology, p kustomize.Profile) []string {
+func ProfileAssumptions(t *regions.Topology, p profiles.Profile) []string {
 	if fakeDatabaseFactories()[t.Spec.Profile] != nil {
 		return nil
 	}
@@ -203,7 +202,7 @@ func ProfileAssumptions(t *regions.Topology, p kustomize.Profile) []string {
 	return out
 }
 
-func assumedBehaviour(t *regions.Topology, p kustomize.Profile) []string {
+func assumedBehaviour(t *regions.Topology, p profiles.Profile) []string {
 	out := []string{"the database needs a majority of its voters"}
 	if t.Spec.Survive.Model == regions.ModelNone {
 		out[0] = "the database needs no quorum"

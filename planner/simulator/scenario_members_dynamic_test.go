@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -188,7 +187,7 @@ func TestProfileWithoutMemberCommands(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		w, id := sevenNodeCockroach(), replicaIn("east", 0)
-		w.editProfile = func(p *kustomize.Profile) { p.Members = profiles.Members{} }
+		w.editProfile = func(p *profiles.Profile) { p.Members = profiles.Members{} }
 		f.mustApply(w, "install")
 		f.assertRefused(f.prepareApply(w.withReplicas(2, 2, 1), "fewer"), "scale-in")
 		f.mustRun(f.prepareReplace(w, id, "replace"))

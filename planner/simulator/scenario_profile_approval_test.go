@@ -36,9 +36,9 @@ func readDirectoryProfile(text []byte) *regions.Topology {
 func withCopyOfEtcd(w testTopology, replacements ...string) testTopology {
 	text := strings.NewReplacer(replacements...).Replace(string(mustValue(profiles.StartingPoint("etcd"))))
 	owner := readDirectoryProfile([]byte(text))
-	owner.ProfileSource.Facts, _ = profiles.Of("etcd")
+	owner.ProfileSource.Profile, _ = profiles.Of("etcd")
 	profile := mustValue(kustomize.ProfileOf(owner))
-	w.editProfile = func(p *kustomize.Profile) { *p = profile }
+	w.editProfile = func(p *profiles.Profile) { *p = profile }
 	return w.withEdit(func(t *regions.Topology) { t.ProfileSource = owner.ProfileSource })
 }
 
@@ -141,7 +141,7 @@ func TestSavedPlanApprovesOnlyTheReviewedProfile(t *testing.T) {
 }
 
 // dropRandomCapabilities returns a valid profile that has a random subset of a built-in profile's optional keys.
-func dropRandomCapabilities(name string, random *rand.Rand) (profile kustomize.Profile, dropped []string) {
+func dropRandomCapabilities(name string, random *rand.Rand) (profile profiles.Profile, dropped []string) {
 	var document map[string]any
 	if err := yaml.Unmarshal(mustValue(profiles.StartingPoint(name)), &document); err != nil {
 		panic(err)
@@ -182,7 +182,7 @@ func TestAnyValidSubsetOfCapabilitiesIsUsable(t *testing.T) {
 			t.Log("without", dropped)
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {
 				f.mustApply(small, "install")
-				small.editProfile = func(p *kustomize.Profile) {
+				small.editProfile = func(p *profiles.Profile) {
 					p.Hooks, p.Members, p.Upgrade = reduced.Hooks, reduced.Members, reduced.Upgrade
 				}
 				large.editProfile = small.editProfile

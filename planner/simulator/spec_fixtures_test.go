@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -23,7 +24,7 @@ type testTopology struct {
 	soak        string
 	perZone     bool             // one StatefulSet per availability zone
 	adopted     *adoptedDatabase // nil uses the profile's manifests
-	editProfile func(*kustomize.Profile)
+	editProfile func(*profiles.Profile)
 	edit        func(*regions.Topology)
 }
 
@@ -147,13 +148,13 @@ func (w testTopology) votersYAML() string {
 	return ", voters: 5, whileUpdating: zone"
 }
 
-func (w testTopology) loadProfile(t testing.TB) kustomize.Profile {
+func (w testTopology) loadProfile(t testing.TB) profiles.Profile {
 	t.Helper()
 	return w.profileFor(w.buildTopology(t))
 }
 
 // profileFor returns the profile of an already parsed topology, with the test's changes.
-func (w testTopology) profileFor(topology *regions.Topology) kustomize.Profile {
+func (w testTopology) profileFor(topology *regions.Topology) profiles.Profile {
 	profile := cachedProfile(topology)
 	if w.editProfile != nil {
 		w.editProfile(&profile)
@@ -165,7 +166,7 @@ func (w testTopology) profileFor(topology *regions.Topology) kustomize.Profile {
 var profileCache sync.Map
 
 // cachedProfile returns a shallow copy: callers may replace its fields, but must not modify its maps, slices or pointers.
-func cachedProfile(topology *regions.Topology) kustomize.Profile {
+func cachedProfile(topology *regions.Topology) profiles.Profile {
 	key := string(mustValue(json.Marshal(topology)))
 	if topology.ProfileSource != nil {
 		key += topology.ProfileSource.Digest
@@ -175,7 +176,7 @@ func cachedProfile(topology *regions.Topology) kustomize.Profile {
 		profile = mustValue(kustomize.ProfileOf(topology))
 		profileCache.Store(key, profile)
 	}
-	return profile.(kustomize.Profile)
+	return profile.(profiles.Profile)
 }
 
 // etcdTopology has static membership.

@@ -31,7 +31,7 @@ spec:
     - {name: europe-west1, clusters: [{name: euw1, replicas: 1}, {name: euw2, replicas: 1}]}
 `
 
-func mustParseTopology(t *testing.T, profile string) (*regions.Topology, profiles.Facts) {
+func mustParseTopology(t *testing.T, profile string) (*regions.Topology, profiles.Profile) {
 	t.Helper()
 	parsed, problems := regions.Parse([]byte(fmt.Sprintf(topologyTemplate, profile)), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {

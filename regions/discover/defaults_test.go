@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -45,7 +46,7 @@ func withoutEachField(value any, path string, check func(path string)) {
 }
 
 func TestExamplesRepeatNoDefault(t *testing.T) {
-	for _, profile := range regions.ProfileNames() {
+	for _, profile := range profiles.Names() {
 		t.Run(profile, func(t *testing.T) {
 			p := ProposeExample(newTestChoices(withTestRegistry, func(c *Choices) {
 				c.Profile, c.Image, c.Base, c.PreferProfileReplicas = profile, "", "./base", true

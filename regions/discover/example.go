@@ -16,7 +16,7 @@ const exampleHeader = "An example from `quorate init --example`. Simulate it wit
 func ProposeExample(c Choices) Proposal {
 	b := &proposalBuilder{choices: c, example: true}
 	b.profile, _ = regions.ReadProfileFacts(c.Profile, c.OpenProfile) // Proposal.Problems reports an invalid profile
-	if b.profile.BringsManifests {
+	if b.profile.HasBuiltinManifests() {
 		b.choices.Image = cmp.Or(c.Image, b.profile.Topology.Image, "registry.example.com/"+b.profile.Name+":v1.0.0")
 		b.choices.Class = cmp.Or(c.Class, "fast-ssd")
 	}

@@ -7,7 +7,7 @@ const largePoolIDSpacing = 1000
 
 // usesIdentity reports whether the user provides the manifests, which then need spec.identity to find their peers in other clusters.
 func (b *proposalBuilder) usesIdentity() bool {
-	return b.profile.Name != "" && !b.profile.BringsManifests
+	return b.profile.Name != "" && !b.profile.HasBuiltinManifests()
 }
 
 // defaultDNSZoneForIdentity chooses a DNS zone if the user named none, because spec.identity requires one.

@@ -43,7 +43,7 @@ func (b *proposalBuilder) chooseLocality() {
 // permanent.
 func (b *proposalBuilder) localityWithoutPodLabel(unlabelledCluster *ProposedCluster, unlabelled string) localityChoice {
 	const noZones = "the replicas do not know their availability zones. "
-	if !b.profile.BringsManifests {
+	if !b.profile.HasBuiltinManifests() {
 		return localityChoice{zoneModeNone, noZones + "If the database needs zone information, pin your StatefulSets to zones in " +
 			"spec.base."}
 	}

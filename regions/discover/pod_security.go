@@ -14,7 +14,7 @@ func (b *proposalBuilder) allOpenShift() bool {
 
 // rendersPods reports whether quorate sets the security context of any pod, so that spec.podSecurity applies.
 func (b *proposalBuilder) rendersPods() bool {
-	return b.profile.BringsManifests || b.usesInClusterDNS()
+	return b.profile.HasBuiltinManifests() || b.usesInClusterDNS()
 }
 
 // writePodSecurity chooses the value that OpenShift's default SCC, restricted-v2, requires only if all clusters assign user IDs.
@@ -23,7 +23,7 @@ func (b *proposalBuilder) writePodSecurity(w *yamlWriter) {
 	case b.allOpenShift() && b.rendersPods():
 		w.writeComment(2, "The clusters run OpenShift, which assigns user IDs per namespace and rejects pods that set their own.")
 		w.writeLinef("  podSecurity: %s", regions.PodSecurityOpenShift)
-	case b.profile.BringsManifests && !b.profile.Topology.NonRoot:
+	case b.profile.HasBuiltinManifests() && !b.profile.Topology.NonRoot:
 		w.writeComment(2, "Pods run as non-root user 1000 to meet the restricted Pod Security Standard. On OpenShift, which assigns user "+
 			"IDs per namespace, set podSecurity: openshift instead.")
 		w.writeLinef("  podSecurity: %s", regions.PodSecurityRestricted)
@@ -36,7 +36,7 @@ func (b *proposalBuilder) podSecurityTasks() []string {
 		return nil
 	}
 	command := "oc adm policy add-scc-to-user nonroot-v2 -n " + b.namespace()
-	if b.profile.BringsManifests {
+	if b.profile.HasBuiltinManifests() {
 		command += " -z " + b.choices.Name
 	}
 	if b.usesInClusterDNS() {
@@ -45,7 +45,7 @@ func (b *proposalBuilder) podSecurityTasks() []string {
 	if b.hasWebhook {
 		command += " -z " + regions.EvictionWebhookName(b.choices.Name)
 	}
-	if b.profile.BringsManifests && b.profile.Endpoints != nil {
+	if b.profile.HasBuiltinManifests() && b.profile.Endpoints != nil {
 		command += " -z default"
 	}
 	return []string{"in " + names + " (OpenShift), allow the fixed user IDs that the other clusters need. Create namespace " +

@@ -45,7 +45,7 @@ func propose(c Choices, facts []Facts, unreachable []UnreachableContext, nameLim
 
 type proposalBuilder struct {
 	choices  Choices
-	profile  profiles.Facts
+	profile  profiles.Profile
 	clusters []ProposedCluster // in file order
 	skipped  []SkippedContext
 	// withoutRegion are the skipped clusters that lack only a region.

@@ -88,7 +88,7 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 // writeUpdateOrder writes the user's leader region even if it is invalid, so that validation reports it.
 func (b *proposalBuilder) writeUpdateOrder(w *yamlWriter) {
 	order, leader := b.rolloutOrder(), b.choices.LeaderRegion
-	if leader == "" && len(order) > 1 && b.profile.SwitchoverLimit == "" {
+	if leader == "" && len(order) > 1 && b.profile.Hooks.Handover.DescribeLimit() == "" {
 		leader = order[len(order)-1]
 	}
 	if leader != "" {
@@ -107,7 +107,7 @@ func (b *proposalBuilder) namespace() string { return cmp.Or(b.choices.Namespace
 
 func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 	c := b.choices
-	if !b.profile.BringsManifests {
+	if !b.profile.HasBuiltinManifests() {
 		w.writeComment(2, "Your own kustomize directory, containing the StatefulSet and its Service.")
 		w.writeLinef("  base: %s", yamlScalar(c.Base))
 	}
@@ -118,7 +118,7 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 	if b.namespace() != c.Name {
 		w.writeLinef("  namespace: %s", yamlScalar(b.namespace()))
 	}
-	if !b.profile.BringsManifests {
+	if !b.profile.HasBuiltinManifests() {
 		return
 	}
 	w.writeComment(2, "You can expand the volumes later if the StorageClass has allowVolumeExpansion: true. A smaller size or a different "+
@@ -146,7 +146,7 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 			"generated password, the CA bundle and connection strings.")
 		w.writeLinef("  databases: [{name: app, owner: app}]\n  roles: [{name: app}]")
 	}
-	if e := b.profile.Endpoints; e != nil && b.profile.BringsManifests {
+	if e := b.profile.Endpoints; e != nil && b.profile.HasBuiltinManifests() {
 		w.writeComment(2, "One address for applications in every cluster: the Service "+regions.EndpointServiceName(c.Name)+". Use the "+
 			"official image, or a copy of it in your registry. Add threads if a proxy needs more than one core.")
 		w.writeLinef("  endpoints: {image: %q, threads: 1}", b.officialImage(e.Image))
@@ -219,7 +219,7 @@ func (b *proposalBuilder) writeSurvivalTLSAndLocality(w *yamlWriter, p survivalG
 	} else if len(p.explanation) > 0 {
 		w.writeComment(2, p.explanation...)
 		w.writeLinef("")
-	} else if b.profile.Model == string(regions.ModelNone) {
+	} else if b.profile.Model == regions.ModelNone {
 		w.writeComment(2, "No survival goal is set, because quorate does not know this database's quorum rules. If all replicas vote in "+
 			"one "+
 			"group, set survive: {model: quorum-group}.")
@@ -250,7 +250,7 @@ func (b *proposalBuilder) writeTLS(w *yamlWriter) {
 		w.writeComment(4, "quorate distributes renewed certificates only after all replicas trust the issuing CA. You must run `quorate "+
 			"certs renew` every week. To generate a CronJob for that, run `quorate certs schedule`.")
 		w.writeLinef("    handOn: %s", regions.CertDistributionEnabled)
-	case b.profile.BringsManifests:
+	case b.profile.HasBuiltinManifests():
 		w.writeComment(2, "By default, quorate issues the TLS certificates for the replicas and their clients.", chooseFirst)
 		w.writeLinef("")
 	default:

@@ -54,7 +54,7 @@ func (b *proposalBuilder) distributeReplicas() {
 func (b *proposalBuilder) fitReplicasToKindNodes() {
 	isDefault := func(c ProposedCluster) bool {
 		_, specified := b.choices.ContextReplicas[c.Context]
-		return !specified && b.choices.PreferProfileReplicas && b.profile.BringsManifests
+		return !specified && b.choices.PreferProfileReplicas && b.profile.HasBuiltinManifests()
 	}
 	limit := b.largestReplicaCount()
 	for _, c := range b.clusters {

@@ -18,7 +18,7 @@ type storageClassChooser struct{ *proposalBuilder }
 // needsPerClusterClasses reports whether the clusters have no common StorageClass, or a cluster has one with a lesser drawback than the
 // best common one.
 func (b storageClassChooser) needsPerClusterClasses() bool {
-	if !b.profile.BringsManifests || b.choices.Class != "" {
+	if !b.profile.HasBuiltinManifests() || b.choices.Class != "" {
 		return false
 	}
 	name := b.bestCommonClass()

@@ -82,7 +82,7 @@ func (b storageClassChooser) raiseToMinimum(size string, floor int64) string {
 
 // storageTasks lists the StorageClasses to create, and a size that differs from the user's.
 func (b storageClassChooser) storageTasks() []string {
-	if !b.profile.BringsManifests {
+	if !b.profile.HasBuiltinManifests() {
 		return nil
 	}
 	var problems []string

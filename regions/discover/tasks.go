@@ -24,7 +24,7 @@ func (b *proposalBuilder) imageAndDNSTasks() []string {
 		out = append(out, "configure a DNS server for the replicas' DNS names under spec.dns (the comment in the file lists the "+
 			"options). Without a DNS server, every plan is refused (no-authority)")
 	}
-	if !b.profile.BringsManifests {
+	if !b.profile.HasBuiltinManifests() {
 		return out
 	}
 	for _, s := range b.profile.Sidecars {
@@ -88,7 +88,7 @@ func (b *proposalBuilder) zoneTasks() []string {
 	var out []string
 	if names := b.clusterNamesWhere(func(f ProposedCluster) bool { return b.lacksZones(f.facts) }); names != "" {
 		text := "set zones (--zones) for " + names + ", where no node shows the availability zones"
-		if b.locality.mode == zoneModeNone && b.profile.BringsManifests {
+		if b.locality.mode == zoneModeNone && b.profile.HasBuiltinManifests() {
 			text += ". Then set locality.zone to " + zoneModeStatefulSetPerZone + ", which is impossible after the installation. " +
 				"Otherwise, the replicas do not know their zones"
 		}
@@ -117,7 +117,7 @@ func (b *proposalBuilder) nodeTasks() []string {
 			short = append(short, fmt.Sprintf("%s has %d of %d", f.Cluster, nodes, f.Replicas))
 		}
 	}
-	if len(short) == 0 || !b.profile.BringsManifests {
+	if len(short) == 0 || !b.profile.HasBuiltinManifests() {
 		return nil
 	}
 	return []string{"add nodes, or lower the clusters' replicas (--replicas). Each replica needs its own schedulable node without " +

@@ -6,6 +6,7 @@ import (
 	"gotest.tools/v3/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -44,8 +45,8 @@ func TestMemberListConfigMapFormat(t *testing.T) {
 func TestStartupStateConfigMapFormat(t *testing.T) {
 	t.Parallel()
 	first, second := regions.ReplicaID{Cluster: "use1", Pool: "bank"}, regions.ReplicaID{Cluster: "usw1", Pool: "bank"}
-	topology := &regions.Topology{ProfileSource: &regions.ProfileSource{}}
-	topology.ProfileSource.Facts.StartupState = true
+	topology := &regions.Topology{ProfileSource: &profiles.Source{}}
+	topology.ProfileSource.Profile.Members.StartupState = true
 	for _, c := range []struct {
 		list                                         regions.MemberList
 		state, entries, joiner, generation, replicas string

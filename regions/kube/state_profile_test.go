@@ -7,6 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,7 +25,7 @@ func TestStateRoundTripsProfileApproval(t *testing.T) {
 	assert.NilError(t, err)
 	assert.Equal(t, data["profile.json"], stored)
 
-	profile := &regions.ProfileSource{Digest: want.Digest}
+	profile := &profiles.Source{Digest: want.Digest}
 	for text, approves := range map[string]bool{
 		stored: true,
 		"":     false,

@@ -108,7 +108,7 @@ func TestCodeAsksForCapabilitiesInsteadOfProfileNames(t *testing.T) {
 		t.Error(v)
 	}
 	for body, want := range map[string]int{
-		`var plain = name == "generic"`: 1, `var plain = name == profiles.Generic`: 1, `var plain = !facts.BringsManifests`: 0,
+		`var plain = name == "generic"`: 1, `var plain = name == profiles.Generic`: 1, `var plain = !facts.HasBuiltinManifests()`: 0,
 	} {
 		if found := findProfileNameUses(mustScanSnippet(t, "regions/a.go", body)); len(found) != want {
 			t.Errorf("%q: %q, want %d", body, found, want)

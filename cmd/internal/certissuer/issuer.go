@@ -17,7 +17,6 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -46,7 +45,7 @@ type CertificateStore interface {
 // Deployment holds a deployment's configuration and the clients for its clusters and replicas.
 type Deployment struct {
 	Topology *regions.Topology
-	Profile  kustomize.Profile
+	Profile  profiles.Profile
 	Scopes   map[string]kube.Scope
 	Stores   map[string]CertificateStore
 	Now      func() time.Time

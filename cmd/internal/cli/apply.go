@@ -12,7 +12,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/terraform"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/rollout"
@@ -135,7 +135,7 @@ func (a applyCmd) applyOnce(ctx context.Context, approval approvalOptions, skipP
 }
 
 // connectionHints returns the lines that tell how to connect after a plan has installed the database or changed its replicas.
-func connectionHints(t *regions.Topology, profile kustomize.Profile, desired map[string][]map[string]any, plan *planner.Plan) string {
+func connectionHints(t *regions.Topology, profile profiles.Profile, desired map[string][]map[string]any, plan *planner.Plan) string {
 	addsReplica := func(s planner.Step) bool {
 		return s.Traits().Replicas == planner.EffectAdds && !s.Payload.Replaces && !s.Payload.Missing
 	}
@@ -171,7 +171,7 @@ func describeEndpoint(connectionString string, warnings regions.Problems) string
 }
 
 // endpointHints is connectionHints for a topology with spec.endpoints.
-func endpointHints(single, multiHost string, profile kustomize.Profile, plan *planner.Plan, changesReplicas bool) string {
+func endpointHints(single, multiHost string, profile profiles.Profile, plan *planner.Plan, changesReplicas bool) string {
 	changesPort := func(f planner.FieldChange) bool { return strings.HasPrefix(f.Path, "spec.ports") }
 	changesService := func(c planner.ObjectChange) bool {
 		return c.Object.Name == regions.EndpointServiceName(plan.Deployment) &&

@@ -7,7 +7,6 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -16,7 +15,7 @@ func TestConnectionStringFollowsReplicaChanges(t *testing.T) {
 	t.Parallel()
 	topology := &regions.Topology{Spec: regions.Spec{Regions: []regions.Region{{Clusters: []regions.Cluster{{Name: "eu", Replicas: 2}}}}}}
 	topology.Metadata.Name, topology.Spec.DNS.Zone = "db", "example.com"
-	profile := kustomize.Profile{SeedPort: 7000, Client: &profiles.Client{Shell: true, ConnectionString: "db://{endpoints}/a"}}
+	profile := profiles.Profile{SeedPort: 7000, Client: &profiles.Client{Shell: true, ConnectionString: "db://{endpoints}/a"}}
 	oneTarget := planner.Payload{Targets: make([]regions.ReplicaID, 1)}
 	for name, c := range map[string]struct {
 		step             planner.Step

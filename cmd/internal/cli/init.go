@@ -81,7 +81,7 @@ func initCommand(a *app) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.contexts, "context", nil, "kubeconfig `context` to include (repeatable; default: all)")
-	flags.StringVar(&f.Profile, "profile", "", "database `profile`: "+strings.Join(regions.ProfileNames(), ", ")+
+	flags.StringVar(&f.Profile, "profile", "", "database `profile`: "+strings.Join(profiles.Names(), ", ")+
 		", or a directory relative to the topology file. Required without a terminal")
 	flags.StringVar(&example, "example", "", "write an example for this `profile` without reading any cluster (same values as --profile)")
 	flags.StringVar(&f.Name, "name", "", "`name` of the deployment")
@@ -116,7 +116,7 @@ func initCommand(a *app) *cobra.Command {
 		cmd.MarkFlagsMutuallyExclusive("example", name)
 	}
 	for _, name := range []string{"profile", "example"} { // registration fails only for an unknown flag
-		_ = cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(regions.ProfileNames(), cobra.ShellCompDirectiveDefault))
+		_ = cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(profiles.Names(), cobra.ShellCompDirectiveDefault))
 	}
 	return cmd
 }
@@ -193,7 +193,7 @@ func (f initOptions) checkIssuerKind() error {
 }
 
 // completeChoices checks the flags, and prompts for the values that they do not set.
-func (a initCmd) completeChoices(ctx context.Context, f *initOptions, profile profiles.Facts, contexts []string) error {
+func (a initCmd) completeChoices(ctx context.Context, f *initOptions, profile profiles.Profile, contexts []string) error {
 	if err := f.checkReplicaContexts(contexts); err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (a initCmd) completeChoices(ctx context.Context, f *initOptions, profile pr
 	return a.resolveRegistry(ctx, f)
 }
 
-func (a initCmd) generateFromClusters(ctx context.Context, f initOptions, profile profiles.Facts) error {
+func (a initCmd) generateFromClusters(ctx context.Context, f initOptions, profile profiles.Profile) error {
 	contexts, err := a.session.ResolveContexts(f.contexts)
 	if err != nil {
 		return err
@@ -242,7 +242,7 @@ func (a initCmd) noteMissingPermissions(facts []discover.Facts) {
 }
 
 // readProfile checks --profile or --example, and the flags that depend on it.
-func (f initOptions) readProfile() (profiles.Facts, error) {
+func (f initOptions) readProfile() (profiles.Profile, error) {
 	facts, problems := regions.ReadProfileFacts(f.Profile, f.OpenProfile)
 	flag := "--profile"
 	if f.example {
@@ -253,7 +253,7 @@ func (f initOptions) readProfile() (profiles.Facts, error) {
 		return facts, failure.InvalidInput(fmt.Errorf("%s: %w", flag, problems))
 	case facts.Name == "":
 		return facts, failure.InvalidInput(fmt.Errorf("%s: unknown built-in profile %q (%s)", flag, f.Profile,
-			regions.SuggestName(f.Profile, regions.ProfileNames())))
+			regions.SuggestName(f.Profile, profiles.Names())))
 	case f.Issuer != "" && len(facts.Certificates.Issued) == 0:
 		return facts, failure.InvalidInput(fmt.Errorf("--issuer is not supported with %s %s, because that profile does not "+
 			"configure TLS certificates for the replicas", flag, f.Profile))

@@ -13,8 +13,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/dbconfig"
-	"quorate.dev/quorate/regions"
 )
 
 var (
@@ -33,7 +33,7 @@ var (
 // is less safe.
 func TestSmallestTopologyIsAsSafeAsInits(t *testing.T) {
 	t.Parallel()
-	for _, profile := range regions.ProfileNames() {
+	for _, profile := range profiles.Names() {
 		t.Run(profile, func(t *testing.T) {
 			t.Parallel()
 			cmd := exec.Command("quorate", "init", "--example", profile)

@@ -21,7 +21,7 @@ import (
 )
 
 // generateExample implements --example. It neither reads the kubeconfig nor prompts.
-func (a initCmd) generateExample(ctx context.Context, f initOptions, profile profiles.Facts) error {
+func (a initCmd) generateExample(ctx context.Context, f initOptions, profile profiles.Profile) error {
 	if invalid := describeInvalidAnswer("metadata.name", f.Name); invalid != "" {
 		return failure.InvalidInput(errors.New("--name: " + invalid))
 	}
@@ -40,7 +40,7 @@ func (a initCmd) generateExample(ctx context.Context, f initOptions, profile pro
 		return err
 	}
 	invalidBase := slices.ContainsFunc(proposal.Problems.Errors(), func(p regions.Problem) bool { return p.Path == "spec.base" })
-	if !profile.BringsManifests && !invalidBase {
+	if !profile.HasBuiltinManifests() && !invalidBase {
 		if err := a.ensureExampleBase(f, named); err != nil {
 			return err
 		}

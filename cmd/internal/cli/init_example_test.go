@@ -10,13 +10,14 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
 // The commands run on a terminal without input, so a prompt would fail the test.
 func TestEveryProfileHasARunnableExample(t *testing.T) {
 	t.Parallel()
-	for _, profile := range regions.ProfileNames() {
+	for _, profile := range profiles.Names() {
 		t.Run(profile, func(t *testing.T) {
 			dir := t.TempDir()
 			term := terminalFixture{t, dir, append(os.Environ(), "HOME="+dir, "KUBECONFIG="+filepath.Join(dir, "missing"), "NO_COLOR=1")}

@@ -12,7 +12,7 @@ import (
 
 // promptForProfile offers the database that the image is named after. Without a terminal, it returns an error.
 func (a initCmd) promptForProfile(ctx context.Context, f *initOptions) error {
-	choices := strings.Join(regions.ProfileNames(), ", ") + ", or a directory"
+	choices := strings.Join(profiles.Names(), ", ") + ", or a directory"
 	if !a.inTerminal {
 		return failure.InvalidInput(fmt.Errorf("cannot prompt for the database, because standard input is not a terminal: pass "+
 			"--profile (%s)", choices))

@@ -28,16 +28,16 @@ type initPrompt struct {
 
 // promptForMissingValues prompts for the required values that no flag sets. Without a terminal, it returns an error that lists the
 // missing flags.
-func (a initCmd) promptForMissingValues(ctx context.Context, c *discover.Choices, profile profiles.Facts) error {
+func (a initCmd) promptForMissingValues(ctx context.Context, c *discover.Choices, profile profiles.Profile) error {
 	field := func(path string) func(string) string {
 		return func(answer string) string { return describeInvalidAnswer(path, answer) }
 	}
 	questions := []initPrompt{
 		{"--name", "Deployment name", "db", field("metadata.name"), &c.Name, true},
-		{"--dns-zone", "DNS zone for the replicas' names", "", field("spec.dns.zone"), &c.Zone, !profile.DNSZoneOptional},
+		{"--dns-zone", "DNS zone for the replicas' names", "", field("spec.dns.zone"), &c.Zone, !profile.IsDNSZoneOptional()},
 		{
 			"--image", "Container image for " + c.Profile + ", with a tag or digest", "", field("spec.image"), &c.Image,
-			profile.BringsManifests,
+			profile.HasBuiltinManifests(),
 		},
 	}
 	var missing []string
@@ -153,7 +153,7 @@ func describeInvalidAnswer(field, value string) string {
 	values := map[string]string{"metadata.name": `"db"`, "spec.dns.zone": `"db.internal"`, "spec.image": `"a:1"`}
 	values[field] = string(quoted)
 	text := fmt.Sprintf("{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: %s}, spec: {profile: %s, image: %s, "+
-		"dns: {zone: %s}}}", values["metadata.name"], regions.ProfileNames()[0], values["spec.image"], values["spec.dns.zone"])
+		"dns: {zone: %s}}}", values["metadata.name"], profiles.Names()[0], values["spec.image"], values["spec.dns.zone"])
 	_, problems := regions.Parse([]byte(text), "topology.yaml")
 	for _, p := range problems.Errors() {
 		if p.Path == field {

@@ -14,6 +14,7 @@ import (
 	"gotest.tools/v3/assert"
 	"sigs.k8s.io/yaml"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -177,7 +178,7 @@ func TestEveryTopologyFieldHasAFeatureExample(t *testing.T) {
 	var schema fieldSchema
 	assert.NilError(t, json.Unmarshal(text, &schema))
 	options := schema.Properties["spec"].options("")
-	for _, profile := range regions.ProfileNames() {
+	for _, profile := range profiles.Names() {
 		options = append(options, "profile="+profile)
 	}
 	missing := slices.DeleteFunc(options, func(option string) bool { return slices.ContainsFunc(settings, isWithin(option)) })

@@ -16,6 +16,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -169,8 +170,8 @@ func TestRehearseAnyFeatureAlone(t *testing.T) {
 func TestRehearseAnyFeaturesTogether(t *testing.T) {
 	t.Parallel()
 	c := loadFeatureCatalog(t)
-	own := lists.Difference(slices.Collect(maps.Keys(c.Deployments)), regions.ProfileNames())
-	for _, deployment := range slices.Concat(regions.ProfileNames(), sampling.SoakSubset(t, 0, own)) {
+	own := lists.Difference(slices.Collect(maps.Keys(c.Deployments)), profiles.Names())
+	for _, deployment := range slices.Concat(profiles.Names(), sampling.SoakSubset(t, 0, own)) {
 		t.Run(deployment, func(t *testing.T) {
 			t.Parallel()
 			for i, features := range sampling.SoakSubset(t, 1, newFeatureTrial(t, c, deployment).combinations()) {

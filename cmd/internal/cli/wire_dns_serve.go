@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -154,7 +154,7 @@ func (o *sharedDNSServeFlags) configureInClusterServer(t *regions.Topology, port
 	if len(ports) == 0 {
 		ports = t.ProfileFacts().Ports
 	}
-	c.Ports = dnsservers.SRVPorts(kustomize.Profile{Ports: ports})
+	c.Ports = dnsservers.SRVPorts(profiles.Profile{Ports: ports})
 	option, err := o.buildServeOption(log)
 	if err != nil {
 		return failure.WithHint(failure.InvalidInput(err), "fix the flags; see `quorate dns serve --help`")

@@ -14,7 +14,7 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/serve"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -35,7 +35,7 @@ type DeploymentDNS struct {
 }
 
 // SRVPorts returns the ports of the profile's Services, which are published in SRV records.
-func SRVPorts(profile kustomize.Profile) []dns.Port {
+func SRVPorts(profile profiles.Profile) []dns.Port {
 	var out []dns.Port
 	for name, number := range profile.Ports {
 		out = append(out, dns.Port{Name: name, Number: number})

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/extcommand"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/rollout"
@@ -23,7 +23,7 @@ import (
 // Database is the database that a drill probes.
 type Database struct {
 	Topology *regions.Topology
-	Profile  kustomize.Profile
+	Profile  profiles.Profile
 	// Exec runs a command in a replica.
 	Exec          func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
 	SecretEnvVars []string // removed from the environment of external commands

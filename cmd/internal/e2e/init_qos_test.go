@@ -34,7 +34,7 @@ func TestInitNamesTheQoSClass(t *testing.T) {
 			topology, err := os.ReadFile(filepath.Join(dir, "topology.yaml"))
 			assert.NilError(t, err)
 			named := regexp.MustCompile(`Guaranteed|Burstable|BestEffort`).FindAllString(string(topology), -1)
-			if !profile.BringsManifests {
+			if !profile.HasBuiltinManifests() {
 				assert.Equal(t, len(named), 0, "init does not know the pod")
 				return
 			}

@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -54,7 +53,7 @@ type BackupClient interface {
 // be in the topology.
 type Backup struct {
 	Topology *regions.Topology
-	Profile  kustomize.Profile
+	Profile  profiles.Profile
 	Replica  regions.ReplicaID
 	Client   BackupClient
 	Scope    kube.Scope

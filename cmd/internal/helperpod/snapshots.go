@@ -15,7 +15,6 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -33,7 +32,7 @@ const (
 // Snapshots runs a profile's snapshot commands in a pod. The profile's Snapshots must not be nil.
 type Snapshots struct {
 	Pod     *Pod
-	Profile kustomize.Profile
+	Profile profiles.Profile
 
 	// trial adds the profile's TrialArguments to the server's command.
 	trial bool

@@ -12,7 +12,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -45,11 +45,11 @@ type Verification struct {
 }
 
 // NewVerification prepares a verification with the image and volumeClaimTemplate of a replica. It creates nothing.
-func (t *Template) NewVerification(client ScratchClient, scope kube.Scope, p kustomize.Profile) (*Verification, error) {
+func (t *Template) NewVerification(client ScratchClient, scope kube.Scope, p profiles.Profile) (*Verification, error) {
 	return t.newVerification(client, scope, p, kube.Scratch{Name: randomName("quorate-verify-")})
 }
 
-func (t *Template) newVerification(client ScratchClient, scope kube.Scope, p kustomize.Profile, s kube.Scratch) (*Verification, error) {
+func (t *Template) newVerification(client ScratchClient, scope kube.Scope, p profiles.Profile, s kube.Scratch) (*Verification, error) {
 	s.Token = rand.Text()
 	pod, err := t.NewPod(client, Options{
 		Name: s.Name, Purpose: purposeVerify, Namespace: s.NamespaceName(), Claim: s.Name, IdleTimeout: shortIdleTimeout,
@@ -89,7 +89,7 @@ func (v *Verification) Run(ctx context.Context, file snapshotfile.File, progress
 
 // VerifyInNamespace is a Verification without a scratch namespace or PVC. It restores a small snapshot onto an emptyDir, in a pod in the
 // deployment's namespace.
-func (t *Template) VerifyInNamespace(ctx context.Context, client Client, p kustomize.Profile, file snapshotfile.File) error {
+func (t *Template) VerifyInNamespace(ctx context.Context, client Client, p profiles.Profile, file snapshotfile.File) error {
 	name, silent := randomName("quorate-verify-"), func(string) {}
 	pod, err := t.NewPod(client, Options{Name: name, Purpose: purposeVerify, IdleTimeout: shortIdleTimeout})
 	if err == nil {

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/database/dbclient"
@@ -60,7 +60,7 @@ func FindRestoreDrill(ctx context.Context, client ScratchClient, scope kube.Scop
 var errPodLost = errors.New("a node drain or a later restore drill may have ended it")
 
 // NewArchiveVerification prepares a verification with the configuration of a replica. It creates nothing.
-func NewArchiveVerification(client ScratchClient, scope kube.Scope, t *regions.Topology, p kustomize.Profile, objects []map[string]any,
+func NewArchiveVerification(client ScratchClient, scope kube.Scope, t *regions.Topology, p profiles.Profile, objects []map[string]any,
 	replica regions.ReplicaID, o ArchiveOptions,
 ) (*ArchiveVerification, error) {
 	template, err := newTemplate(t, objects, replica)

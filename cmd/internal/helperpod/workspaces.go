@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -40,7 +39,7 @@ type StagingClient interface {
 // Workspaces implements rollout.Workspaces for one run. It is safe for concurrent use on different workspaces.
 type Workspaces struct {
 	Topology *regions.Topology
-	Profile  kustomize.Profile
+	Profile  profiles.Profile
 	// Desired are the built objects, by cluster.
 	Desired map[string][]map[string]any
 	// Cluster returns the client and the scope of a cluster.
@@ -234,7 +233,8 @@ func (ws *Workspaces) CopyVolume(ctx context.Context, w rollout.Workspace) (repo
 	if err != nil {
 		return report, err
 	}
-	hook := ws.Profile.Archive.Copy.WithPlaceholders(profiles.PlaceholderSource, s.Pod.sourceDataDir, profiles.PlaceholderDataDir, s.Pod.DataDir)
+	hook := ws.Profile.Archive.Copy.WithPlaceholders(profiles.PlaceholderSource, s.Pod.sourceDataDir, profiles.PlaceholderDataDir,
+		s.Pod.DataDir)
 	stdout, err := s.Pod.Run(ctx, hook.TimeoutDuration(), hook.Argv...)
 	if err == nil {
 		err = json.Unmarshal([]byte(stdout), &report)

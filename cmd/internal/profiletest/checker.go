@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -39,7 +38,7 @@ type target interface {
 type checker struct {
 	target   target
 	topology *regions.Topology
-	profile  kustomize.Profile
+	profile  profiles.Profile
 	pool     string // the pool whose replicas are stopped, added and removed
 	monitor  *commandMonitor
 

@@ -13,7 +13,6 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -32,7 +31,7 @@ const (
 const slowFactor = 3
 
 // profileCommands returns all commands of a profile.
-func profileCommands(p kustomize.Profile) []profiles.NamedCommand {
+func profileCommands(p profiles.Profile) []profiles.NamedCommand {
 	certificates := []profiles.NamedCommand{{Path: keyPrint, Argv: p.Certificates.Print}, {Path: keyReload, Argv: p.Certificates.Reload}}
 	return lists.Filter(append(profiles.Commands(p), certificates...), func(c profiles.NamedCommand) bool { return len(c.Argv) > 0 })
 }

@@ -99,7 +99,7 @@ func (s *Session) DiagnoseProfileHooks(ctx context.Context, clusters []adopt.Clu
 }
 
 // tryReadOnlyHooks runs the profile's read-only commands in a replica and describes the first failure.
-func tryReadOnlyHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile kustomize.Profile, id regions.ReplicaID) string {
+func tryReadOnlyHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile profiles.Profile, id regions.ReplicaID) string {
 	cluster, _ := t.ClusterByName(id.Cluster)
 	queries := []*profiles.Hook{profile.Hooks.ClusterID}
 	if t.UsesMemberList() && profile.Hooks.Serves != nil { // reading the cluster ID needs no login, but reading data may

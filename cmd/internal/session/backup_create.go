@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/safety"
@@ -77,7 +77,7 @@ func (s *Session) printProgress(line string) { fmt.Fprintln(s.Narration, line) }
 // CreateBackup saves a snapshot of one member, and records it in the reachable clusters. It needs neither the lock nor a quorum.
 func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (BackupResult, error) {
 	warnings := &warningList{out: s.Narration}
-	w, observed, err := s.observeForSnapshots(ctx, func(kustomize.Profile) error {
+	w, observed, err := s.observeForSnapshots(ctx, func(profiles.Profile) error {
 		return cmp.Or(checkSnapshotPath(request.Path), checkReceiptPath(ctx, request))
 	})
 	if err != nil {
@@ -127,7 +127,7 @@ func (s *Session) SaveSnapshot(ctx context.Context, w *Clusters, from regions.Re
 }
 
 // RequireSnapshotSupport fails unless the profile has snapshot commands and the topology has a helper image.
-func RequireSnapshotSupport(t *regions.Topology, p kustomize.Profile) error {
+func RequireSnapshotSupport(t *regions.Topology, p profiles.Profile) error {
 	if p.Archive != nil {
 		return ErrNoFiles
 	}
@@ -140,7 +140,7 @@ func RequireSnapshotSupport(t *regions.Topology, p kustomize.Profile) error {
 
 // observeForSnapshots runs an offline check, and then observes the clusters. A context that points to another cluster is an error, unless
 // that cluster is empty or the expected one was removed from the deployment.
-func (s *Session) observeForSnapshots(ctx context.Context, check func(kustomize.Profile) error) (*Clusters, []planner.Observation, error) {
+func (s *Session) observeForSnapshots(ctx context.Context, check func(profiles.Profile) error) (*Clusters, []planner.Observation, error) {
 	d, err := s.LoadDeployment(ctx)
 	if err != nil {
 		return nil, nil, err

@@ -12,7 +12,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/atomicfile"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/safety"
@@ -109,7 +109,7 @@ func (s *Session) RecordBackup(ctx context.Context, path string) (result BackupR
 		return result, failure.WithHint(failure.InvalidInput(fmt.Errorf("cannot read %s: %w", path, err)),
 			"pass the file that `quorate backup create --receipt FILE` wrote")
 	}
-	w, observed, err := s.observeForSnapshots(ctx, func(kustomize.Profile) error { return nil })
+	w, observed, err := s.observeForSnapshots(ctx, func(profiles.Profile) error { return nil })
 	if err != nil {
 		return result, err
 	}

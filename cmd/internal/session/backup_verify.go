@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/helperpod"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/drill/restoredrill"
@@ -23,7 +23,7 @@ import (
 func (s *Session) VerifyBackup(ctx context.Context, path, cluster string, o snapshotfile.Options) (*Verified, error) {
 	var file snapshotfile.File
 	warnings := &warningList{out: s.Narration}
-	w, observed, err := s.observeForSnapshots(ctx, func(p kustomize.Profile) (err error) {
+	w, observed, err := s.observeForSnapshots(ctx, func(p profiles.Profile) (err error) {
 		file, err = snapshotfile.Check(ctx, path, p, o)
 		for _, warning := range file.Warnings() {
 			warnings.add(warning)

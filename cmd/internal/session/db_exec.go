@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -33,7 +32,7 @@ func execDroppingShadowedFlags(ctx context.Context, exec execFunc, s *profiles.E
 
 // clientArgvWithoutShadowedFlags finds the shadowed flags with a read-only command first, because the client's output goes straight to
 // the user.
-func clientArgvWithoutShadowedFlags(ctx context.Context, exec execFunc, p kustomize.Profile, host string, req kube.ExecRequest) []string {
+func clientArgvWithoutShadowedFlags(ctx context.Context, exec execFunc, p profiles.Profile, host string, req kube.ExecRequest) []string {
 	argv, hook := req.Argv, p.Hooks.ClusterID
 	if p.Shadowing == nil || hook == nil {
 		return argv

@@ -13,7 +13,6 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/database/dbclient"
@@ -24,7 +23,7 @@ import (
 // ExecTarget is a replica in whose container the user can run the database client.
 type ExecTarget struct {
 	ID      regions.ReplicaID
-	Profile kustomize.Profile // adapted to the commands that this replica can run
+	Profile profiles.Profile // adapted to the commands that this replica can run
 	ready   bool
 }
 

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -76,7 +77,7 @@ func newGuardedClusters(t *testing.T) *guardedClusters {
 	assert.NilError(t, err)
 	approvals := map[string]*regions.ProfileApproval{
 		"approved": regions.NewProfileApproval(d.Topology.ProfileSource),
-		"outdated": regions.NewProfileApproval(&regions.ProfileSource{Digest: "sha256:0123"}),
+		"outdated": regions.NewProfileApproval(&profiles.Source{Digest: "sha256:0123"}),
 	}
 	g := &guardedClusters{podRequests: map[string]int{}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

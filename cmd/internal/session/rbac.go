@@ -14,7 +14,6 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/regions"
@@ -49,7 +48,7 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 }
 
 // commandTransports reports whether a run may execute programs in replicas, and whether it may send HTTP requests to them.
-func commandTransports(p kustomize.Profile) (execs, usesHTTP bool) {
+func commandTransports(p profiles.Profile) (execs, usesHTTP bool) {
 	p.Client, p.Snapshots = nil, nil // these have their own RBAC modes
 	for _, command := range profiles.Commands(p) {
 		invocation, _ := profiles.ParseCommand(command.Argv) // validated when the profile was loaded

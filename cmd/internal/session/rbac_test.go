@@ -7,19 +7,18 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/access"
 )
 
 func TestApplyPermissionsFollowTheProfilesCommands(t *testing.T) {
 	get, program := &profiles.Hook{Argv: []string{"@http", "8080", "/"}}, &profiles.Hook{Argv: []string{"dbctl"}}
 	for name, test := range map[string]struct {
-		profile           kustomize.Profile
+		profile           profiles.Profile
 		exec, portForward bool
 	}{
-		"only a client": {profile: kustomize.Profile{Client: &profiles.Client{Argv: program.Argv}}},
-		"only HTTP":     {profile: kustomize.Profile{Hooks: profiles.Hooks{ClusterID: get}}, portForward: true},
-		"only programs": {profile: kustomize.Profile{Members: profiles.Members{PreRemove: program}}, exec: true},
+		"only a client": {profile: profiles.Profile{Client: &profiles.Client{Argv: program.Argv}}},
+		"only HTTP":     {profile: profiles.Profile{Hooks: profiles.Hooks{ClusterID: get}}, portForward: true},
+		"only programs": {profile: profiles.Profile{Members: profiles.Members{PreRemove: program}}, exec: true},
 	} {
 		target := access.TargetCluster{Deployment: "db", Namespace: "db"}
 		target.Execs, target.UsesHTTP = commandTransports(test.profile)

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/confinedfs"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/kustomize/manifest"
@@ -27,7 +28,7 @@ type Deployment struct {
 	Topology *regions.Topology
 	// Problems are warnings and notes about the topology and the built objects.
 	Problems  regions.Problems
-	Profile   kustomize.Profile
+	Profile   profiles.Profile
 	Rendering kustomize.Rendering
 	Desired   map[string][]map[string]any // built objects, per cluster
 	// SkippedClusters lists the clusters of a rollback's topology that the current topology lacks. They are not changed.
@@ -176,7 +177,7 @@ func (s *Session) renderOverlays(parsed TopologyFile) (*Deployment, error) {
 }
 
 // completeRendering adds the patches that depend on the built objects. An overlay that does not build is left for buildOverlays to report.
-func completeRendering(r kustomize.Rendering, t *regions.Topology, p kustomize.Profile) error {
+func completeRendering(r kustomize.Rendering, t *regions.Topology, p profiles.Profile) error {
 	if !t.HasIdentity() && !r.MaySetSyncOptions(t) {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // candidate is a file, or one entry of an archive, after it has been read.
@@ -24,7 +24,7 @@ type candidate struct {
 	wasConverted bool
 }
 
-func readCandidate(file File, content io.Reader, p kustomize.Profile) (candidate, error) {
+func readCandidate(file File, content io.Reader, p profiles.Profile) (candidate, error) {
 	v, err := NewVerifier(p)
 	if err == nil {
 		_, err = io.Copy(v, content)
@@ -45,7 +45,7 @@ var errSeveralSnapshots = errors.New("contains more than one possible snapshot")
 
 // selectEntry returns the only snapshot in an archive. If there is none, it returns the largest entry, whose damage explains why. It never
 // chooses among several, even if only one is intact, because that could be an old one.
-func selectEntry(ctx context.Context, archive candidate, p kustomize.Profile, limit int64) (candidate, error) {
+func selectEntry(ctx context.Context, archive candidate, p profiles.Profile, limit int64) (candidate, error) {
 	var all []candidate
 	walker := archiveWalker{cancelled: ctx.Err, remaining: limit}
 	walker.visit = func(name string, content io.Reader) error {

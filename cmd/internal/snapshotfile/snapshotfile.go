@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // Info identifies the content of a snapshot file.
@@ -35,7 +35,7 @@ type Options struct {
 
 // Check reads a whole snapshot, which may be the only one in a gzip, zip or tar file, and verifies its checksum. A file that cannot be
 // restored is invalid input.
-func Check(ctx context.Context, path string, p kustomize.Profile, o Options) (File, error) {
+func Check(ctx context.Context, path string, p profiles.Profile, o Options) (File, error) {
 	if err := RequireSupport(p); err != nil {
 		return File{}, err
 	}

@@ -14,10 +14,11 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 )
 
-func loadProfile(t *testing.T, name string) kustomize.Profile {
+func loadProfile(t *testing.T, name string) profiles.Profile {
 	t.Helper()
 	p, err := kustomize.LoadProfile(name)
 	assert.NilError(t, err)

@@ -8,7 +8,7 @@ import (
 	"hash"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // Verifier checks a snapshot that is written to it. The snapshot's last bytes must be the SHA-256 checksum of all earlier bytes.
@@ -23,7 +23,7 @@ type Verifier struct {
 }
 
 // RequireSupport returns an invalid-input error if quorate cannot take snapshots of a profile's database.
-func RequireSupport(p kustomize.Profile) error {
+func RequireSupport(p profiles.Profile) error {
 	if p.Snapshots != nil {
 		return nil
 	}
@@ -32,7 +32,7 @@ func RequireSupport(p kustomize.Profile) error {
 }
 
 // NewVerifier returns a Verifier for the snapshots of a profile's database. A valid profile has only one checksum format.
-func NewVerifier(p kustomize.Profile) (*Verifier, error) {
+func NewVerifier(p profiles.Profile) (*Verifier, error) {
 	if err := RequireSupport(p); err != nil {
 		return nil, err
 	}

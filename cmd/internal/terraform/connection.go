@@ -9,14 +9,14 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
 )
 
 // connectionDetails returns the result keys with which clients connect. Without a DNS zone there are no endpoints, and without a port in
 // the profile the endpoints are only host names.
-func connectionDetails(t *regions.Topology, profile kustomize.Profile, desired map[string][]map[string]any) map[string]string {
+func connectionDetails(t *regions.Topology, profile profiles.Profile, desired map[string][]map[string]any) map[string]string {
 	port := ""
 	if number := cmp.Or(profile.Ports["client"], profile.SeedPort); number != 0 {
 		port = strconv.Itoa(number)
@@ -40,7 +40,7 @@ func connectionDetails(t *regions.Topology, profile kustomize.Profile, desired m
 }
 
 // ConnectionString returns the profile's client.connectionString for the topology's replicas, or "" without a template or a DNS zone.
-func ConnectionString(t *regions.Topology, profile kustomize.Profile) string {
+func ConnectionString(t *regions.Topology, profile profiles.Profile) string {
 	return connectionDetails(t, profile, nil)["connection_string"]
 }
 

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"time"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
 
 // ArchiveReports sends a status or inspect request to every running replica. It fails as CompareConfiguration does.
-func (c Client) ArchiveReports(ctx context.Context, p kustomize.Profile, states []regions.ClusterState, request archive.Request) (
+func (c Client) ArchiveReports(ctx context.Context, p profiles.Profile, states []regions.ClusterState, request archive.Request) (
 	archive.Reports, error,
 ) {
 	return queryRunning(ctx, c, states, request.Hook(p.Archive, c.Topology), archive.ParseReport)
@@ -31,7 +31,7 @@ func (e *JobError) Error() string { return e.Message }
 const JobPollInterval = time.Second
 
 // PollJob starts or polls a job in a replica. It returns a *JobError if the job has failed.
-func (c Client) PollJob(ctx context.Context, p kustomize.Profile, pod Pod, request archive.Request) (job archive.Job, err error) {
+func (c Client) PollJob(ctx context.Context, p profiles.Profile, pod Pod, request archive.Request) (job archive.Job, err error) {
 	stdout, err := c.query(ctx, pod, request.Hook(p.Archive, c.Topology))
 	if err == nil {
 		job, err = archive.ParseJob(stdout)
@@ -47,7 +47,7 @@ func (c Client) PollJob(ctx context.Context, p kustomize.Profile, pod Pod, reque
 
 // AwaitJob polls a job until it ends, or has not advanced for the timeout. A request that fails is repeated, because the job continues
 // without it. report receives what the job is doing.
-func (c Client) AwaitJob(ctx context.Context, p kustomize.Profile, pod Pod, request archive.Request, timeout time.Duration,
+func (c Client) AwaitJob(ctx context.Context, p profiles.Profile, pod Pod, request archive.Request, timeout time.Duration,
 	report func(string),
 ) (archive.Point, error) {
 	progress, advanced := int64(-1), c.Clock.Now()
@@ -73,7 +73,7 @@ func (c Client) AwaitJob(ctx context.Context, p kustomize.Profile, pod Pod, requ
 }
 
 // Origin returns the origin that the first responding replica reports, which may be nil. It fails if none responds.
-func (c Client) Origin(ctx context.Context, p kustomize.Profile) (*archive.Point, error) {
+func (c Client) Origin(ctx context.Context, p profiles.Profile) (*archive.Point, error) {
 	var errs []error
 	for _, r := range regions.WithoutRemovedClusters(c.Topology).MemberReplicas() {
 		stdout, err := c.query(ctx, Pod{ID: r.ID}, archive.Request{Operation: archive.Status}.Hook(p.Archive, c.Topology))

@@ -10,7 +10,6 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbconfig"
@@ -21,7 +20,7 @@ import (
 
 // CompareConfiguration runs configuration.compare in every running member and ready read replica. It fails if a ready member does not
 // respond, or if none does, and then still returns the other reports. states must be in rollout order.
-func (c Client) CompareConfiguration(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) (dbconfig.Reports, error) {
+func (c Client) CompareConfiguration(ctx context.Context, p profiles.Profile, states []regions.ClusterState) (dbconfig.Reports, error) {
 	hook := dbconfig.WithDesired(p.Configuration.Compare, c.Topology)
 	readers, members, err := queryWithReadReplicas(ctx, c, states, regions.PodState.IsUp, hook, dbconfig.ParseReport)
 	if len(members) == 0 {

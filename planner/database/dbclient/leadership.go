@@ -9,7 +9,6 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/database/diagnosis"
@@ -58,7 +57,7 @@ func LastMessage(output string) (message string) {
 
 // SelectSuccessor is SelectLeader for a switchover that the user requested. Without a leader that can commit, it chooses a candidate that
 // may take over.
-func (c Client) SelectSuccessor(ctx context.Context, p kustomize.Profile, states []regions.ClusterState,
+func (c Client) SelectSuccessor(ctx context.Context, p profiles.Profile, states []regions.ClusterState,
 	groups [][]regions.ReplicaID,
 ) leadership.Selection {
 	if p.Hooks.Handover.TakeOver == nil || len(groups) == 0 {
@@ -71,7 +70,7 @@ func (c Client) SelectSuccessor(ctx context.Context, p kustomize.Profile, states
 	return choice
 }
 
-func (c Client) selectTransferOrTakeOver(ctx context.Context, p kustomize.Profile, states []regions.ClusterState,
+func (c Client) selectTransferOrTakeOver(ctx context.Context, p profiles.Profile, states []regions.ClusterState,
 	groups [][]regions.ReplicaID,
 ) (choice leadership.Selection) {
 	var reports diagnosis.Reports
@@ -106,7 +105,7 @@ func (c Client) selectTransferOrTakeOver(ctx context.Context, p kustomize.Profil
 }
 
 // needsTakeOver reports whether there is no leader that could transfer its role. A stalled leader may still claim it.
-func (c Client) needsTakeOver(ctx context.Context, p kustomize.Profile, states []regions.ClusterState, choice leadership.Selection,
+func (c Client) needsTakeOver(ctx context.Context, p profiles.Profile, states []regions.ClusterState, choice leadership.Selection,
 	reports diagnosis.Reports,
 ) bool {
 	switch writable, _ := reports.Writable(); {
@@ -122,7 +121,7 @@ func (c Client) needsTakeOver(ctx context.Context, p kustomize.Profile, states [
 }
 
 // SelectLeader queries the ready replicas, and chooses a leader from the groups of candidates (see leadership.Status.Select).
-func (c Client) SelectLeader(ctx context.Context, p kustomize.Profile, states []regions.ClusterState,
+func (c Client) SelectLeader(ctx context.Context, p profiles.Profile, states []regions.ClusterState,
 	groups [][]regions.ReplicaID,
 ) leadership.Selection {
 	pods := lists.FlatMap(states, c.ReadyPods)
@@ -138,7 +137,7 @@ func (c Client) SelectLeader(ctx context.Context, p kustomize.Profile, states []
 }
 
 // checkHealthOf returns the first problem that the health check finds with these replicas, or "". All others may be down.
-func (c Client) checkHealthOf(ctx context.Context, p kustomize.Profile, states []regions.ClusterState, pods []Pod) string {
+func (c Client) checkHealthOf(ctx context.Context, p profiles.Profile, states []regions.ClusterState, pods []Pod) string {
 	if p.Hooks.Gate == nil {
 		return ""
 	}

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/database/participation"
@@ -19,7 +18,7 @@ import (
 
 // Participation queries every replica that may be running, ready or not, for its vote and its part in commits. A failed query only leaves
 // a report incomplete, so the error is nil unless a command was forbidden.
-func (c Client) Participation(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) ([]participation.Report, error) {
+func (c Client) Participation(ctx context.Context, p profiles.Profile, states []regions.ClusterState) ([]participation.Report, error) {
 	var mu sync.Mutex
 	var denied error
 	exec := c.Exec
@@ -75,7 +74,7 @@ func (c Client) queryParticipation(ctx context.Context, h profiles.Hooks, pod Po
 
 // findMissingData reads the member list of a range-based database, whose dead members keep their votes until those are re-replicated.
 // Only a member's removal proves that they are. A replica with an empty volume answers queries before that, as a new member.
-func (c Client) findMissingData(ctx context.Context, p kustomize.Profile, pod Pod, all []regions.ClusterState, into *participation.Report) {
+func (c Client) findMissingData(ctx context.Context, p profiles.Profile, pod Pod, all []regions.ClusterState, into *participation.Report) {
 	if into.Votes != participation.Yes || c.Topology.Spec.Survive.Model != regions.ModelRanges || p.Members.List == nil {
 		return
 	}

@@ -12,7 +12,6 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/database/quorum"
@@ -28,7 +27,7 @@ const (
 
 // ReplicaReports queries every replica that may be running in the given clusters, concurrently. It returns nil if the profile has no
 // quorum check.
-func (c Client) ReplicaReports(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) []regions.ReplicaReport {
+func (c Client) ReplicaReports(ctx context.Context, p profiles.Profile, states []regions.ClusterState) []regions.ReplicaReport {
 	if !dboutput.SupportsQuorumQuery(p.Hooks) {
 		return nil
 	}
@@ -43,7 +42,7 @@ func (c Client) ReplicaReports(ctx context.Context, p kustomize.Profile, states 
 // ReportsIfIdentitiesDiffer returns ReplicaReports if the replicas may belong to more than one database, or to another one than the state
 // ConfigMaps record. Otherwise it returns nil, after one command per member of a single quorum group, or else one per cluster.
 // The error names a cluster that has ready replicas, but reported no database ID, or a ready replica that may be one side of a split brain.
-func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) (
+func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p profiles.Profile, states []regions.ClusterState) (
 	[]regions.ReplicaReport, error,
 ) {
 	var mu sync.Mutex
@@ -120,7 +119,7 @@ func undecidedReplicaErrors(reports, identities []regions.ReplicaReport, states 
 }
 
 // queryIdentities returns reports that have only DatabaseID and Members.
-func (c Client) queryIdentities(ctx context.Context, p kustomize.Profile, states []regions.ClusterState) []regions.ReplicaReport {
+func (c Client) queryIdentities(ctx context.Context, p profiles.Profile, states []regions.ClusterState) []regions.ReplicaReport {
 	if own := p.Hooks.OwnStatus; own != nil {
 		return c.queryPods(c.possiblyRunningPods(states), func(pod Pod) regions.ReplicaReport {
 			client := c.forNodeOf(pod, states)
@@ -192,7 +191,7 @@ func (c Client) runReportHooks(ctx context.Context, pod Pod, hooks ...*profiles.
 	return outputs
 }
 
-func (c Client) reportFromOwnStatus(ctx context.Context, p kustomize.Profile, pod Pod, all []regions.ClusterState) regions.ReplicaReport {
+func (c Client) reportFromOwnStatus(ctx context.Context, p profiles.Profile, pod Pod, all []regions.ClusterState) regions.ReplicaReport {
 	own := p.Hooks.OwnStatus
 	outputs := c.runReportHooks(ctx, pod, &own.Status, &own.Members, p.Hooks.Serves)
 	report := dboutput.ReadOwnStatus(*own, pod.ID, outputs[0], outputs[2])
@@ -212,7 +211,7 @@ func hasTimedOut(out dboutput.Output) bool {
 	return strings.Contains(text, context.DeadlineExceeded.Error()) || strings.Contains(text, "timed out")
 }
 
-func (c Client) reportFromQuorumHooks(ctx context.Context, p kustomize.Profile, pod Pod, all []regions.ClusterState) regions.ReplicaReport {
+func (c Client) reportFromQuorumHooks(ctx context.Context, p profiles.Profile, pod Pod, all []regions.ClusterState) regions.ReplicaReport {
 	outputs := c.runQuorumHooks(ctx, p, pod)
 	status := dboutput.ReadQuorum(p.Hooks, pod.ID, outputs[0], outputs[1])
 	report := regions.ReplicaReport{
@@ -228,7 +227,7 @@ func (c Client) reportFromQuorumHooks(ctx context.Context, p kustomize.Profile, 
 
 // runQuorumHooks returns the outputs of quorumRead, noQuorum, clusterID and the member list. If commands are scheduled, noQuorum runs
 // first: without a quorum the others may hang, and would block the only query that can report the loss.
-func (c Client) runQuorumHooks(ctx context.Context, p kustomize.Profile, pod Pod) []dboutput.Output {
+func (c Client) runQuorumHooks(ctx context.Context, p profiles.Profile, pod Pod) []dboutput.Output {
 	if c.statusDiagnosis != nil && p.Hooks.Acknowledgements != nil { // only a commit needs the followers of such a database
 		if takesPart, isKnown := c.statusDiagnosis().TakesPartInCommits(pod.ID); isKnown {
 			var read dboutput.Output
@@ -248,7 +247,7 @@ func (c Client) runQuorumHooks(ctx context.Context, p kustomize.Profile, pod Pod
 	return slices.Insert(c.runReportHooks(ctx, pod, p.Hooks.Serves, p.Hooks.ClusterID, memberListHook(p)), 1, noQuorum)
 }
 
-func memberListHook(p kustomize.Profile) *profiles.Hook {
+func memberListHook(p profiles.Profile) *profiles.Hook {
 	if p.Members.List == nil {
 		return nil
 	}
@@ -256,7 +255,7 @@ func memberListHook(p kustomize.Profile) *profiles.Hook {
 }
 
 // parseMembers returns nil if the command failed or its output is not a member list.
-func (c Client) parseMembers(p kustomize.Profile, out dboutput.Output, states []regions.ClusterState) regions.DatabaseMembers {
+func (c Client) parseMembers(p profiles.Profile, out dboutput.Output, states []regions.ClusterState) regions.DatabaseMembers {
 	if p.Members.List == nil || out.Failure != "" || out.ExitCode != 0 {
 		return nil
 	}

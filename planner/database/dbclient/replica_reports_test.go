@@ -11,6 +11,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -21,7 +22,7 @@ import (
 // recordedEtcd replays the output of real etcd members: one in each of the clusters a, b and c.
 type recordedEtcd struct {
 	client   dbclient.Client
-	profile  kustomize.Profile
+	profile  profiles.Profile
 	states   []regions.ClusterState
 	outputs  map[string]map[string]dboutput.Output // by situation and command
 	commands int

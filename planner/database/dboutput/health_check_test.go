@@ -8,6 +8,7 @@ import (
 
 	"gotest.tools/v3/golden"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 )
 
@@ -22,7 +23,7 @@ func nodeStatusRow(id, host, available, live, unavailable, underreplicated strin
 		available + "," + live + ",20,20,60," + unavailable + "," + underreplicated + "\n"
 }
 
-func mustLoadProfile(t testing.TB, name string) kustomize.Profile {
+func mustLoadProfile(t testing.TB, name string) profiles.Profile {
 	t.Helper()
 	p, err := kustomize.LoadProfile(name)
 	if err != nil {
@@ -32,7 +33,7 @@ func mustLoadProfile(t testing.TB, name string) kustomize.Profile {
 }
 
 // writeHealthReport writes one problem per line.
-func writeHealthReport(output *strings.Builder, name string, p kustomize.Profile, hosts []string, answers ...HealthResponse) {
+func writeHealthReport(output *strings.Builder, name string, p profiles.Profile, hosts []string, answers ...HealthResponse) {
 	fmt.Fprintf(output, "%s:\n", name)
 	problems := EvaluateHealth(*p.Hooks.Gate, p.SeedPort, answers, hosts)
 	for _, problem := range problems {
@@ -226,7 +227,7 @@ func FuzzJudge(f *testing.F) {
 	f.Add(etcdStatusJSON, 1)
 	f.Add(`{"members":[{"name":"a","isLearner":[[]]},{"name":{}},{}]}`, 1)
 	f.Add(`[{"Endpoint":null,"Status":[]}]`, 1)
-	profiles := []kustomize.Profile{mustLoadProfile(f, "cockroachdb"), mustLoadProfile(f, "etcd")}
+	profiles := []profiles.Profile{mustLoadProfile(f, "cockroachdb"), mustLoadProfile(f, "etcd")}
 	f.Fuzz(func(t *testing.T, output string, n int) {
 		p := profiles[uint(n)%2]
 		const missingHost = "nobody.none.example.com"

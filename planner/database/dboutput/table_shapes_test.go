@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func decodeCommands(t *testing.T, text string) profiles.Definition {
+func decodeCommands(t *testing.T, text string) profiles.Profile {
 	t.Helper()
 	const head = "apiVersion: quorate.dev/v1alpha1\nkind: Profile\nname: db\nmodel: quorum-group\n"
 	d, err := profiles.Decode([]byte(head+text), profiles.ConnectionOptions{})

@@ -113,7 +113,7 @@ hooks:
 		return dboutput.Output{Stdout: `{"leads":true}`}, nil
 	}
 	problems, err := c.checkHealth(t.Context(), planner.Input{
-		Topology: topology, Profile: kustomize.Profile{Hooks: d.Hooks}, Observed: []planner.Observation{{Cluster: "e1", State: state}},
+		Topology: topology, Profile: profiles.Profile{Hooks: d.Hooks}, Observed: []planner.Observation{{Cluster: "e1", State: state}},
 	})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, problems, []string{

@@ -1,4 +1,4 @@
-package kustomize
+package profiles
 
 import (
 	"errors"
@@ -9,15 +9,14 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/profiles"
 )
 
 // Released versions hashed the JSON of a profile's Go struct, including its connection settings. The profile's former/ directory keeps
 // that JSON, with placeholders for the parts that depend on the topology. Newer profiles have no such files.
 
 // legacyDigestV1 returns the digest that commit 15f7125 wrote into saved plans, or "" if the profile did not exist then.
-func legacyDigestV1(dir fs.FS, opts profiles.ConnectionOptions) (string, error) {
-	text, err := readLegacyDefinition(dir, "former", profiles.ConnectionOptions{CertDir: opts.CertDir})
+func legacyDigestV1(dir fs.FS, opts ConnectionOptions) (string, error) {
+	text, err := readLegacyDefinition(dir, "former", ConnectionOptions{CertDir: opts.CertDir})
 	if text == "" {
 		return "", err
 	}
@@ -25,7 +24,7 @@ func legacyDigestV1(dir fs.FS, opts profiles.ConnectionOptions) (string, error) 
 }
 
 // legacyDigestV2 returns the digest of commit 94c3d5b9, whose definition includes v1Digest.
-func legacyDigestV2(dir fs.FS, opts profiles.ConnectionOptions, v1Digest string) (string, error) {
+func legacyDigestV2(dir fs.FS, opts ConnectionOptions, v1Digest string) (string, error) {
 	text, err := readLegacyDefinition(dir, "former/94c3d5b9", opts)
 	if text == "" {
 		return "", err
@@ -38,7 +37,7 @@ func legacyDigestV2(dir fs.FS, opts profiles.ConnectionOptions, v1Digest string)
 }
 
 // readLegacyDefinition returns the most specific variant of a definition. A variant is missing if it equals a less specific one.
-func readLegacyDefinition(dir fs.FS, version string, opts profiles.ConnectionOptions) (string, error) {
+func readLegacyDefinition(dir fs.FS, version string, opts ConnectionOptions) (string, error) {
 	variants := []string{"plain"}
 	if opts.CertDir != "" {
 		variants = []string{"secure", "plain"}

@@ -1,4 +1,4 @@
-package kustomize
+package profiles
 
 import (
 	"cmp"

@@ -13,7 +13,7 @@ const (
 	DefaultHealthCheckInterval = "5s"
 )
 
-func (d *Definition) applyDefaults() {
+func (d *Profile) applyDefaults() {
 	if d.DefaultVoters == nil && d.Model != survival.ModelQuorumGroup {
 		d.DefaultVoters = map[survival.Failure]int{survival.FailureNode: 3, survival.FailureZone: 3, survival.FailureRegion: 5}
 	}

@@ -1,4 +1,4 @@
-package kustomize
+package profiles
 
 import (
 	"reflect"
@@ -6,7 +6,6 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/internal/profiles"
 )
 
 func TestProfileDigestCoversBehaviourOnly(t *testing.T) {
@@ -28,7 +27,7 @@ func TestProfileDigestCoversBehaviourOnly(t *testing.T) {
 		"rule syntax":    {func(p *Profile) { p.Hooks.Replication.Parents, p.Hooks.Replication.Constraints = nil, nil }, false},
 		"old digests":    {func(p *Profile) { p.Formerly = []string{"sha256:0"} }, false},
 	} {
-		p, err := LoadProfile("cockroachdb")
+		p, err := Load("cockroachdb", ConnectionOptions{AdvertisedScheme: "http"})
 		assert.NilError(t, err)
 		before := p.Digest()
 		c.edit(&p)
@@ -45,7 +44,7 @@ func TestProfileDigestIgnoresGoNames(t *testing.T) {
 	after := struct {
 		Limit   string         `yaml:"timeout"`
 		Command []string       `yaml:"argv"`
-		Added   *profiles.Hook `yaml:"added"`
+		Added   *Hook `yaml:"added"`
 	}{Limit: "1s", Command: []string{"a"}}
 	assert.DeepEqual(t, digestValue(reflect.ValueOf(before), ""), digestValue(reflect.ValueOf(after), ""))
 }

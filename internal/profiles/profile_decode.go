@@ -9,67 +9,12 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"quorate.dev/quorate/internal/survival"
 )
-
-// Definition is a decoded profile.yaml, from which both kustomize.Profile and profiles.Facts are built. kustomize.Profile documents
-// the fields.
-//
-// C, T and R are the Certificates, Topology and Running types of package internal/profiles. They are type parameters because that
-// package imports this one.
-type Definition struct {
-	APIVersion     string                   `yaml:"apiVersion"`
-	Kind           string                   `yaml:"kind"`
-	Name           string                   `yaml:"name"`
-	Formerly       []string                 `yaml:"compatibleDigests"`
-	Model          survival.Model           `yaml:"model"`
-	Container      string                   `yaml:"container"`
-	Ports          map[string]int           `yaml:"ports"`
-	SeedPort       int                      `yaml:"seedPort"`
-	DefaultVoters  map[survival.Failure]int `yaml:"defaultVoters"`
-	Members        Members                  `yaml:"members"`
-	FixedFlags     []string                 `yaml:"fixedFlags"`
-	FixedVariables []string                 `yaml:"fixedVariables"`
-	Upgrade        Upgrade                  `yaml:"upgrade"`
-	Hooks          Hooks                    `yaml:"hooks"`
-	Settings       []Setting                `yaml:"settings"`
-	Client         *Client                  `yaml:"client"`
-	Shadowing      *EnvFlagConflict         `yaml:"envFlagConflict"`
-	Snapshots      *Snapshots               `yaml:"snapshots"`
-	// DataPaths lists, by container name, the absolute paths that must be on a PVC. A full-restart drill requires them.
-	DataPaths map[string][]string `yaml:"dataPaths"`
-	// Layout restricts the topology's regions and replica counts.
-	Layout Layout `yaml:"layout"`
-	// MemberName limits the names by which the database knows its members.
-	MemberName MemberName `yaml:"memberName"`
-	// Images are rules that warn about a spec.image with which the built-in manifests probably cannot start.
-	Images []ValueRule `yaml:"images"`
-	// Sidecars are the further containers that hold part of the database's state.
-	Sidecars []Sidecar `yaml:"sidecars"`
-	// GeneratedSecrets are environment variables of the database container. Each gets a random value that is the same in all clusters.
-	GeneratedSecrets []string `yaml:"generatedSecrets"`
-	// Configuration reconciles spec.parameters and spec.clientAuthentication.
-	Configuration *Configuration `yaml:"configuration"`
-	// Archive backs up to and restores from the repository of spec.archive.
-	Archive *Archive `yaml:"archive"`
-	// Import copies a database from a running server, for `quorate import`.
-	Import *Import `yaml:"import"`
-	// Scripts describes the ConfigMap with the files that the commands run.
-	Scripts *Scripts `yaml:"scripts"`
-	// Endpoints describes the proxies of spec.endpoints.
-	Endpoints *Endpoints `yaml:"endpoints"`
-	// Identity describes the replica IDs and the peer list that the database needs from spec.identity.
-	Identity     Identity `yaml:"identity"`
-	Certificates Certificates      `yaml:"certificates"`
-	Topology     Topology      `yaml:"topology"`
-	Running      CommandLine      `yaml:"commandLine"`
-}
 
 // Decode decodes the content of a profile.yaml, with commands that connect to the database as opts specifies. It rejects unknown
 // fields. Call Validate on the result before using its commands.
-func Decode(data []byte, opts ConnectionOptions) (Definition, error) {
-	var d Definition
+func Decode(data []byte, opts ConnectionOptions) (Profile, error) {
+	var d Profile
 	data, err := expandConnection(data, opts)
 	if err != nil {
 		return d, err
@@ -85,9 +30,9 @@ func Decode(data []byte, opts ConnectionOptions) (Definition, error) {
 // unknownFieldPattern matches the YAML decoder's error for an unknown field, which prints a Go type.
 var unknownFieldPattern = regexp.MustCompile(`field (.+) not found in type .*`)
 
-// DecodeBuiltin is Decode for an embedded profile. It ignores unknown fields, which saves encoding and parsing the document again.
-func DecodeBuiltin(data []byte, opts ConnectionOptions) (Definition, error) {
-	var d Definition
+// decodeBuiltin is Decode for an embedded profile. It ignores unknown fields, which saves encoding and parsing the document again.
+func decodeBuiltin(data []byte, opts ConnectionOptions) (Profile, error) {
+	var d Profile
 	var root yaml.Node
 	if err := yaml.Unmarshal(data, &root); err != nil || len(root.Content) == 0 {
 		return d, err
@@ -111,7 +56,7 @@ func withoutGoTypes(err error) error {
 }
 
 // Validate returns every error in the definition.
-func (d Definition) Validate() []error {
+func (d Profile) Validate() []error {
 	var errs []error
 	if d.Name == "" {
 		errs = append(errs, errors.New("the field \"name\" is missing"))
