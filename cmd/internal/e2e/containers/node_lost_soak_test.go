@@ -60,12 +60,12 @@ func (d *etcdDeployment) expectLostNodeRefusals(cluster string) {
 	assert.Assert(d.t, after.UID == before.UID && after.Spec.NodeName == before.Spec.NodeName)
 }
 
-// runPrintedCommands runs the commands in a status as they are printed.
-func (d *etcdDeployment) runPrintedCommands(sentence string, want int) {
+// runPrintedCommands runs the first n of the two commands in a status, as they are printed.
+func (d *etcdDeployment) runPrintedCommands(sentence string, n int) {
 	d.t.Helper()
 	commands := regexp.MustCompile("`(kubectl|quorate) ([^`]+)`").FindAllStringSubmatch(sentence, -1)
-	assert.Equal(d.t, len(commands), want, sentence)
-	for _, command := range commands {
+	assert.Equal(d.t, len(commands), 2, sentence)
+	for _, command := range commands[:n] {
 		if words := strings.Fields(command[2]); command[1] == "kubectl" {
 			d.mustKubectl(words[slices.Index(words, "--context")+1], words...)
 		} else {
@@ -83,7 +83,8 @@ func (d *etcdDeployment) checkLostNodes(c *workloadClient, leader func() string)
 	pod := d.replicaPod(cluster)
 	d.sandbox.signalKubelet(pod.Spec.NodeName, syscall.SIGSTOP)
 	d.t.Cleanup(func() { d.sandbox.signalKubelet(pod.Spec.NodeName, syscall.SIGCONT) })
-	lost := regions.LostNode{Name: pod.Spec.NodeName, State: regions.NodeUnreachable, Volume: regions.VolumeMovable}
+	// The sandbox's volumes can move, but their PVs are of type local, which does not show that.
+	lost := regions.LostNode{Name: pod.Spec.NodeName, State: regions.NodeUnreachable, Volume: regions.VolumeUnknown}
 	d.waitForLostNode(cluster, lost)
 	d.expectLostNodeRefusals(cluster)
 	c.waitForWrites(10)
@@ -95,7 +96,7 @@ func (d *etcdDeployment) checkLostNodes(c *workloadClient, leader func() string)
 	cluster = leader()
 	lost.Name = d.replicaPod(cluster).Spec.NodeName
 	d.sandbox.mustRunSandboxCLI(d.t, "kill", lost.Name)
-	d.runPrintedCommands(d.waitForLostNode(cluster, lost), 1)
+	d.runPrintedCommands(d.waitForLostNode(cluster, lost), 1) // the second is for a volume that does not attach
 	healthy()
 	assert.Assert(d.t, d.replicaPod(cluster).Spec.NodeName != lost.Name)
 
