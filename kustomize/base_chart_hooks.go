@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // The output of `helm template` includes hooks that Helm and Argo CD do not apply during an installation or upgrade.
@@ -12,7 +14,7 @@ import (
 // isNonInstallHook reports whether an object is a hook only for deletion, rollback or tests. Applied with the rest, a cleanup Job would
 // delete the data during the installation.
 func isNonInstallHook(object *yaml.Node) bool {
-	annotations := yamlChild(yamlChild(object, "metadata"), "annotations")
+	annotations := yamlnode.Follow(yamlnode.Follow(object, "metadata"), "annotations")
 	var phases []string
 	for _, key := range []string{"helm.sh/hook", "argocd.argoproj.io/hook"} {
 		phases = append(phases, strings.FieldsFunc(yamlString(annotations, key), func(r rune) bool { return r == ',' || r == ' ' })...)

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,11 +25,11 @@ type podDNSOption struct{ Name, Value string }
 
 // mergePodSpec applies a manifest or a strategic merge patch: null removes a field, and lists are replaced (see PodDNSConfig).
 func (d *podDNSSettings) mergePodSpec(podSpec *yaml.Node) {
-	if policy := yamlChild(podSpec, "dnsPolicy"); policy != nil {
+	if policy := yamlnode.Follow(podSpec, "dnsPolicy"); policy != nil {
 		d.setField("dnsPolicy", policy.Value)
 	}
 	var config map[string]any
-	if n := yamlChild(podSpec, "dnsConfig"); n == nil || n.Decode(&config) != nil {
+	if n := yamlnode.Follow(podSpec, "dnsConfig"); n == nil || n.Decode(&config) != nil {
 		return // the API server rejects any other type
 	}
 	merged := map[string]any{}
@@ -112,12 +113,12 @@ func (d podDNSSettings) searchesAndOptions(namespace, kubeDomain string) (search
 // kustomize to report.
 func (r *baseReader) applyDNSPatches(file string, root *yaml.Node, statefulSets []baseStatefulSet) {
 	for _, field := range []string{"patchesStrategicMerge", "patches", "patchesJson6902"} {
-		list := yamlChild(root, field)
+		list := yamlnode.Follow(root, field)
 		if list == nil {
 			continue
 		}
 		for _, patch := range list.Content {
-			r.applyDNSPatch(path.Dir(file), resolveAlias(patch), statefulSets)
+			r.applyDNSPatch(path.Dir(file), yamlnode.Resolve(patch), statefulSets)
 		}
 	}
 }
@@ -138,7 +139,7 @@ func (r *baseReader) applyDNSPatch(dir string, patch *yaml.Node, statefulSets []
 		for i := range statefulSets {
 			var operations []map[string]any
 			switch {
-			case !patchTargetsStatefulSet(yamlChild(patch, "target"), doc.Content[0], statefulSets[i]):
+			case !patchTargetsStatefulSet(yamlnode.Follow(patch, "target"), doc.Content[0], statefulSets[i]):
 			case doc.Decode(&operations) == nil:
 				_ = statefulSets[i].dns.applyJSONPatch(operations)
 			default:
@@ -154,7 +155,7 @@ func patchTargetsStatefulSet(target, doc *yaml.Node, sts baseStatefulSet) bool {
 		APIVersion: yamlString(target, "group") + "/", Kind: cmp.Or(yamlString(target, "kind"), "StatefulSet"),
 	}
 	if target == nil {
-		name, ref = regexp.QuoteMeta(yamlString(yamlChild(doc, "metadata"), "name")), regions.ObjectRef{
+		name, ref = regexp.QuoteMeta(yamlString(yamlnode.Follow(doc, "metadata"), "name")), regions.ObjectRef{
 			APIVersion: yamlString(doc, "apiVersion"), Kind: cmp.Or(yamlString(doc, "kind"), "StatefulSet"),
 		}
 	}

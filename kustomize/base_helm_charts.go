@@ -4,6 +4,8 @@ import (
 	"path"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 const helmChartHint = "quorate does not run Helm: render the chart with `helm template RELEASE CHART --namespace NAMESPACE --values " +
@@ -16,7 +18,7 @@ const helmChartFile = "Chart.yaml"
 // kustomize, it ignores helmGlobals and empty lists.
 func findHelmChart(files map[string][]byte, dir string, root *yaml.Node) (field string, line int) {
 	for _, field := range []string{"helmCharts", "helmChartInflationGenerator"} {
-		if charts := yamlChild(root, field); charts != nil && len(charts.Content) > 0 {
+		if charts := yamlnode.Follow(root, field); charts != nil && len(charts.Content) > 0 {
 			return field, charts.Line
 		}
 	}
@@ -27,7 +29,7 @@ func findHelmChart(files map[string][]byte, dir string, root *yaml.Node) (field 
 		}
 		docs, _ := parseYAMLDocuments(config) // syntax errors are reported where the file is read
 		for _, doc := range docs {
-			if kind := yamlString(documentRoot(doc), "kind"); kind == "HelmChartInflationGenerator" {
+			if kind := yamlString(yamlnode.Root(doc), "kind"); kind == "HelmChartInflationGenerator" {
 				return "generators: " + kind, entry.Line
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -38,9 +39,9 @@ func (r *baseReader) stripLiveFields(file string, docs []*yaml.Node) []*yaml.Nod
 // sanitizeObject removes server-populated fields from an object or the items of a List. It returns false for an object to drop from the
 // base: one that the cluster generates, or a hook that does not run at installation.
 func sanitizeObject(object *yaml.Node, changed *bool) bool {
-	if items := yamlChild(object, "items"); items != nil && strings.HasSuffix(yamlString(object, "kind"), "List") {
+	if items := yamlnode.Follow(object, "items"); items != nil && strings.HasSuffix(yamlString(object, "kind"), "List") {
 		before := len(items.Content)
-		items.Content = slices.DeleteFunc(items.Content, func(item *yaml.Node) bool { return !sanitizeObject(resolveAlias(item), changed) })
+		items.Content = slices.DeleteFunc(items.Content, func(item *yaml.Node) bool { return !sanitizeObject(yamlnode.Resolve(item), changed) })
 		*changed = *changed || len(items.Content) < before
 		return true
 	}
@@ -64,13 +65,13 @@ func sanitizeObject(object *yaml.Node, changed *bool) bool {
 
 // isLiveObject reports whether an object was exported from a cluster. Generators also write some of these fields, but empty.
 func isLiveObject(object *yaml.Node) bool {
-	metadata := yamlChild(object, "metadata")
+	metadata := yamlnode.Follow(object, "metadata")
 	for _, field := range []string{"uid", "resourceVersion", "managedFields", "creationTimestamp", "ownerReferences"} {
-		if n := yamlChild(metadata, field); n != nil && (len(n.Content) > 0 || n.Value != "" && n.ShortTag() != "!!null") {
+		if n := yamlnode.Follow(metadata, field); n != nil && (len(n.Content) > 0 || n.Value != "" && n.ShortTag() != "!!null") {
 			return true
 		}
 	}
-	return yamlChild(yamlChild(metadata, "annotations"), annotationLastApplied) != nil
+	return yamlnode.Follow(yamlnode.Follow(metadata, "annotations"), annotationLastApplied) != nil
 }
 
 const annotationLastApplied = "kubectl.kubernetes.io/last-applied-configuration"
@@ -79,10 +80,10 @@ const annotationLastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 func isClusterGenerated(object *yaml.Node) bool {
 	switch kind := yamlString(object, "kind"); {
 	case kind == "Event", kind == "Endpoints", kind == "Secret" && yamlString(object, "type") == "kubernetes.io/service-account-token",
-		kind == "ConfigMap" && yamlString(yamlChild(object, "metadata"), "name") == "kube-root-ca.crt":
+		kind == "ConfigMap" && yamlString(yamlnode.Follow(object, "metadata"), "name") == "kube-root-ca.crt":
 		return true
 	}
-	owners := yamlChild(yamlChild(object, "metadata"), "ownerReferences")
+	owners := yamlnode.Follow(yamlnode.Follow(object, "metadata"), "ownerReferences")
 	if owners == nil {
 		return false
 	}
@@ -127,7 +128,7 @@ func serverPopulatedFields(ref regions.ObjectRef) [][]string {
 
 // removeYAMLField removes the field at a path, descending into every list element. It keeps clusterIP: None, which users set.
 func removeYAMLField(node *yaml.Node, path ...string) {
-	node = resolveAlias(node)
+	node = yamlnode.Resolve(node)
 	switch {
 	case node == nil:
 	case node.Kind == yaml.SequenceNode:
@@ -136,7 +137,7 @@ func removeYAMLField(node *yaml.Node, path ...string) {
 		}
 	case node.Kind != yaml.MappingNode:
 	case len(path) > 1:
-		removeYAMLField(yamlChild(node, path[0]), path[1:]...)
+		removeYAMLField(yamlnode.Follow(node, path[0]), path[1:]...)
 	default:
 		for i := 0; i+1 < len(node.Content); i += 2 {
 			if node.Content[i].Value == path[0] && node.Content[i+1].Value != "None" {

@@ -1,9 +1,6 @@
 package kustomize
 
 import (
-	"bytes"
-	"errors"
-	"io"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -43,23 +40,16 @@ func parseYAMLDocuments(data []byte) ([]*yaml.Node, error) {
 	if err := yamlnode.Check(data); err != nil {
 		return nil, err
 	}
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	var docs []*yaml.Node
-	for {
-		var doc yaml.Node
-		var plain any
-		err := dec.Decode(&doc)
-		if errors.Is(err, io.EOF) {
-			return docs, nil
-		}
-		if err == nil {
-			err = doc.Decode(&plain)
-		}
-		if err != nil {
+	docs, syntaxErr := yamlnode.Documents(data)
+	for _, doc := range docs {
+		if err := doc.Decode(new(any)); err != nil {
 			return nil, err
 		}
-		docs = append(docs, &doc)
 	}
+	if syntaxErr != nil {
+		return nil, syntaxErr
+	}
+	return docs, nil
 }
 
 func (r *baseReader) readObject(file string, doc *yaml.Node, names inheritedSettings) {
@@ -110,7 +100,7 @@ func (r *baseReader) readStatefulSet(file string, doc *yaml.Node, name string, n
 	for _, c := range sts.Spec.Template.Spec.Containers {
 		found.containers = append(found.containers, c.Name)
 	}
-	for _, name := range slices.Concat(yamlScalarsAt(podSpecNode(doc), "volumes", "name"), yamlScalarsAt(yamlChild(documentRoot(doc),
+	for _, name := range slices.Concat(yamlScalarsAt(podSpecNode(doc), "volumes", "name"), yamlScalarsAt(yamlnode.Follow(yamlnode.Root(doc),
 		"spec"), "volumeClaimTemplates",
 		"metadata", "name")) {
 		found.volumes = append(found.volumes, name.Value)
@@ -121,15 +111,7 @@ func (r *baseReader) readStatefulSet(file string, doc *yaml.Node, name string, n
 
 // podSpecNode returns the pod spec of a StatefulSet or its patch, or nil.
 func podSpecNode(doc *yaml.Node) *yaml.Node {
-	return yamlChild(yamlChild(yamlChild(documentRoot(doc), "spec"), "template"), "spec")
-}
-
-// documentRoot unwraps a document node, and returns any other node unchanged.
-func documentRoot(doc *yaml.Node) *yaml.Node {
-	if doc.Kind == yaml.DocumentNode && len(doc.Content) > 0 {
-		return doc.Content[0]
-	}
-	return doc
+	return yamlnode.Follow(yamlnode.Follow(yamlnode.Follow(yamlnode.Root(doc), "spec"), "template"), "spec")
 }
 
 func (r *baseReader) containersByStatefulSet() map[string][]string {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -206,38 +207,9 @@ func (r *baseReader) hasKustomization(dir string) bool {
 // isInlineDocument reports whether a kustomization entry is an embedded document rather than a file name.
 func isInlineDocument(value string) bool { return strings.ContainsAny(value, "\n{") }
 
-// yamlChild returns the value of a mapping key, following aliases and merge keys, or nil.
-func yamlChild(mapping *yaml.Node, key string) *yaml.Node {
-	mapping = resolveAlias(mapping)
-	if mapping == nil || mapping.Kind != yaml.MappingNode {
-		return nil
-	}
-	var merged *yaml.Node
-	for i := 0; i+1 < len(mapping.Content); i += 2 {
-		switch mapping.Content[i].Value {
-		case key:
-			return resolveAlias(mapping.Content[i+1])
-		case "<<":
-			merged = resolveAlias(mapping.Content[i+1])
-		}
-	}
-	if merged == nil {
-		return nil
-	}
-	if merged.Kind != yaml.SequenceNode {
-		return yamlChild(merged, key)
-	}
-	for _, from := range merged.Content {
-		if found := yamlChild(from, key); found != nil {
-			return found
-		}
-	}
-	return nil
-}
-
 // yamlScalarsAt returns the scalars at a path, descending into every list element.
 func yamlScalarsAt(node *yaml.Node, keys ...string) []*yaml.Node {
-	node = resolveAlias(node)
+	node = yamlnode.Resolve(node)
 	switch {
 	case node == nil || node.ShortTag() == "!!null": // a list whose elements are all commented out
 		return nil
@@ -248,22 +220,15 @@ func yamlScalarsAt(node *yaml.Node, keys ...string) []*yaml.Node {
 		}
 		return out
 	case len(keys) > 0:
-		return yamlScalarsAt(yamlChild(node, keys[0]), keys[1:]...)
+		return yamlScalarsAt(yamlnode.Follow(node, keys[0]), keys[1:]...)
 	case node.Kind == yaml.ScalarNode:
 		return []*yaml.Node{node}
 	}
 	return nil
 }
 
-func resolveAlias(n *yaml.Node) *yaml.Node {
-	if n != nil && n.Kind == yaml.AliasNode {
-		return n.Alias
-	}
-	return n
-}
-
 func yamlString(mapping *yaml.Node, key string) string {
-	if n := yamlChild(mapping, key); n != nil {
+	if n := yamlnode.Follow(mapping, key); n != nil {
 		return n.Value
 	}
 	return ""

@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -29,7 +30,7 @@ func findNonObject(text []byte, field string) (line int, cause string) {
 		} else if err != nil {
 			return findProgramOutput(text)
 		}
-		root := documentRoot(&doc)
+		root := yamlnode.Root(&doc)
 		if isPatch && (root.Kind == yaml.SequenceNode || yamlString(root, "kind") != "" && objectNameOf(root) != "") {
 			continue
 		}
@@ -61,18 +62,18 @@ func findInlineNonObject(kustomization *yaml.Node) (line int, cause string) {
 	return 0, ""
 }
 
-func objectNameOf(n *yaml.Node) string { return yamlString(yamlChild(n, "metadata"), "name") }
+func objectNameOf(n *yaml.Node) string { return yamlString(yamlnode.Follow(n, "metadata"), "name") }
 
 // checkObjectNode also checks the items of a List. It quotes no value, because the document may contain secrets.
 func checkObjectNode(n *yaml.Node) (line int, cause string) {
-	n = resolveAlias(n)
+	n = yamlnode.Resolve(n)
 	kind := yamlString(n, "kind")
 	switch {
 	case n.ShortTag() == "!!null", n.Kind != yaml.ScalarNode && len(n.Content) == 0:
 	case kind == "":
 		cause = describeDocumentWithoutKind(n)
-	case kind == "List", strings.HasSuffix(kind, "List") && yamlChild(n, "items") != nil:
-		for _, item := range cmp.Or(yamlChild(n, "items"), &yaml.Node{}).Content {
+	case kind == "List", strings.HasSuffix(kind, "List") && yamlnode.Follow(n, "items") != nil:
+		for _, item := range cmp.Or(yamlnode.Follow(n, "items"), &yaml.Node{}).Content {
 			if line, cause := checkObjectNode(item); cause != "" {
 				return line, cause
 			}
@@ -93,7 +94,7 @@ func checkObjectNode(n *yaml.Node) (line int, cause string) {
 func checkTypeMeta(n *yaml.Node) (cause string) {
 	switch version, kind := yamlString(n, "apiVersion"), regions.SafeValue(yamlString(n, "kind")); {
 	case len(yamlScalarsAt(n, "metadata", "annotations", "config.kubernetes.io/local-config")) > 0: // kustomize drops it
-	case yamlChild(n, "kind").ShortTag() != "!!str":
+	case yamlnode.Follow(n, "kind").ShortTag() != "!!str":
 		return "its kind is not a string. Correct that field"
 	case version == "":
 		return kind + " has no apiVersion. Add that field, or correct its spelling"
@@ -105,7 +106,7 @@ func checkTypeMeta(n *yaml.Node) (cause string) {
 
 func describeDocumentWithoutKind(n *yaml.Node) string {
 	has := func(keys ...string) bool {
-		return slices.ContainsFunc(keys, func(key string) bool { return yamlChild(n, key) != nil })
+		return slices.ContainsFunc(keys, func(key string) bool { return yamlnode.Follow(n, key) != nil })
 	}
 	switch {
 	case n.Kind == yaml.ScalarNode:

@@ -69,7 +69,7 @@ func isMultiDocumentUTF16(data []byte) bool {
 		return false
 	}
 	docs, _ := parseYAMLDocuments(data) // the parser reads UTF-16, but not UTF-32
-	return len(docs) > 1 && slices.ContainsFunc(docs[1:], func(doc *yaml.Node) bool { return len(documentRoot(doc).Content) > 0 })
+	return len(docs) > 1 && slices.ContainsFunc(docs[1:], func(doc *yaml.Node) bool { return len(yamlnode.Root(doc).Content) > 0 })
 }
 
 // CheckEncodings warns about each file from AddReferencedFiles of which kustomize reads only the first document. The problems have a

@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -59,12 +60,12 @@ func (r *referencedFileReader) loadKustomizeDir(dir string) error {
 			"topology's directory", file, remote.Line, remote.Value)
 	}
 	for _, field := range []string{"resources", "bases", "components", "generators", "transformers", "validators"} {
-		list := yamlChild(root, field)
+		list := yamlnode.Follow(root, field)
 		if list == nil {
 			continue
 		}
 		for _, entry := range list.Content {
-			if err := r.loadEntry(file, resolveAlias(entry)); err != nil {
+			if err := r.loadEntry(file, yamlnode.Resolve(entry)); err != nil {
 				return err
 			}
 		}
@@ -113,7 +114,7 @@ func findRemoteReference(n *yaml.Node) *yaml.Node {
 				continue
 			}
 		}
-		if found := findRemoteReference(resolveAlias(value)); found != nil {
+		if found := findRemoteReference(yamlnode.Resolve(value)); found != nil {
 			return found
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"io"
 	"slices"
 
-	"go.yaml.in/yaml/v3"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // TopologyHistory holds the topologies of a cluster's latest runs, newest first, for rollbacks. It is gzip-compressed JSON, because a large
@@ -69,15 +69,8 @@ func StripComments(data []byte) (string, error) {
 	if node == nil {
 		return "", errors.New("the file does not contain a topology")
 	}
-	dropComments(node)
+	yamlnode.DropComments(node)
 	return encodeYAMLNode(node)
-}
-
-func dropComments(node *yaml.Node) {
-	node.HeadComment, node.LineComment, node.FootComment = "", "", ""
-	for _, child := range node.Content {
-		dropComments(child)
-	}
 }
 
 // WithTopology prepends a redacted topology, and redacts the existing entries. With empty text it does only the latter. It drops the oldest

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 const (
@@ -76,15 +77,15 @@ func (p profileParser) readDocument(data []byte) *yaml.Node {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, next yaml.Node
 	switch {
-	case decoder.Decode(&doc) != nil || isNull(rootNode(&doc)):
+	case decoder.Decode(&doc) != nil || yamlnode.IsNull(yamlnode.Root(&doc)):
 		p.errorAt(start, "", codeEmptyFile, profileHeaderHint, "the file does not contain a profile")
 	case !errors.Is(decoder.Decode(&next), io.EOF):
 		p.errorAt(sourcePosition{line: max(1, next.Line)}, "", codeSeveralDocuments,
 			"a file can contain only one profile; remove the --- and everything after it", "the file contains a second YAML document")
-	case rootNode(&doc).Kind != yaml.MappingNode:
-		p.errorAt(start, "", codeWrongType, profileHeaderHint, "a profile must be a mapping, not %s", describeYAMLNode(rootNode(&doc)))
+	case yamlnode.Root(&doc).Kind != yaml.MappingNode:
+		p.errorAt(start, "", codeWrongType, profileHeaderHint, "a profile must be a mapping, not %s", describeYAMLNode(yamlnode.Root(&doc)))
 	default:
-		return rootNode(&doc)
+		return yamlnode.Root(&doc)
 	}
 	return nil
 }
@@ -98,7 +99,7 @@ func (p profileParser) validateTypeMeta(root *yaml.Node) bool {
 			truncateForMessage(meta.kind))
 		return false
 	case meta.apiVersion != "" && meta.apiVersion != profiles.APIVersion:
-		p.errorAt(sourcePosition{line: mappingValue(root, "apiVersion").Line}, "apiVersion", codeUnknownAPIVersion,
+		p.errorAt(sourcePosition{line: yamlnode.At(root, "apiVersion").Line}, "apiVersion", codeUnknownAPIVersion,
 			"set apiVersion: "+profiles.APIVersion, "apiVersion %q is not supported by this version of quorate",
 			truncateForMessage(meta.apiVersion))
 		return false

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // Limits of a profile.yaml. The largest built-in profile has about 1,000 values.
@@ -42,7 +44,7 @@ func (c *profileStructureChecker) checkNode(n *yaml.Node, t reflect.Type, path s
 		t = t.Elem()
 	}
 	switch kind := t.Kind(); {
-	case isNull(n) && !strings.HasSuffix(path, "]"):
+	case yamlnode.IsNull(n) && !strings.HasSuffix(path, "]"):
 	case kind == reflect.Struct && n.Kind == yaml.MappingNode:
 		c.checkStruct(n, t, path)
 	case kind == reflect.Map && n.Kind == yaml.MappingNode:
@@ -116,7 +118,7 @@ func (c *profileStructureChecker) reportWrongProfileType(n *yaml.Node, t reflect
 	}[t.Kind()], "an integer")
 	hint := "use " + want
 	switch {
-	case t.Kind() == reflect.String && n.Kind == yaml.MappingNode && len(n.Content) == 2 && isNull(n.Content[1]):
+	case t.Kind() == reflect.String && n.Kind == yaml.MappingNode && len(n.Content) == 2 && yamlnode.IsNull(n.Content[1]):
 		hint = "quote a value that starts with a placeholder: " + strconv.Quote("{"+truncateForMessage(n.Content[0].Value)+"}")
 	case t.Kind() == reflect.String:
 		hint = "put the value in quotes, without a tag"

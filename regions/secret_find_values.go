@@ -1,12 +1,15 @@
 package regions
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // secretMatch is whether a patch applies to Secrets.
@@ -61,36 +64,27 @@ func (p *parsedPatch) scanStrategicMerge(target *PatchTarget, top *yaml.Node) {
 
 // valueWithMergeKeys returns the value of a key, following merge keys (<<).
 func valueWithMergeKeys(n *yaml.Node, key string) *yaml.Node {
-	if value := mappingValue(n, key); value.Kind != 0 || n.Kind != yaml.MappingNode {
-		return value
-	}
-	from := mappingValue(n, "<<")
-	for _, one := range append([]*yaml.Node{from}, from.Content...) {
-		if value := mappingValue(one, key); value.Kind != 0 && one.Kind == yaml.MappingNode {
-			return value
-		}
-	}
-	return &yaml.Node{}
+	return cmp.Or(yamlnode.Follow(n, key), &yaml.Node{})
 }
 
 // scanJSONPatch finds the Secret values in a list of RFC 6902 operations.
 func (p *parsedPatch) scanJSONPatch(target *PatchTarget, list *yaml.Node) {
 	match := target.matchesSecrets()
 	for _, operation := range list.Content {
-		at, value := splitJSONPointer(mappingValue(operation, "path").Value), mappingValue(operation, "value")
+		at, value := splitJSONPointer(yamlnode.At(operation, "path").Value), yamlnode.At(operation, "value")
 		if len(at) == 0 {
-			at, value = []string{"kind"}, mappingValue(value, "kind")
+			at, value = []string{"kind"}, yamlnode.At(value, "kind")
 		}
 		switch {
 		case target == nil, at[0] == "kind" && strings.EqualFold(value.Value, kindSecret):
 			match = secretMatchCertain
-		case match == secretMatchPossible && mappingValue(operation, "from").Value != "": // it may copy a value from anywhere
+		case match == secretMatchPossible && yamlnode.At(operation, "from").Value != "": // it may copy a value from anywhere
 			match = secretMatchCertain
 		}
 	}
 	for _, operation := range list.Content {
-		if value := mappingValue(operation, "value"); value.Kind != 0 {
-			p.collectSecretValues(match, "", splitJSONPointer(mappingValue(operation, "path").Value), value)
+		if value := yamlnode.At(operation, "value"); value.Kind != 0 {
+			p.collectSecretValues(match, "", splitJSONPointer(yamlnode.At(operation, "path").Value), value)
 		}
 	}
 }
@@ -122,7 +116,7 @@ func (p *parsedPatch) collectSecretValues(match secretMatch, object string, at [
 		for i, item := range n.Content {
 			p.collectSecretValues(match, object, append(slices.Clip(at), strconv.Itoa(i)), item)
 		}
-	case !isNull(n) && match.shouldRedact(at):
+	case !yamlnode.IsNull(n) && match.shouldRedact(at):
 		p.values = append(p.values, secretValue{at: object + " " + strings.Join(at, "/"), node: n})
 	}
 }

@@ -71,7 +71,7 @@ func (p Patch) parseSecretValues() (parsedPatch, error) {
 		case err != nil:
 			return out, fmt.Errorf("the patch is not valid YAML: %w", err)
 		}
-		top, err := expandAliases(rootNode(&doc))
+		top, err := expandAliases(yamlnode.Root(&doc))
 		if err != nil {
 			return out, err
 		}
@@ -90,7 +90,7 @@ func (p parsedPatch) encodeYAML() string {
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2) //nolint:mnd // conventional YAML indentation
 	for _, doc := range p.documents {
-		dropComments(doc)
+		yamlnode.DropComments(doc)
 		forceBlockStyle(doc)
 		if encoder.Encode(doc) != nil {
 			return RedactedValue // unreachable: decoded nodes can be encoded

@@ -7,6 +7,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 const testPassword = "hunter2"
@@ -112,9 +114,9 @@ func topologyWithPatches(t *testing.T, all, one string) string {
 		assert.NilError(t, entry.Encode(map[string]any{"patches": []Patch{{Patch: patch}}}))
 		owner.Content = append(owner.Content, entry.Content...)
 	}
-	spec := mappingValue(rootNode(&doc), "spec")
+	spec := yamlnode.At(yamlnode.Root(&doc), "spec")
 	add(spec, all)
-	add(mappingValue(mappingValue(spec, "regions").Content[0], "clusters").Content[0], one)
+	add(yamlnode.At(yamlnode.At(spec, "regions").Content[0], "clusters").Content[0], one)
 	text, err := encodeYAMLNode(&doc)
 	assert.NilError(t, err)
 	return text

@@ -103,28 +103,28 @@ func parseInlinePatches(text string) (topologyPatches, error) {
 	if err := yaml.Unmarshal(data, &doc); err != nil {
 		return topologyPatches{}, errors.New("the topology is not valid YAML") // the parser's error may quote a secret
 	}
-	top, err := expandAliases(rootNode(&doc))
+	top, err := expandAliases(yamlnode.Root(&doc))
 	if err != nil {
 		return topologyPatches{}, fmt.Errorf("cannot read the topology: %w", err)
 	}
 	out := topologyPatches{root: top}
-	spec := mappingValue(top, "spec")
+	spec := yamlnode.At(top, "spec")
 	out.collectFrom("spec", spec)
-	for _, region := range mappingValue(spec, "regions").Content {
-		for _, cluster := range mappingValue(region, "clusters").Content {
-			out.collectFrom("cluster "+mappingValue(cluster, "name").Value, cluster)
+	for _, region := range yamlnode.At(spec, "regions").Content {
+		for _, cluster := range yamlnode.At(region, "clusters").Content {
+			out.collectFrom("cluster "+yamlnode.At(cluster, "name").Value, cluster)
 		}
 	}
 	return out, nil
 }
 
 func (t *topologyPatches) collectFrom(where string, owner *yaml.Node) {
-	for _, entry := range mappingValue(owner, "patches").Content {
-		p := inlinePatch{where: where, node: mappingValue(entry, "patch")}
+	for _, entry := range yamlnode.At(owner, "patches").Content {
+		p := inlinePatch{where: where, node: yamlnode.At(entry, "patch")}
 		if p.node.Kind == 0 {
 			continue
 		}
-		if p.Patch.Patch = p.node.Value; mappingValue(entry, "target").Decode(&p.Target) != nil {
+		if p.Patch.Patch = p.node.Value; yamlnode.At(entry, "target").Decode(&p.Target) != nil {
 			p.Target = &PatchTarget{} // an undecodable target may match a Secret
 		}
 		t.patches = append(t.patches, p)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // CanonicalYAML encodes a valid topology, including all defaults, so that Parse returns the same topology again. The output is
@@ -15,9 +17,9 @@ func CanonicalYAML(t *Topology) ([]byte, error) {
 	if err := doc.Encode(t); err != nil {
 		return nil, fmt.Errorf("cannot encode topology %s: %w", t.Metadata.Name, err)
 	}
-	list := mappingValue(mappingValue(&doc, "spec"), "regions")
+	list := yamlnode.At(yamlnode.At(&doc, "spec"), "regions")
 	for i, region := range t.Spec.Regions {
-		clusters := mappingValue(list.Content[i], "clusters")
+		clusters := yamlnode.At(list.Content[i], "clusters")
 		for j, c := range region.Clusters {
 			if c.Replicas == 0 && len(c.Pools) == 0 {
 				// omitempty dropped the field, but Parse requires a replica count.
@@ -34,14 +36,4 @@ func CanonicalYAML(t *Topology) ([]byte, error) {
 		return nil, fmt.Errorf("cannot encode topology %s: %w", t.Metadata.Name, err)
 	}
 	return out.Bytes(), nil
-}
-
-// mappingValue returns the value of a key in a mapping, or an empty node.
-func mappingValue(mapping *yaml.Node, key string) *yaml.Node {
-	for i := 0; i+1 < len(mapping.Content); i += 2 {
-		if mapping.Content[i].Value == key {
-			return mapping.Content[i+1]
-		}
-	}
-	return &yaml.Node{}
 }

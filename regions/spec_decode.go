@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/redact"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // maxAliasedNodes limits the nodes reached through YAML aliases. More than this is a mistake or a "billion laughs" attack.
@@ -38,7 +39,7 @@ func (d *strictDecoder) decodeNode(n *yaml.Node, into reflect.Value, path string
 		return
 	}
 	d.recordPosition(n, path)
-	if isNull(n) {
+	if yamlnode.IsNull(n) {
 		return
 	}
 	switch into.Kind() {
@@ -76,7 +77,7 @@ func (d *strictDecoder) recordPosition(n *yaml.Node, path string) {
 	if !ok || n.Kind == yaml.ScalarNode && d.aliasDepth == 0 {
 		p = sourcePosition{line: n.Line, column: n.Column}
 	}
-	p.hasValue = !isNull(n)
+	p.hasValue = !yamlnode.IsNull(n)
 	if n.Kind == yaml.ScalarNode && !strings.Contains(n.Value, "\n") {
 		p.placeholder = DescribePlaceholder(n.Value)
 	}
@@ -101,7 +102,7 @@ func (d *strictDecoder) decodeMap(n *yaml.Node, into reflect.Value, path string)
 	d.forEachKey(n, path, "a mapping of names to values", func(key string, value *yaml.Node, at string, _ sourcePosition) {
 		v := reflect.New(into.Type().Elem()).Elem()
 		d.decodeNode(value, v, at)
-		if !holdsDatabaseText(path) || !isNull(cmp.Or(value.Alias, value)) {
+		if !holdsDatabaseText(path) || !yamlnode.IsNull(cmp.Or(value.Alias, value)) {
 			into.SetMapIndex(reflect.ValueOf(key), v)
 		}
 	})

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 const notATopologyHint = "check that this is your topology file; a topology starts with apiVersion: " + APIVersion + " and kind: " + Kind
@@ -22,7 +24,7 @@ func readTypeMeta(n *yaml.Node) typeMeta {
 			value = value.Alias
 		}
 		switch {
-		case isNull(value):
+		case yamlnode.IsNull(value):
 		case key.Value == "apiVersion" && h.apiVersion == "":
 			h.apiVersion = value.Value
 		case key.Value == "kind" && h.kind == "":

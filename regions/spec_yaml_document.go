@@ -30,7 +30,7 @@ func readSingleDocument(data []byte, file string, f *problemCollector) *yaml.Nod
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var doc yaml.Node
 	switch err := decoder.Decode(&doc); {
-	case errors.Is(err, io.EOF), err == nil && isNull(rootNode(&doc)):
+	case errors.Is(err, io.EOF), err == nil && yamlnode.IsNull(yamlnode.Root(&doc)):
 		f.errorAt(sourcePosition{line: 1}, "", codeEmptyFile, "start the file with apiVersion: "+APIVersion+" and kind: "+Kind,
 			"%s does not contain a topology", displayFileName(file))
 		return nil
@@ -40,8 +40,8 @@ func readSingleDocument(data []byte, file string, f *problemCollector) *yaml.Nod
 	}
 	var next yaml.Node
 	switch err := decoder.Decode(&next); {
-	case isOtherKind(rootNode(&doc)) && (err != nil || isOtherKind(rootNode(&next))):
-		f.reportOtherKind(rootNode(&doc), file)
+	case isOtherKind(yamlnode.Root(&doc)) && (err != nil || isOtherKind(yamlnode.Root(&next))):
+		f.reportOtherKind(yamlnode.Root(&doc), file)
 		return nil
 	case err == nil:
 		f.errorAt(sourcePosition{line: max(1, next.Line)}, "", codeSeveralDocuments,
@@ -52,20 +52,9 @@ func readSingleDocument(data []byte, file string, f *problemCollector) *yaml.Nod
 		f.reportSyntaxError(err, data, file)
 		return nil
 	}
-	return rootNode(&doc)
+	return yamlnode.Root(&doc)
 }
 
 func displayFileName(file string) string {
 	return cmp.Or(file, "the topology")
-}
-
-func rootNode(doc *yaml.Node) *yaml.Node {
-	if doc.Kind == yaml.DocumentNode && len(doc.Content) == 1 {
-		return doc.Content[0]
-	}
-	return doc
-}
-
-func isNull(n *yaml.Node) bool {
-	return n.Kind == 0 || n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null"
 }

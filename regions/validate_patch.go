@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // ValidateText returns why kustomize would reject text as this patch, and a hint. Both are empty if it is valid.
@@ -39,7 +41,7 @@ func (p Patch) validateDocuments(text string) (problem, hint string) {
 			return "a patch with a target must contain only one YAML document", "use a separate patch for each document, or remove the " +
 				"target"
 		}
-		switch top := rootNode(&doc); top.Kind {
+		switch top := yamlnode.Root(&doc); top.Kind {
 		case yaml.SequenceNode:
 			if problem, hint = p.validateJSONPatch(top); problem == "" && strings.HasPrefix(strings.TrimSpace(text), "[") &&
 				!json.Valid([]byte(text)) {
@@ -65,8 +67,8 @@ func (p Patch) validateJSONPatch(list *yaml.Node) (problem, hint string) {
 			"StatefulSet}"
 	}
 	for i, operation := range list.Content {
-		at := mappingValue(operation, "path").Value
-		if mappingValue(operation, "op").Value == "" || !strings.HasPrefix(at, "/") {
+		at := yamlnode.At(operation, "path").Value
+		if yamlnode.At(operation, "op").Value == "" || !strings.HasPrefix(at, "/") {
 			return fmt.Sprintf("operation %d of the patch needs both an \"op\" field and a \"path\" field that starts with /", i+1),
 				"use the form - {op: add, path: /spec/template/spec/priorityClassName, value: databases}"
 		}
@@ -80,9 +82,9 @@ func (p Patch) validateStrategicMerge(top *yaml.Node) (problem, hint string) {
 		name, value string
 		needed      bool
 	}{
-		{"apiVersion", mappingValue(top, "apiVersion").Value, p.Target == nil},
-		{"kind", mappingValue(top, "kind").Value, true},
-		{"metadata.name", mappingValue(mappingValue(top, "metadata"), "name").Value, true},
+		{"apiVersion", yamlnode.At(top, "apiVersion").Value, p.Target == nil},
+		{"kind", yamlnode.At(top, "kind").Value, true},
+		{"metadata.name", yamlnode.At(yamlnode.At(top, "metadata"), "name").Value, true},
 	} {
 		if f.needed && f.value == "" {
 			return "the patch has no " + f.name, "include the apiVersion, kind and metadata.name of the object to patch. If the patch " +

@@ -6,6 +6,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/survival"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // Topology limits. Every step reads all clusters, so a run's cost grows with replicas times clusters (see docs/benchmarks.md). The limits
@@ -33,25 +34,15 @@ func rejectTooManyClusters(topology *yaml.Node, f *problemCollector) bool {
 	return true
 }
 
-// resolvedMappingValue is mappingValue, but follows aliases. It returns nil if n is not a mapping.
+// resolvedMappingValue follows aliases, but no merge keys, which may be recursive. It returns nil if there is no value.
 func resolvedMappingValue(n *yaml.Node, key string) *yaml.Node {
-	if n = resolveAlias(n); n == nil || n.Kind != yaml.MappingNode {
-		return nil
-	}
-	return resolveAlias(mappingValue(n, key))
+	return yamlnode.Resolve(yamlnode.Lookup(yamlnode.Resolve(n), key))
 }
 
 // sequenceItems returns nil if n is not a sequence.
 func sequenceItems(n *yaml.Node) []*yaml.Node {
-	if n = resolveAlias(n); n == nil || n.Kind != yaml.SequenceNode {
+	if n = yamlnode.Resolve(n); n == nil || n.Kind != yaml.SequenceNode {
 		return nil
 	}
 	return n.Content
-}
-
-func resolveAlias(n *yaml.Node) *yaml.Node {
-	if n != nil && n.Kind == yaml.AliasNode {
-		return n.Alias
-	}
-	return n
 }

@@ -3,7 +3,6 @@ package stub
 import (
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -48,11 +47,11 @@ func readManifest(text, configMap string) (CorefileSource, error) {
 	var names, others []string
 	var found *yaml.Node
 	for _, object := range objectsInDocuments(documents) {
-		name := scalarAtPath(object, "metadata", "name")
-		value := nodeAtPath(object, "data", CorefileKey)
+		name := yamlnode.At(object, "metadata", "name").Value
+		value := yamlnode.Lookup(object, "data", CorefileKey)
 		switch {
-		case scalarAtPath(object, "kind") != "ConfigMap" || value == nil || value.Kind != yaml.ScalarNode:
-			others = append(others, strings.TrimSpace(scalarAtPath(object, "kind")+" "+name))
+		case yamlnode.At(object, "kind").Value != "ConfigMap" || value == nil || value.Kind != yaml.ScalarNode:
+			others = append(others, strings.TrimSpace(yamlnode.At(object, "kind").Value+" "+name))
 		case configMap == "" || configMap == name:
 			found, names = value, append(names, name)
 		default:
@@ -105,18 +104,7 @@ func parseYAMLDocuments(text string) ([]*yaml.Node, error) {
 	if err := yamlnode.Check([]byte(text)); err != nil {
 		return nil, err
 	}
-	var out []*yaml.Node
-	d := yaml.NewDecoder(strings.NewReader(text))
-	for {
-		var document yaml.Node
-		switch err := d.Decode(&document); {
-		case errors.Is(err, io.EOF):
-			return out, nil
-		case err != nil:
-			return nil, err
-		}
-		out = append(out, &document)
-	}
+	return yamlnode.Documents([]byte(text))
 }
 
 // objectsInDocuments returns the objects in the documents, expanding Lists.
@@ -127,7 +115,7 @@ func objectsInDocuments(nodes []*yaml.Node) []*yaml.Node {
 			out = append(out, objectsInDocuments(n.Content)...)
 			continue
 		}
-		if items := nodeAtPath(n, "items"); items != nil && strings.HasSuffix(scalarAtPath(n, "kind"), "List") {
+		if items := yamlnode.Lookup(n, "items"); items != nil && strings.HasSuffix(yamlnode.At(n, "kind").Value, "List") {
 			out = append(out, objectsInDocuments(items.Content)...)
 			continue
 		}
@@ -136,33 +124,6 @@ func objectsInDocuments(nodes []*yaml.Node) []*yaml.Node {
 		}
 	}
 	return out
-}
-
-// nodeAtPath returns nil if the path does not exist.
-func nodeAtPath(n *yaml.Node, path ...string) *yaml.Node {
-	for _, key := range path {
-		if _, n = mappingEntry(n, key); n == nil {
-			return nil
-		}
-	}
-	return n
-}
-
-// mappingEntry returns nil if the key does not exist.
-func mappingEntry(n *yaml.Node, name string) (key, value *yaml.Node) {
-	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
-		if n.Content[i].Value == name {
-			return n.Content[i], n.Content[i+1]
-		}
-	}
-	return nil, nil
-}
-
-func scalarAtPath(n *yaml.Node, path ...string) string {
-	if n = nodeAtPath(n, path...); n != nil {
-		return n.Value
-	}
-	return ""
 }
 
 // differsOnlyAtNode parses both texts and reports whether the given node's new value is the only difference.

@@ -126,7 +126,7 @@ func setCorefileInYAML(text, corefile string) (string, error) {
 	}
 	var key, value *yaml.Node
 	for _, n := range documents {
-		key, value = mappingEntry(n.Content[0], eksCorefileKey)
+		key, value = yamlnode.Entry(n.Content[0], eksCorefileKey)
 	}
 	if value == nil {
 		if !strings.HasSuffix(text, "\n") {

@@ -13,6 +13,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"sigs.k8s.io/kustomize/api/konfig"
+
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // overlaySignature identifies a directory's content except for the values of its variables. Sibling directories with the same signature
@@ -133,7 +136,7 @@ func referencedManifests(field string, content *yaml.Node) []string {
 		case field == "resources" && item.Kind == yaml.ScalarNode:
 			out = append(out, item.Value)
 		case field == "patches" && item.Kind == yaml.MappingNode:
-			if keyPath := yamlChild(item, "path"); keyPath != nil {
+			if keyPath := yamlnode.Lookup(item, "path"); keyPath != nil {
 				out = append(out, keyPath.Value)
 			}
 		}
@@ -157,39 +160,17 @@ func countScalarMentions(node *yaml.Node, count map[string]int) {
 	}
 }
 
-// parseYAMLDocuments skips empty documents.
+// parseYAMLDocuments returns the root nodes.
 func parseYAMLDocuments(data []byte) ([]*yaml.Node, error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	var docs []*yaml.Node
-	for {
-		var doc yaml.Node
-		err := decoder.Decode(&doc)
-		if errors.Is(err, io.EOF) {
-			return docs, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if len(doc.Content) == 1 {
-			docs = append(docs, doc.Content[0])
-		}
-	}
-}
-
-func yamlChild(mapping *yaml.Node, key string) *yaml.Node {
-	for i := 0; i+1 < len(mapping.Content); i += 2 {
-		if mapping.Content[i].Value == key {
-			return mapping.Content[i+1]
-		}
-	}
-	return nil
+	docs, err := yamlnode.Documents(data)
+	return lists.Map(docs, yamlnode.Root), err
 }
 
 func isStatefulSetOrDeployment(doc *yaml.Node) bool {
 	if doc.Kind != yaml.MappingNode {
 		return false
 	}
-	kind, version := yamlChild(doc, "kind"), yamlChild(doc, "apiVersion")
+	kind, version := yamlnode.Lookup(doc, "kind"), yamlnode.Lookup(doc, "apiVersion")
 	return kind != nil && version != nil && version.Value == "apps/v1" && (kind.Value == "StatefulSet" || kind.Value == "Deployment")
 }
 

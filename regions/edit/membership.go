@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -21,14 +22,14 @@ func SetDynamicMembership(data []byte) ([]byte, error) {
 	if yaml.Unmarshal(regions.ToUTF8(text), &doc) != nil || len(doc.Content) != 1 || !bytes.Equal(encoding.Encode(text), data) {
 		return nil, errUnsafeMembershipEdit
 	}
-	spec := mappingValue(doc.Content[0], "spec")
+	spec := yamlnode.Lookup(doc.Content[0], "spec")
 	if spec == nil || spec.Kind != yaml.MappingNode || len(spec.Content) == 0 {
 		return nil, errUnsafeMembershipEdit
 	}
 	e := &yamlEditor{sourceText: newSourceText(text)}
 	first := spec.Content[0]
 	start, before, after := e.nodeOffset(first), "", ""
-	switch value := mappingValue(spec, key); {
+	switch value := yamlnode.Lookup(spec, key); {
 	case value != nil && !isReplaceableScalar(value):
 		return nil, errUnsafeMembershipEdit
 	case value != nil:

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/yamlnode"
 )
 
 func (e *yamlEditor) findCluster(name string) (*yaml.Node, error) {
@@ -27,12 +29,12 @@ func (e *yamlEditor) findCluster(name string) (*yaml.Node, error) {
 }
 
 func (e *yamlEditor) findClusterInRegion(region *yaml.Node, name string) (*yaml.Node, error) {
-	clusters := mappingValue(resolveAlias(region), "clusters")
+	clusters := yamlnode.Lookup(yamlnode.Resolve(region), "clusters")
 	if clusters == nil {
 		return nil, nil
 	}
-	for _, c := range resolveAlias(clusters).Content {
-		if n := mappingValue(resolveAlias(c), "name"); n == nil || resolveAlias(n).Value != name {
+	for _, c := range yamlnode.Resolve(clusters).Content {
+		if n := yamlnode.Lookup(yamlnode.Resolve(c), "name"); n == nil || yamlnode.Resolve(n).Value != name {
 			continue
 		}
 		for _, node := range []*yaml.Node{region, clusters, c} {
@@ -43,23 +45,6 @@ func (e *yamlEditor) findClusterInRegion(region *yaml.Node, name string) (*yaml.
 		return c, nil
 	}
 	return nil, nil
-}
-
-func resolveAlias(n *yaml.Node) *yaml.Node {
-	if n.Kind == yaml.AliasNode {
-		return n.Alias
-	}
-	return n
-}
-
-// mappingValue returns nil if the key is missing.
-func mappingValue(mapping *yaml.Node, key string) *yaml.Node {
-	for i := 0; mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
-		if mapping.Content[i].Value == key {
-			return mapping.Content[i+1]
-		}
-	}
-	return nil
 }
 
 // checkNotShared rejects an alias or a referenced anchor, because editing it would change other parts of the file.

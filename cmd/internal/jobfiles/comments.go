@@ -3,7 +3,6 @@ package jobfiles
 import (
 	"bytes"
 	"errors"
-	"io"
 	"path"
 	"reflect"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -63,7 +63,7 @@ func yamlWithoutComments(data []byte) []byte {
 	var out bytes.Buffer
 	encoder, hadComments := yaml.NewEncoder(&out), false
 	for _, document := range documents {
-		hadComments = dropComments(document) || hadComments
+		hadComments = yamlnode.DropComments(document) || hadComments
 		if encoder.Encode(document) != nil {
 			return data
 		}
@@ -79,26 +79,13 @@ func yamlWithoutComments(data []byte) []byte {
 
 // decodeDocuments returns nothing if any document is invalid.
 func decodeDocuments(data []byte) (documents []*yaml.Node, values []any) {
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	for {
-		var document yaml.Node
-		var value any
-		err := decoder.Decode(&document)
-		if errors.Is(err, io.EOF) {
-			return documents, values
-		}
-		if err != nil || document.Decode(&value) != nil {
-			return nil, nil
-		}
-		documents, values = append(documents, &document), append(values, value)
+	documents, err := yamlnode.Documents(data)
+	values = make([]any, len(documents))
+	for i, document := range documents {
+		err = errors.Join(err, document.Decode(&values[i]))
 	}
-}
-
-func dropComments(n *yaml.Node) (hadComments bool) {
-	hadComments = n.HeadComment+n.LineComment+n.FootComment != ""
-	n.HeadComment, n.LineComment, n.FootComment = "", "", ""
-	for _, child := range n.Content {
-		hadComments = dropComments(child) || hadComments
+	if err != nil {
+		return nil, nil
 	}
-	return hadComments
+	return documents, values
 }

@@ -1,7 +1,6 @@
 package jobfiles
 
 import (
-	"bytes"
 	"path"
 	"path/filepath"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
 
@@ -88,14 +88,10 @@ func (w *referenceWalker) follow(dir string, n *yaml.Node) {
 
 // walkYAML visits the values of all documents up to the first syntax error, including those of YAML that is embedded in a string.
 func walkYAML(data []byte, visit func(*yaml.Node)) {
-	decoder := yaml.NewDecoder(bytes.NewReader(regions.ToUTF8(data)))
-	for {
-		var document yaml.Node
-		if decoder.Decode(&document) != nil {
-			return
-		}
-		if len(document.Content) > 0 && document.Content[0].Kind != yaml.ScalarNode {
-			walkNode(document.Content[0], visit)
+	documents, _ := yamlnode.Documents(regions.ToUTF8(data))
+	for _, document := range documents {
+		if root := yamlnode.Root(document); root.Kind != yaml.ScalarNode {
+			walkNode(root, visit)
 		}
 	}
 }
@@ -115,13 +111,5 @@ func walkNode(n *yaml.Node, visit func(*yaml.Node)) {
 
 // valueOf returns the value of a key in a mapping, or an empty node.
 func valueOf(n *yaml.Node, key string) *yaml.Node {
-	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
-		if value := n.Content[i+1]; n.Content[i].Value == key {
-			if value.Alias != nil {
-				return value.Alias
-			}
-			return value
-		}
-	}
-	return &yaml.Node{}
+	return yamlnode.Resolve(yamlnode.At(n, key))
 }

@@ -2,14 +2,14 @@ package profiletest
 
 import (
 	"bytes"
-	"errors"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/kustomize"
 )
 
@@ -35,7 +35,7 @@ func (s scratchSpec) retargetPatches(r kustomize.Rendering, pools []string) {
 	}
 	for _, data := range r.Files {
 		for _, document := range parseDocuments(data) {
-			p.addGenerated(yamlField(document, "kind").Value, yamlField(document, "metadata", "name").Value)
+			p.addGenerated(yamlnode.At(document, "kind").Value, yamlnode.At(document, "metadata", "name").Value)
 		}
 	}
 	for name, data := range r.Files {
@@ -63,7 +63,7 @@ func (p *patchRetargeter) retargetFile(data []byte) []byte {
 	for _, document := range documents {
 		changed = p.renameObject(document) || changed
 		for _, field := range []string{"patches", "patchesJson6902", "patchesStrategicMerge"} {
-			for _, entry := range yamlField(document, field).Content {
+			for _, entry := range yamlnode.At(document, field).Content {
 				changed = p.retargetEntry(entry) || changed
 			}
 		}
@@ -83,9 +83,9 @@ func (p *patchRetargeter) retargetFile(data []byte) []byte {
 
 // renameObject retargets a strategic merge patch.
 func (p *patchRetargeter) renameObject(document *yaml.Node) bool {
-	name := yamlField(document, "metadata", "name")
+	name := yamlnode.At(document, "metadata", "name")
 	for _, object := range p.generated {
-		if object.kind == yamlField(document, "kind").Value && p.nameInProduction(object) == name.Value {
+		if object.kind == yamlnode.At(document, "kind").Value && p.nameInProduction(object) == name.Value {
 			name.Value = object.name
 			return true
 		}
@@ -95,7 +95,7 @@ func (p *patchRetargeter) renameObject(document *yaml.Node) bool {
 
 // retargetEntry retargets one entry of a kustomization's list of patches.
 func (p *patchRetargeter) retargetEntry(entry *yaml.Node) bool {
-	inline, name, selector := yamlField(entry, "patch"), yamlField(entry, "target", "name"), yamlField(entry, "target", "labelSelector")
+	inline, name, selector := yamlnode.At(entry, "patch"), yamlnode.At(entry, "target", "name"), yamlnode.At(entry, "target", "labelSelector")
 	if entry.Kind == yaml.ScalarNode {
 		inline = entry
 	}
@@ -120,28 +120,9 @@ func matchesWhole(pattern, text string) bool {
 
 // parseDocuments returns the root nodes of a YAML file, or nil for any other file.
 func parseDocuments(data []byte) []*yaml.Node {
-	var roots []*yaml.Node
-	for decoder := yaml.NewDecoder(bytes.NewReader(data)); ; {
-		var document yaml.Node
-		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
-			return roots
-		} else if err != nil {
-			return nil
-		}
-		roots = append(roots, document.Content...)
+	documents, err := yamlnode.Documents(data)
+	if err != nil {
+		return nil
 	}
-}
-
-// yamlField returns the node at a path, or an empty node.
-func yamlField(node *yaml.Node, path ...string) *yaml.Node {
-	for _, key := range path {
-		found := &yaml.Node{}
-		for i := 0; node.Kind == yaml.MappingNode && i+1 < len(node.Content); i += 2 {
-			if node.Content[i].Value == key {
-				found = node.Content[i+1]
-			}
-		}
-		node = found
-	}
-	return node
+	return lists.Map(documents, yamlnode.Root)
 }

@@ -1,5 +1,3 @@
-// Package yamlnode limits how much YAML aliases may expand a text. The YAML libraries limit only the number of values, so a small file
-// that repeats one long string can exhaust memory. Call [Check] before decoding any YAML that quorate did not write.
 package yamlnode
 
 import (
