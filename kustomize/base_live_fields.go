@@ -41,7 +41,9 @@ func (r *baseReader) stripLiveFields(file string, docs []*yaml.Node) []*yaml.Nod
 func sanitizeObject(object *yaml.Node, changed *bool) bool {
 	if items := yamlnode.Follow(object, "items"); items != nil && strings.HasSuffix(yamlString(object, "kind"), "List") {
 		before := len(items.Content)
-		items.Content = slices.DeleteFunc(items.Content, func(item *yaml.Node) bool { return !sanitizeObject(yamlnode.Resolve(item), changed) })
+		items.Content = slices.DeleteFunc(items.Content, func(item *yaml.Node) bool {
+			return !sanitizeObject(yamlnode.Resolve(item), changed)
+		})
 		*changed = *changed || len(items.Content) < before
 		return true
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -33,7 +34,7 @@ func plannedChanges(in Input, p *Plan) []regions.Change {
 	}
 	ps := newPlanState(in)
 	if adds := p.HasStep(func(t Traits) bool { return t.Replicas == EffectAdds }); adds && p.Lifecycle().IsNew() {
-		return []regions.Change{{Kind: regions.ChangeInstalled, To: imageTag(ps.plannedImage())}}
+		return []regions.Change{{Kind: regions.ChangeInstalled, To: profiles.ShortImage(ps.plannedImage())}}
 	}
 	c := changeCollector{planState: ps, plan: p}
 	if in.ChangesTombstones() {

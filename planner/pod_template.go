@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -72,27 +73,8 @@ func describeTemplateChange(fields []FieldChange) string {
 func describeImageChange(before, after any) string {
 	old, _ := before.(string)
 	wanted, _ := after.(string)
-	if imageRepository(old) == imageRepository(wanted) {
-		old, wanted = imageTag(before), imageTag(after)
-	}
-	old, wanted = regions.SafeValueDiff(old, wanted)
+	old, wanted = regions.SafeValueDiff(profiles.ShortImages(old, wanted))
 	return fmt.Sprintf("image %s → %s", old, wanted)
-}
-
-func imageRepository(image string) string {
-	if i := strings.LastIndexAny(image, ":@"); i >= 0 && !strings.Contains(image[i:], "/") {
-		image = strings.TrimSuffix(image[:i], "@sha256")
-	}
-	return image
-}
-
-// imageTag returns an image's tag or digest, or the whole image if it has neither.
-func imageTag(image any) string {
-	text, _ := image.(string)
-	if i := strings.LastIndexAny(text, ":@"); i >= 0 && !strings.Contains(text[i:], "/") {
-		return text[i+1:]
-	}
-	return text
 }
 
 // ContainerImage returns the image of a container in a pod template. It is empty if there is no such container.
@@ -113,5 +95,6 @@ func ImageTagsDiffer(a, b string) bool {
 	if a == "" || b == "" || strings.Contains(a, "@") || strings.Contains(b, "@") {
 		return false
 	}
-	return imageTag(a) != imageTag(b)
+	before, after := profiles.ParseImage(a), profiles.ParseImage(b)
+	return before.Tag != after.Tag || before.Digest != after.Digest
 }

@@ -33,7 +33,7 @@ func checkUpgradePath(ps *planState, b *planBuilder) {
 			continue
 		case v.unknown:
 			b.addNote(fmt.Sprintf("quorate does not know whether %s can be upgraded directly from %s to %s: check the database's "+
-				"documentation first", title, imageTag(u.from), imageTag(u.to)))
+				"documentation first", title, profiles.ShortImage(u.from), profiles.ShortImage(u.to)))
 		}
 		before, after := semver.MajorMinor(from), semver.MajorMinor(to)
 		if rules.Minor != "" && !noted && before != "" && semver.Compare(before, after) < 0 {

@@ -102,7 +102,7 @@ func checkSidecarUpgrade(b *planBuilder, sidecar profiles.Sidecar, running []str
 			})
 		case v.unknown:
 			b.addNote(fmt.Sprintf("quorate does not know whether sidecar %s can be upgraded directly from %s to %s: check its "+
-				"documentation first", sidecar.Name, imageTag(from), imageTag(image)))
+				"documentation first", sidecar.Name, profiles.ShortImage(from), profiles.ShortImage(image)))
 		}
 	}
 }

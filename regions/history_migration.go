@@ -4,7 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
+
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // FillRunChanges sets the changes of each run, irreversible ones first. runs must be newest first. Older versions of quorate recorded no
@@ -77,16 +78,6 @@ func (t *Topology) clusterReplicaCount(c Cluster) int {
 
 // VersionChange describes a change of the database image. It shows only the tags if the repository is the same.
 func VersionChange(from, to string) Change {
-	if a, b := imageTagIndex(from), imageTagIndex(to); a > 0 && b > 0 && from[:a] == to[:b] {
-		from, to = from[a:], to[b:]
-	}
+	from, to = profiles.ShortImages(from, to)
 	return Change{Kind: ChangeVersion, From: from, To: to}
-}
-
-// imageTagIndex returns the offset of an image's tag, or 0 if it has none.
-func imageTagIndex(image string) int {
-	if i := strings.LastIndexByte(image, ':') + 1; !strings.Contains(image[i:], "/") {
-		return i
-	}
-	return 0
 }

@@ -1,10 +1,6 @@
 package regions
 
-import (
-	"strings"
-
-	"quorate.dev/quorate/internal/profiles"
-)
+import "quorate.dev/quorate/internal/profiles"
 
 // UsesProfileDirectory reports whether spec.profile names a directory instead of a built-in profile.
 func (t *Topology) UsesProfileDirectory() bool { return profiles.IsPath(t.Spec.Profile) }
@@ -47,7 +43,7 @@ func exampleImage() string {
 }
 
 func missingImageHint(database profiles.Profile) string {
-	if name, _, ok := strings.Cut(database.Topology.Image, ":"); ok {
+	if name := profiles.ParseImage(database.Topology.Image).Repository; name != "" {
 		return "set image: " + name + ":<version>"
 	}
 	return "set image to the registry, name and version of your " + database.Name + " image"

@@ -28,9 +28,7 @@ func NamedByImage(image string) []string {
 }
 
 func imageNameWords(image string) []string {
-	image, _, _ = strings.Cut(image, "@")
-	name, _, _ := strings.Cut(path.Base(image), ":")
-	return splitWords(name)
+	return splitWords(path.Base(ParseImage(image).Repository))
 }
 
 func splitWords(text string) []string {

@@ -2,7 +2,6 @@ package profiles
 
 import (
 	"regexp"
-	"strings"
 
 	"golang.org/x/mod/semver"
 )
@@ -13,9 +12,7 @@ var versionTagPattern = regexp.MustCompile(`^v?((?:0|[1-9]\d*)\.(?:0|[1-9]\d*)(?
 // ImageVersion returns the version in an image tag, such as v25.4.1 or v3.7.0-rc.0, or "" for a digest, latest or a date. Build suffixes
 // such as -0 or -fips are dropped.
 func ImageVersion(image string) string {
-	image, _, _ = strings.Cut(image, "@")
-	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
-	m := versionTagPattern.FindStringSubmatch(tag)
+	m := versionTagPattern.FindStringSubmatch(ParseImage(image).Tag)
 	if m == nil {
 		return ""
 	}

@@ -1,11 +1,13 @@
 package adopt
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -155,11 +157,7 @@ func trimContainer(c map[string]any) {
 
 // defaultImagePullPolicy returns Always for an untagged or latest image.
 func defaultImagePullPolicy(image string) string {
-	if strings.Contains(image, "@") {
-		return "IfNotPresent"
-	}
-	_, tag, tagged := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
-	if !tagged || tag == "latest" {
+	if parsed := profiles.ParseImage(image); parsed.Digest == "" && cmp.Or(parsed.Tag, "latest") == "latest" {
 		return "Always"
 	}
 	return "IfNotPresent"

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -194,10 +195,10 @@ func (b *proposalBuilder) officialImage(example string) string {
 }
 
 func explainImagePinning(image string) string {
-	switch name := image[strings.LastIndex(image, "/")+1:]; {
-	case strings.Contains(name, "@"):
+	switch parsed := profiles.ParseImage(image); {
+	case parsed.Digest != "":
 		return "Pinned by digest, so every node runs exactly the same image."
-	case strings.HasSuffix(name, ":latest"), !strings.Contains(name, ":"):
+	case parsed.Tag == "latest", parsed.Tag == "":
 		return "Not pinned: the version depends on when each node pulls the image. Use a version tag."
 	}
 	return "Pinned by tag. If tags are mutable in your registry, pin by digest: image@sha256:…."

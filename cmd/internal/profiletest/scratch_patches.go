@@ -95,7 +95,8 @@ func (p *patchRetargeter) renameObject(document *yaml.Node) bool {
 
 // retargetEntry retargets one entry of a kustomization's list of patches.
 func (p *patchRetargeter) retargetEntry(entry *yaml.Node) bool {
-	inline, name, selector := yamlnode.At(entry, "patch"), yamlnode.At(entry, "target", "name"), yamlnode.At(entry, "target", "labelSelector")
+	inline, name, selector := yamlnode.At(entry, "patch"), yamlnode.At(entry, "target", "name"),
+		yamlnode.At(entry, "target", "labelSelector")
 	if entry.Kind == yaml.ScalarNode {
 		inline = entry
 	}

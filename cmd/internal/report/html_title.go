@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 )
 
@@ -87,15 +88,9 @@ func findImageChanges(r Report) []imageChange {
 
 // describeVersions describes the change by its tags, or by the full image names if the tags do not tell them apart.
 func (c imageChange) describeVersions() string {
-	if before, after := imageTag(c.before), imageTag(c.after); before != "" && after != "" && before != after {
+	if before, after := profiles.ParseImage(c.before).Tag, profiles.ParseImage(c.after).Tag; before != "" && after != "" &&
+		before != after {
 		return "from " + before + " to " + after
 	}
 	return "from " + c.before + " to " + c.after
-}
-
-// imageTag returns the tag of an image, or "" if it has none.
-func imageTag(image string) string {
-	image, _, _ = strings.Cut(image, "@")
-	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
-	return tag
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -206,7 +207,7 @@ func (p statusPage) replicaRows() [][]string {
 	rows := [][]string{slices.Insert([]string{"REPLICA", "STATUS", "VERSION", "DNS", "ZONE", "NODE"}, 2, p.Leadership.columns()...)}
 	p.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
 		rows = append(rows, slices.Insert([]string{
-			regions.SafeValue(m.ID.String()), p.style.colourise(p.replicaState(m)), cellOrDash(imageTag(m.Image)), p.dnsState(m),
+			regions.SafeValue(m.ID.String()), p.style.colourise(p.replicaState(m)), cellOrDash(profiles.ShortImage(m.Image)), p.dnsState(m),
 			cellOrDash(m.Zone),
 			cellOrDash(m.Node),
 		}, 2, p.Leadership.cells(p.style, m.ID)...))
@@ -273,11 +274,4 @@ func (p statusPage) dnsState(m ReplicaStatus) string {
 func shortReason(problem string) string {
 	reason, _, _ := strings.Cut(problem, ": ")
 	return reason
-}
-
-func imageTag(image string) string {
-	if i := strings.LastIndexAny(image, ":@"); i >= 0 && !strings.Contains(image[i:], "/") {
-		return image[i+1:]
-	}
-	return image
 }
