@@ -1,13 +1,18 @@
 package kustomize
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
 	"path"
 	"regexp"
 	"strings"
+	"sync"
+	"text/template"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // renderTemplateDir executes every template in the directory from, and stores the results under to.
@@ -20,7 +25,7 @@ func renderTemplateDir(files map[string][]byte, manifests fs.FS, from, to string
 }
 
 // templateList holds the templates of one directory, sorted by name.
-type templateList []fileTemplate
+type templateList []*template.Template
 
 func readTemplateDir(manifests fs.FS, from string) (templateList, error) {
 	entries, err := fs.ReadDir(manifests, from)
@@ -38,25 +43,49 @@ func readTemplateDir(manifests fs.FS, from string) (templateList, error) {
 	return out, nil
 }
 
-func readTemplate(manifests fs.FS, from string) (fileTemplate, error) {
+func readTemplate(manifests fs.FS, from string) (*template.Template, error) {
 	source, err := fs.ReadFile(manifests, from)
 	if err != nil {
-		return fileTemplate{}, fmt.Errorf("cannot read the profile's template: %w", err)
+		return nil, fmt.Errorf("cannot read the profile's template: %w", err)
 	}
 	tmpl, err := parseTemplate(path.Base(from), string(source))
 	if err != nil {
-		return fileTemplate{}, fmt.Errorf("cannot parse the profile's template: %w", err)
+		return nil, fmt.Errorf("cannot parse the profile's template: %w", err)
 	}
 	return tmpl, nil
 }
 
+//nolint:gochecknoglobals // embedded files are immutable
+var sharedTemplates = sync.OnceValues(func() (*template.Template, error) {
+	funcs := template.FuncMap{"scalar": formatYAMLScalar, "each": formatReplicaList, "since": imageVersionAtLeast}
+	return template.New("shared").Funcs(funcs).ParseFS(profiles.SharedTemplates(), "*.tmpl")
+})
+
+// parseTemplate parses a profile's template together with the shared templates.
+func parseTemplate(name, source string) (*template.Template, error) {
+	shared, err := sharedTemplates()
+	if err == nil {
+		shared, err = shared.Clone()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return shared.Option("missingkey=error").New(name).Parse(source)
+}
+
+func executeTemplate(tmpl *template.Template, v any) ([]byte, error) {
+	var out bytes.Buffer
+	err := tmpl.Execute(&out, v)
+	return out.Bytes(), err
+}
+
 func (ts templateList) renderInto(files map[string][]byte, to string, v any) error {
 	for _, tmpl := range ts {
-		out, err := tmpl.execute(v)
+		out, err := executeTemplate(tmpl, v)
 		if err != nil {
 			return fmt.Errorf("cannot expand the profile's template: %w", err)
 		}
-		files[path.Join(to, tmpl.name)] = out
+		files[path.Join(to, tmpl.Name())] = out
 	}
 	return nil
 }
@@ -66,7 +95,7 @@ func renderTemplateFile(files map[string][]byte, manifests fs.FS, from, to strin
 	if err != nil {
 		return err
 	}
-	out, err := tmpl.execute(v)
+	out, err := executeTemplate(tmpl, v)
 	if err != nil {
 		return fmt.Errorf("cannot expand the profile's template: %w", err)
 	}

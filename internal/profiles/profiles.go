@@ -14,8 +14,8 @@
 //
 // shared/ has named templates that several profiles use. No other package refers to a database by name.
 //
-// Templates use a subset of text/template (fields, if, range, template and a few functions) with the values that kustomize.Render
-// documents. Write values with the scalar function, which quotes anything that YAML would not parse as a string.
+// Templates use text/template with the values that kustomize.Render documents.
+// Write values with the scalar function, which quotes anything that YAML would not parse as a string.
 package profiles
 
 import (

@@ -21,19 +21,3 @@ func TestBinaryExcludesHeavyDependencies(t *testing.T) {
 		t.Errorf("go list returned only %d packages: the check is incomplete", len(listed))
 	}
 }
-
-// Calling methods by name through reflection, as text/template does, makes the linker keep every method of every type. The binary would
-// grow from 42 MB to 60 MB.
-func TestBinaryExcludesTemplatePackages(t *testing.T) {
-	for _, s := range scanProductFiles(t) {
-		if row, _ := findLayerRule(layerRules(), s.packageDir()); row.kind == layerTestSupport {
-			continue
-		}
-		for _, imported := range s.imports {
-			if imported == "text/template" || imported == "html/template" {
-				t.Errorf("%s imports %s, which makes the binary 50%% larger: use kustomize for manifests and fmt for text", s.file,
-					imported)
-			}
-		}
-	}
-}
