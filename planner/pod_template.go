@@ -95,6 +95,5 @@ func ImageTagsDiffer(a, b string) bool {
 	if a == "" || b == "" || strings.Contains(a, "@") || strings.Contains(b, "@") {
 		return false
 	}
-	before, after := profiles.ParseImage(a), profiles.ParseImage(b)
-	return before.Tag != after.Tag || before.Digest != after.Digest
+	return profiles.ShortImage(a) != profiles.ShortImage(b)
 }

@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/regions"
 )
 
@@ -157,10 +158,7 @@ func (m *Matrix) RunLookups(ctx context.Context, now func() time.Time, timeout t
 			return nil
 		}
 		if mayRetry = waiting; waiting {
-			select {
-			case <-time.After(retryInterval):
-			case <-ctx.Done():
-			}
+			timers.Sleep(ctx, retryInterval)
 		}
 		pending = map[[2]int]bool{}
 		for key := range m.failures {

@@ -12,6 +12,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/timers"
 )
 
 // Defaults and limits.
@@ -150,12 +151,10 @@ func (e *dialError) Error() string {
 func (e *dialError) Unwrap() error { return e.err }
 
 func (p *Publisher) waitForBackoff(ctx context.Context, attempt int) error {
-	select {
-	case <-time.After(p.cfg.Backoff(attempt)):
-		return nil
-	case <-ctx.Done():
+	if !timers.Sleep(ctx, p.cfg.Backoff(attempt)) {
 		return context.Cause(ctx)
 	}
+	return nil
 }
 
 func (p *Publisher) withServerAddress(err error) error {

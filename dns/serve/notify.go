@@ -13,6 +13,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/timers"
 )
 
 const (
@@ -60,7 +61,7 @@ func (n *secondaryNotifier) run(ctx context.Context) {
 			continue
 		}
 		if !first {
-			sleepContext(ctx, notifyDebounce)
+			timers.Sleep(ctx, notifyDebounce)
 			if s = n.server.zone.current.Load(); !s.isComplete() {
 				continue
 			}

@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/atomicfile"
+	"quorate.dev/quorate/internal/timers"
 )
 
 // State persists the last known records, so that a restarted server can answer for an unreachable cluster.
@@ -167,19 +168,12 @@ func (s *Server) runOnViewChanges(ctx context.Context, debounce, interval time.D
 	for done := false; !done; {
 		select {
 		case <-replaced:
-			sleepContext(ctx, debounce)
+			timers.Sleep(ctx, debounce)
 		case <-time.After(interval):
 		case <-ctx.Done():
 		}
 		done, replaced = ctx.Err() != nil, s.Changed()
 		action(context.WithoutCancel(ctx))
-	}
-}
-
-func sleepContext(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/cache"
 
-	"quorate.dev/quorate/internal/kubefake"
+	"quorate.dev/quorate/regions/kube/kubefake"
 )
 
 // Opening a streaming list (KEP-3157) is not enough: until it completes, the cache predates the outage.

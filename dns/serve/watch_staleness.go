@@ -11,6 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/client-go/kubernetes"
+
+	"quorate.dev/quorate/internal/timers"
 )
 
 const catchUpInitialBackoff = 10 * time.Millisecond
@@ -53,7 +55,7 @@ func (c *clusterWatcher) waitUntilCaughtUp(ctx context.Context) error {
 		if caughtUp || err != nil {
 			return err
 		}
-		if sleepContext(ctx, backoff); ctx.Err() != nil {
+		if !timers.Sleep(ctx, backoff) {
 			return fmt.Errorf("the API server is reachable, but the watch has not delivered the latest changes, so DNS records may be "+
 				"stale: %w", context.Cause(ctx))
 		}

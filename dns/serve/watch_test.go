@@ -20,7 +20,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"quorate.dev/quorate/dns/serve"
-	"quorate.dev/quorate/internal/kubefake"
+	"quorate.dev/quorate/regions/kube/kubefake"
 )
 
 const testNamespace = "bank"

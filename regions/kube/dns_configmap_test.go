@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/rest"
 	clienttesting "k8s.io/client-go/testing"
 
-	"quorate.dev/quorate/internal/kubefake"
+	"quorate.dev/quorate/regions/kube/kubefake"
 )
 
 func newFakeCluster(objects ...runtime.Object) (*Cluster, *kubefake.Clientset) {

@@ -10,6 +10,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"quorate.dev/quorate/internal/timers"
 )
 
 // The election timing matches the defaults of client-go's controllers.
@@ -76,7 +78,7 @@ func (e *leaderElection) waitForLeadership(ctx context.Context) (since time.Time
 			e.leader = other.Holder
 			e.onNewLeader(other.Holder)
 		}
-		sleepWithContext(ctx, wait.Jitter(electionRetryPeriod, electionJitter))
+		timers.Sleep(ctx, wait.Jitter(electionRetryPeriod, electionJitter))
 	}
 	return time.Time{}, false
 }
@@ -103,7 +105,7 @@ func (e *leaderElection) runAsLeader(ctx context.Context, since time.Time, lead 
 // the last renewal was sent, because other candidates may have observed it from then on.
 func (e *leaderElection) renewUntilLost(ctx context.Context, since time.Time) (taken bool) {
 	for {
-		sleepWithContext(ctx, electionRetryPeriod)
+		timers.Sleep(ctx, electionRetryPeriod)
 		renewCtx, cancel := context.WithDeadline(ctx, since.Add(electionRetryPeriod+electionRenewDeadline))
 		renewed, err := e.renewWithRetry(renewCtx)
 		cancel()
@@ -117,7 +119,7 @@ func (e *leaderElection) renewUntilLost(ctx context.Context, since time.Time) (t
 
 // renewWithRetry retries until the Lease is renewed, another holder has it, or ctx is done.
 func (e *leaderElection) renewWithRetry(ctx context.Context) (since time.Time, err error) {
-	for err = ctx.Err(); ctx.Err() == nil; sleepWithContext(ctx, electionRetryPeriod) {
+	for err = ctx.Err(); ctx.Err() == nil; timers.Sleep(ctx, electionRetryPeriod) {
 		since = time.Now()
 		if err = e.tryAcquireOrRenew(ctx); err == nil {
 			return since, nil

@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	k8stesting "k8s.io/client-go/testing"
 
-	"quorate.dev/quorate/internal/kubefake"
+	"quorate.dev/quorate/regions/kube/kubefake"
 )
 
 func TestElectHasOneLeaderAndFailsOver(t *testing.T) {

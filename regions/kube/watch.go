@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/regions"
 )
 
@@ -56,7 +57,7 @@ func (w stateWatcher) Watch(ctx context.Context, scope Scope) <-chan Snapshot {
 				Namespace: scope.Namespace,
 			}, Err: err})
 			utilnet.CloseIdleConnectionsFor(w.http.Transport)
-			sleepWithContext(ctx, backoff.Step())
+			timers.Sleep(ctx, backoff.Step())
 		}
 	}()
 	return out
@@ -64,15 +65,6 @@ func (w stateWatcher) Watch(ctx context.Context, scope Scope) <-chan Snapshot {
 
 func reconnectBackoff() wait.Backoff {
 	return wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 10, Cap: 5 * time.Second}
-}
-
-func sleepWithContext(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // replaceSnapshot replaces any unread snapshot in the channel. There must be only one sender.

@@ -14,7 +14,7 @@ import (
 
 	"quorate.dev/quorate/dns/query"
 	"quorate.dev/quorate/dns/serve"
-	"quorate.dev/quorate/internal/kubefake"
+	"quorate.dev/quorate/regions/kube/kubefake"
 )
 
 // childDNSServer is quorate's DNS server in its own process, like the servers that it is compared with. It uses a fake API server,

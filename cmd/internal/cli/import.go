@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbimport"
 )
@@ -159,10 +160,8 @@ func (a *app) showImports(ctx context.Context, database string, wait time.Durati
 	report, err := importer.Status(ctx, database)
 	for stalled := 0; err == nil && a.now().Before(deadline) && report.IsWorthWaitingFor(&stalled, importStalledPolls); {
 		view.WriteImportProgress(a.err, report)
-		select {
-		case <-ctx.Done():
+		if !timers.Sleep(ctx, importPollInterval) {
 			return context.Cause(ctx)
-		case <-time.After(importPollInterval):
 		}
 		report, err = importer.Status(ctx, database)
 	}

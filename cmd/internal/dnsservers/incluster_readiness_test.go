@@ -17,8 +17,8 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 
 	"quorate.dev/quorate/dns/serve"
-	"quorate.dev/quorate/internal/kubefake"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube/kubefake"
 )
 
 type failingConnector struct{}

@@ -8,8 +8,8 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/dns/serve"
-	"quorate.dev/quorate/internal/kubefake"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube/kubefake"
 )
 
 // The DNS records of an unreachable cluster remain until a run removes that cluster.

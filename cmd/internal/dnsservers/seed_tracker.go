@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -83,10 +84,7 @@ func (r *SeedTracker) PollStateConfigMaps(ctx context.Context) {
 		if ctx.Err() == nil {
 			r.logRefreshResult(&throttle, err)
 		}
-		select {
-		case <-time.After(next):
-		case <-ctx.Done():
-		}
+		timers.Sleep(ctx, next)
 	}
 }
 

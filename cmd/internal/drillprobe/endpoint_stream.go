@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/extcommand"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/regions"
@@ -77,10 +78,7 @@ func (p EndpointProbe) Run(ctx context.Context, onAttempt func(failure string)) 
 		if report.Error = regions.SafeLine(err.Error()); p.ProbesDeletedPod {
 			all = append(all, attempt{time.Now(), time.Now(), time.Now(), report.Error})
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(endpoints.ProbeInterval):
-		}
+		timers.Sleep(ctx, endpoints.ProbeInterval)
 	}
 	return summariseAttempts(report, all, from, <-stopped)
 }

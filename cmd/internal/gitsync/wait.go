@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/regions"
 )
 
@@ -159,12 +160,10 @@ func releaseAndSleep(ctx context.Context, d Deployment, lag []ClusterLag, interv
 			return err
 		}
 	}
-	select {
-	case <-time.After(interval):
-		return nil
-	case <-ctx.Done():
+	if !timers.Sleep(ctx, interval) {
 		return context.Cause(ctx)
 	}
+	return nil
 }
 
 // Describe returns one line for each cluster that lags.

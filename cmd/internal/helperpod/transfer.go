@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -70,10 +71,8 @@ func (p *Pod) resume(ctx context.Context, attempt func() (int64, error)) error {
 				return err
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !timers.Sleep(ctx, delay) {
 			return err
-		case <-time.After(delay):
 		}
 	}
 }

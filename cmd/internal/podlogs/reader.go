@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/timers"
 )
 
 // maxPods limits the open log streams.
@@ -186,9 +187,6 @@ func (r *Reader) followCluster(ctx context.Context, s Source, known []*podLog, w
 		if err == nil {
 			known, wasListed = current, true
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(r.PollInterval):
-		}
+		timers.Sleep(ctx, r.PollInterval)
 	}
 }

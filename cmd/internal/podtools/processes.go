@@ -11,6 +11,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"quorate.dev/quorate/internal/timers"
 )
 
 // waitUntilIdle is the main process of a helper pod. It exits on SIGTERM, or once it has been the container's only process for the
@@ -30,10 +32,8 @@ func waitUntilIdle(_ streams, args []string) error {
 
 func waitWhileBusy(ctx context.Context, idle time.Duration, isBusy func() bool) error {
 	for last := time.Now(); time.Since(last) < idle; {
-		select {
-		case <-ctx.Done():
+		if !timers.Sleep(ctx, min(time.Second, idle)) {
 			return nil
-		case <-time.After(min(time.Second, idle)):
 		}
 		if isBusy() {
 			last = time.Now()

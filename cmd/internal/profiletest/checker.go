@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -174,7 +175,7 @@ const briefRetry = 3 * time.Second
 
 // retry repeats an attempt until it succeeds or the limit has passed. A missing program or a foreign member is not retried.
 func (c *checker) retry(ctx context.Context, limit time.Duration, attempt func() error) error {
-	for deadline := c.now().Add(limit); ; sleep(ctx, retryInterval) {
+	for deadline := c.now().Add(limit); ; timers.Sleep(ctx, retryInterval) {
 		err := attempt()
 		if err == nil || ctx.Err() != nil || errors.Is(err, errMissingProgram) || errors.Is(err, errForeignMember) ||
 			!c.now().Before(deadline) {

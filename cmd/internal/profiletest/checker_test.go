@@ -14,6 +14,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -43,7 +44,7 @@ func fakeReplica(ordinal int) regions.ReplicaID {
 }
 
 func (f *fakeDatabase) runInEngine(ctx context.Context, argv ...string) error {
-	for deadline := time.Now().Add(15 * time.Minute); ctx.Err() == nil && time.Now().Before(deadline); sleep(ctx, time.Second) {
+	for deadline := time.Now().Add(15 * time.Minute); ctx.Err() == nil && time.Now().Before(deadline); timers.Sleep(ctx, time.Second) {
 		result, err := f.monitor.intercept(ctx, fakeReplica(0), argv, func() (rollout.ExecResult, error) {
 			out, err := f.Exec(ctx, fakeReplica(0), argv)
 			return rollout.ExecResult{Stdout: out.Stdout, Stderr: out.Stderr, ExitCode: out.ExitCode}, err
@@ -56,7 +57,7 @@ func (f *fakeDatabase) runInEngine(ctx context.Context, argv ...string) error {
 }
 
 func (f *fakeDatabase) Apply(ctx context.Context, extra int) error {
-	sleep(ctx, time.Millisecond) // in virtual time, this lets the checker finish its first poll of the pods
+	timers.Sleep(ctx, time.Millisecond) // in virtual time, this lets the checker finish its first poll of the pods
 	f.mu.Lock()
 	removes := f.members > quorumSize+extra
 	f.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -65,7 +66,7 @@ func deleteNamespace(ctx context.Context, s *session.Session, cluster string, cl
 	ctx, release := s.CleanUpContext(ctx)
 	defer release()
 	fmt.Fprintf(s.Narration, "deleting namespace %s and its PVs\n", n.Name)
-	for deadline := s.Now().Add(cleanUpTimeout); ; sleep(ctx, cleanUpPollInterval) {
+	for deadline := s.Now().Add(cleanUpTimeout); ; timers.Sleep(ctx, cleanUpPollInterval) {
 		remaining, err := client.DeleteTestNamespace(context.WithoutCancel(ctx), n)
 		switch {
 		case err == nil && remaining == "":

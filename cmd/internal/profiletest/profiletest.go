@@ -286,11 +286,3 @@ func (t *Test) runChecks(ctx context.Context, target *scratchDeployment, onResul
 	t.Report.NotExercised = slices.DeleteFunc(c.monitor.keysWithPrefix(""), c.monitor.wasExercised)
 	t.Report.Passed = ctx.Err() == nil && t.Report.Count(Fail) == 0
 }
-
-// sleep returns early if ctx is cancelled.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}

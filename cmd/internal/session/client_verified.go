@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
 )
 
@@ -103,7 +104,7 @@ func (r *VerifiedClusters) VerifyPendingClusters(ctx context.Context) {
 
 func (r *VerifiedClusters) pollUntilVerified(ctx context.Context, name string) {
 	lastLogged := ""
-	for sleepUnlessCancelled(ctx, verifyRetryInterval) {
+	for timers.Sleep(ctx, verifyRetryInterval) {
 		o := r.w.ObserveCluster(ctx, name, false)
 		err := r.verifyIdentity(o)
 		if err == nil {

@@ -11,6 +11,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -46,7 +47,7 @@ func newMonitoredDatabase(t *testing.T, profile string, respond func(command str
 		d.exits[id], d.peak = append(running, time.Now().Add(duration)), max(d.peak, len(running)+1)
 		d.commands = append(d.commands, strings.Join(argv, " "))
 		d.mu.Unlock()
-		sleepUnlessCancelled(ctx, duration)
+		timers.Sleep(ctx, duration)
 		return result, ctx.Err()
 	}
 	t.Cleanup(func() { time.Sleep(2 * maxQueryLifetime) })

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/internal/timers"
 )
 
 func TestPacerLimitsClustersButDoesNotWaitForSlowOnes(t *testing.T) {
@@ -24,7 +26,7 @@ func TestPacerLimitsClustersButDoesNotWaitForSlowOnes(t *testing.T) {
 				pacer, start := newClusterPacer(1), time.Now()
 				var group sync.WaitGroup
 				for range test.clusters {
-					group.Go(func() { pacer.run(func() { sleepUnlessCancelled(t.Context(), test.each) }) })
+					group.Go(func() { pacer.run(func() { timers.Sleep(t.Context(), test.each) }) })
 				}
 				group.Wait()
 				assert.Equal(t, time.Since(start), test.want)

@@ -13,6 +13,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/diagnosis"
 	"quorate.dev/quorate/planner/database/quorum"
@@ -51,7 +52,7 @@ func (p fakePostgres) exec(ctx context.Context, id regions.ReplicaID, argv []str
 			}
 		}
 	}
-	sleepUnlessCancelled(ctx, result.delay)
+	timers.Sleep(ctx, result.delay)
 	return rollout.ExecResult{Stdout: result.stdout, ExitCode: result.exitCode}, ctx.Err()
 }
 

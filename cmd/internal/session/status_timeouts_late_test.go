@@ -10,6 +10,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -22,7 +23,7 @@ func TestLateReplicaStillReportsItsOwnStatus(t *testing.T) {
 		w.InterceptExec = func(ctx context.Context, id regions.ReplicaID, argv []string, next func() (rollout.ExecResult, error),
 		) (rollout.ExecResult, error) {
 			if id.Cluster == "three" && slices.Contains(argv, "status") {
-				sleepUnlessCancelled(ctx, 100*time.Millisecond)
+				timers.Sleep(ctx, 100*time.Millisecond)
 				return rollout.ExecResult{Stdout: `[{"Status":{"header":{"cluster_id":1,"member_id":3},"leader":0}}]`}, nil
 			}
 			return fakeEtcd{latency: 100 * time.Millisecond, memberHangs: true}.exec(ctx, id, argv, next)

@@ -22,6 +22,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -54,7 +55,7 @@ func (s fakeAPIServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	if strings.HasSuffix(r.URL.Path, "/pods") {
 		s.latency += s.listLatency
 	}
-	if !sleepUnlessCancelled(r.Context(), s.latency) || s.err != nil {
+	if !timers.Sleep(r.Context(), s.latency) || s.err != nil {
 		return nil, errors.Join(s.err, r.Context().Err())
 	}
 	response := httptest.NewRecorder()
@@ -107,7 +108,7 @@ spec:
 			transport = options.Transport.WrapTransport(transport)
 		}
 		options.Transport = roundTripFunc(func(r *http.Request) (*http.Response, error) {
-			sleepUnlessCancelled(r.Context(), servers[i].credentials)
+			timers.Sleep(r.Context(), servers[i].credentials)
 			return transport.RoundTrip(r)
 		})
 		opened, err := kube.Open(kubeconfig, map[string]string{name: "c"}, options)
@@ -196,7 +197,7 @@ func (e fakeEtcd) exec(ctx context.Context, id regions.ReplicaID, argv []string,
 			wait, _ = time.ParseDuration(value)
 		}
 	}
-	if !sleepUnlessCancelled(ctx, wait) {
+	if !timers.Sleep(ctx, wait) {
 		return rollout.ExecResult{}, ctx.Err()
 	}
 	return result, nil
@@ -302,7 +303,7 @@ func TestSizeQueriesOverlapWithTheObservation(t *testing.T) {
 		for _, o := range observed {
 			w.prefetchDatabaseSizes(t.Context(), o.State, false)
 		}
-		sleepUnlessCancelled(t.Context(), stragglerMargin)
+		timers.Sleep(t.Context(), stragglerMargin)
 		for _, want := range []time.Duration{0, 2 * time.Second} { // a prefetched result is used only once
 			start := time.Now()
 			w.QueryDiskUsage(t.Context(), observed)
@@ -345,7 +346,7 @@ func TestUnusedSizePrefetchDoesNotAffectTheNextRefresh(t *testing.T) {
 		}
 		w.QueryDiskUsage(t.Context(), observed)
 		w.stragglers.reset()
-		sleepUnlessCancelled(t.Context(), 2*timeout)
+		timers.Sleep(t.Context(), 2*timeout)
 		reports := w.CollectStatusEvidence(t.Context(), observed).Reports
 		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), 2, "%+v", reports)
 	})

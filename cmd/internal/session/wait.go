@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/matrix"
 	"quorate.dev/quorate/dns/sync"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
 )
 
@@ -141,7 +142,7 @@ func pollUntilSettled(
 			break
 		}
 		printer.printIfChanged(fmt.Sprintf("waiting up to %s until %s", settleTimeout, awaited))
-		if !sleepUnlessCancelled(ctx, time.Second) {
+		if !timers.Sleep(ctx, time.Second) {
 			return nil, context.Cause(ctx)
 		}
 		var err error
@@ -162,14 +163,4 @@ func (w *Clusters) waitForTerminatingObjects(ctx context.Context, observed []pla
 	) {
 		return w.observeAllClusters(ctx, true)
 	})
-}
-
-// sleepUnlessCancelled reports whether the full duration elapsed.
-func sleepUnlessCancelled(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner/drill"
 )
 
@@ -148,10 +149,5 @@ func (a *Auditor) readNumbersWithRetry(ctx context.Context) (map[int]bool, error
 
 // waitToRetry returns false if ctx is done first.
 func waitToRetry(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(time.Second):
-		return true
-	}
+	return timers.Sleep(ctx, time.Second)
 }
