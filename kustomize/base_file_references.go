@@ -6,7 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // manifestFileFields returns the kustomization fields that reference files with objects, patches or settings
@@ -88,7 +88,7 @@ func (r *baseReader) checkFileReference(file, field string, n *yaml.Node, name s
 
 // convertToUTF8 converts a manifest in place, and reports whether it succeeded.
 func (r *baseReader) convertToUTF8(file string) bool {
-	text := regions.ToUTF8(r.tree.files[file])
+	text := texts.Decode(r.tree.files[file])
 	r.tree.files[file] = text
 	if found, invalid := diagnoseInvalidYAML(text); invalid {
 		r.reportInvalidYAML(file, found)

@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
@@ -84,7 +85,7 @@ func checkObjectNode(n *yaml.Node) (line int, cause string) {
 			"Component":     "it is a kustomize component. List its directory under \"components\" instead",
 			"Config":        "it is a kubeconfig. Remove it from the manifests",
 			"Status":        "it is an API server's error response. Export the object again",
-		}[kind], regions.SafeValue(kind)+" has no metadata.name: set a fixed name (generateName would create a new object on every apply)")
+		}[kind], texts.SafeValue(kind)+" has no metadata.name: set a fixed name (generateName would create a new object on every apply)")
 	default:
 		cause = checkTypeMeta(n)
 	}
@@ -92,7 +93,7 @@ func checkObjectNode(n *yaml.Node) (line int, cause string) {
 }
 
 func checkTypeMeta(n *yaml.Node) (cause string) {
-	switch version, kind := yamlString(n, "apiVersion"), regions.SafeValue(yamlString(n, "kind")); {
+	switch version, kind := yamlString(n, "apiVersion"), texts.SafeValue(yamlString(n, "kind")); {
 	case len(yamlScalarsAt(n, "metadata", "annotations", "config.kubernetes.io/local-config")) > 0: // kustomize drops it
 	case yamlnode.Follow(n, "kind").ShortTag() != "!!str":
 		return "its kind is not a string. Correct that field"

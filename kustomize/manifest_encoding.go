@@ -14,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
@@ -46,7 +47,7 @@ func diagnoseInvisibleKeyChars(text []byte, root *yaml.Node) (regions.SyntaxErro
 }
 
 func (r *referencedFileReader) convertToUTF8(file string) error {
-	text := regions.ToUTF8(r.files[file])
+	text := texts.Decode(r.files[file])
 	if found, invalid := diagnoseInvalidYAML(text); invalid {
 		return fmt.Errorf("%s is not valid YAML: %w", file, found)
 	}
@@ -94,7 +95,7 @@ func (r Rendering) CheckEncodings() regions.Problems {
 	for _, file := range slices.Sorted(maps.Keys(found)) {
 		out = append(out, regions.Problem{
 			Severity: regions.SeverityWarning, Code: regions.CodeDocumentsIgnored, Path: found[file],
-			Message: regions.SafeValue(file) + " is in UTF-16, so kustomize ignores all YAML documents after the first",
+			Message: texts.SafeValue(file) + " is in UTF-16, so kustomize ignores all YAML documents after the first",
 			Hint:    "save the file as UTF-8, then run `quorate plan` to review the objects that were ignored until now",
 		})
 	}

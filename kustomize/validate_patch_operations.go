@@ -13,6 +13,7 @@ import (
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -30,7 +31,7 @@ func (r Rendering) ExplainPatchFailure(o Overlay, a regions.Customization, objec
 		text, name := []byte(entry.Patch), "the patch"
 		switch {
 		case entry.Path != "":
-			text, name = r.Files[path.Join(dir, entry.Path)], regions.SafeValue(entry.Path)
+			text, name = r.Files[path.Join(dir, entry.Path)], texts.SafeValue(entry.Path)
 		case a.Component != "":
 			name = fmt.Sprintf("the component's patches[%d]", i)
 		}
@@ -68,7 +69,7 @@ func applyToTargets(target regions.PatchTarget, operations, objects []map[string
 		if reason == "" {
 			objects[i], patched = result, append(patched, object)
 		} else if failed == nil {
-			failed, message = object, fmt.Sprintf("%v %s: %s", object["kind"], regions.SafeValue(objectName(object)), reason)
+			failed, message = object, fmt.Sprintf("%v %s: %s", object["kind"], texts.SafeValue(objectName(object)), reason)
 		}
 	}
 	if failed == nil || len(patched) == 0 {
@@ -108,7 +109,7 @@ func applyOperations(object map[string]any, operations []map[string]any) (result
 		}
 		var next map[string]any
 		if document, err = applyWithoutPanic(patch, document); err != nil || json.Unmarshal(document, &next) != nil {
-			return nil, regions.SafeLine(fmt.Sprintf("operation %d (%v %v) fails, because %s", i+1, operation["op"], operation["path"],
+			return nil, texts.SafeLine(fmt.Sprintf("operation %d (%v %v) fails, because %s", i+1, operation["op"], operation["path"],
 				explainOperation(object, operation)))
 		}
 		object = next

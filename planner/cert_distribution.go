@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -205,7 +206,7 @@ func shortLifetimeProblem(t *regions.Topology, state regions.ClusterState, all [
 	}
 	of := "the earliest certificate"
 	if first.Authority != "" {
-		of = "CA " + regions.SafeValue(first.Authority)
+		of = "CA " + texts.SafeValue(first.Authority)
 	}
 	return fmt.Sprintf("the certificates are valid for only %d days (%s expires on %s), but tls.handOn requires at least %d days. "+
 		"Renewed certificates reach the other clusters only when you run quorate", int(first.At.Sub(notBefore).Hours()/24), of,

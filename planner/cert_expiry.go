@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -46,7 +47,7 @@ func CAExpiryWarning(t *regions.Topology, cluster string, all []regions.ClusterS
 		return ""
 	}
 	return fmt.Sprintf("the certificates in %s stop working on %s, when their CA %s expires; replicas will then reject each other. "+
-		"Before that date, %s", cluster, first.At.UTC().Format(time.DateOnly), regions.SafeValue(first.Authority),
+		"Before that date, %s", cluster, first.At.UTC().Format(time.DateOnly), texts.SafeValue(first.Authority),
 		ReissueCertificatesHint(t, cluster))
 }
 

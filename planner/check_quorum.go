@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -176,7 +177,7 @@ func noteUnverifiedTolerance(ps *planState, b *planBuilder) {
 		if result := ps.Evidence[kind]; result.Status == evidence.Failed && b.plan.Promise.Now.HasQuorum() {
 			b.plan.Promise.Unverified = true
 			b.addNote("the fault tolerance in this plan is not verified and may be lower, because quorate could not read " +
-				kind.Description() + " (" + regions.SafeLine(result.Cause) + ")")
+				kind.Description() + " (" + texts.SafeLine(result.Cause) + ")")
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -54,7 +55,7 @@ func CompareWithApproved(approved, fresh *Plan, beforeFirstStep bool) CheckResul
 		result.Refusals = []Refusal{{
 			Code: CodePlanChanged, Hint: "re-run the command, and review the new plan",
 			Message: "the deployment has changed since the plan was built: " +
-				regions.SafeLine(strings.Join(changes[:min(3, len(changes))], "; ")),
+				texts.SafeLine(strings.Join(changes[:min(3, len(changes))], "; ")),
 		}}
 	}
 	return result

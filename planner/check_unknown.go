@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety/evidence"
-	"quorate.dev/quorate/regions"
 )
 
 // EvidenceLog records which of the query results in an Input are known, and why the others are not.
@@ -28,14 +28,14 @@ type UnknownResult struct {
 // String names the check and the cause.
 func (u UnknownResult) String() string {
 	if u.isUndecided() {
-		return fmt.Sprintf("safety check %q cannot rule out a risk: %s", u.Check, regions.SafeLine(u.Cause))
+		return fmt.Sprintf("safety check %q cannot rule out a risk: %s", u.Check, texts.SafeLine(u.Cause))
 	}
 	const head, tail = 70, 110 // an error of exec quotes the whole command before it gives the cause
 	cause := []rune(u.Cause)
 	if len(cause) > head+tail {
 		cause = slices.Concat(cause[:head], []rune(" … "), cause[len(cause)-tail:])
 	}
-	return fmt.Sprintf("safety check %q could not read %s (%s)", u.Check, u.Evidence.Description(), regions.SafeLine(string(cause)))
+	return fmt.Sprintf("safety check %q could not read %s (%s)", u.Check, u.Evidence.Description(), texts.SafeLine(string(cause)))
 }
 
 // isUndecided reports whether the queries ran, but their results do not decide the check (holdBackUndecided).

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/planner/safety/evidence"
@@ -51,13 +52,13 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 	case result.Status == evidence.Failed && len(b.plan.Steps) > 0 && len(b.plan.Held) == 0:
 		b.chainStep(accountsStep("they could not be compared yet, so the step only creates what is missing", true))
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
-		b.deferStepUntil(accountsStep("", false), "they could not be compared with the topology: "+regions.SafeLine(result.Cause),
+		b.deferStepUntil(accountsStep("", false), "they could not be compared with the topology: "+texts.SafeLine(result.Cause),
 			"the leader can be queried")
 	case result.Status == evidence.Forbidden && ps.Evidence.IsKnown(evidence.Configuration): // the role is meant to apply
-		b.deferStepUntil(accountsStep("", false), regions.SafeLine(result.Cause),
+		b.deferStepUntil(accountsStep("", false), texts.SafeLine(result.Cause),
 			"you have the permissions that `quorate rbac --mode apply` prints for this topology")
 	case result.Status == evidence.Forbidden:
-		b.addNote("the databases, roles and connection Secrets were not compared with the topology: " + regions.SafeLine(result.Cause))
+		b.addNote("the databases, roles and connection Secrets were not compared with the topology: " + texts.SafeLine(result.Cause))
 	default:
 		planComparedAccounts(ps, b)
 	}
@@ -66,7 +67,7 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 // checkAccountsOfNewDatabase reports what would otherwise show only near the end of the installation.
 func checkAccountsOfNewDatabase(ps *planState, b *planBuilder) {
 	for _, problem := range ps.Accounts.Problems {
-		b.addRefusal(Refusal{Code: codeAccountRefused, Message: regions.SafeLine(problem), Hint: "correct the Secret in every cluster"})
+		b.addRefusal(Refusal{Code: codeAccountRefused, Message: texts.SafeLine(problem), Hint: "correct the Secret in every cluster"})
 	}
 	spec, rules := ps.Topology.Spec, ps.Profile.Configuration.AccountRules()
 	groups, initial := map[string][]string{}, regexp.MustCompile(rules.InitialRoles)
@@ -83,14 +84,14 @@ func checkAccountsOfNewDatabase(ps *planState, b *planBuilder) {
 			return !isDeclared && !initial.MatchString(group)
 		}
 		if at := slices.IndexFunc(role.MemberOf, isMissing); at >= 0 {
-			refuse("names "+regions.SafeValue(role.MemberOf[at])+", which a new database does not have",
+			refuse("names "+texts.SafeValue(role.MemberOf[at])+", which a new database does not have",
 				"declare that role in spec.roles. Or install without the membership, and add it after creating the role with `quorate sql`")
 		}
 		if isMemberOfItself(groups, role.Name) {
-			refuse("makes "+regions.SafeValue(role.Name)+" a member of itself", "remove one membership of the cycle")
+			refuse("makes "+texts.SafeValue(role.Name)+" a member of itself", "remove one membership of the cycle")
 		}
 		if !slices.Contains(append(databases, "", rules.DefaultDatabase), role.Database) {
-			b.addNote(regions.SafeLine(fmt.Sprintf("warning: spec.roles[%d].database names %s, which is not in spec.databases. The role's "+
+			b.addNote(texts.SafeLine(fmt.Sprintf("warning: spec.roles[%d].database names %s, which is not in spec.databases. The role's "+
 				"connection Secret will not work until that database exists", i, role.Database)))
 		}
 	}
@@ -108,9 +109,9 @@ func isMemberOfItself(groups map[string][]string, role string) bool {
 func planComparedAccounts(ps *planState, b *planBuilder) {
 	found := ps.Accounts
 	for _, note := range found.Notes {
-		b.addNote(regions.SafeLine(note))
+		b.addNote(texts.SafeLine(note))
 	}
-	switch problems := regions.SafeLine(strings.Join(found.Problems, "; ")); {
+	switch problems := texts.SafeLine(strings.Join(found.Problems, "; ")); {
 	case problems != "" && len(b.plan.Steps) > 0:
 		b.deferStepUntil(accountsStep("", false), problems, "that is corrected")
 	case problems != "":
@@ -120,7 +121,7 @@ func planComparedAccounts(ps *planState, b *planBuilder) {
 	case !found.IsEmpty():
 		b.chainStep(accountsStep(describeOutdatedSecrets(found), false))
 	}
-	for _, role := range lists.Map(found.LockedOut, regions.SafeValue) {
+	for _, role := range lists.Map(found.LockedOut, texts.SafeValue) {
 		b.deferStepUntil(Step{ID: "accounts/password/" + role, Summary: "Restore the password of role " + role},
 			"the database accepts the password of no reachable Secret, and no majority of Secrets agrees",
 			"all clusters are reachable, or you have run `quorate password rotate`")
@@ -136,7 +137,7 @@ func reconcileRecoveredAccounts(ps *planState, b *planBuilder) {
 }
 
 func (ps *planState) describeRoles() string {
-	describe := func(r regions.DeclaredRole) string { return "role " + regions.SafeValue(r.Name) }
+	describe := func(r regions.DeclaredRole) string { return "role " + texts.SafeValue(r.Name) }
 	return joinWithAnd(lists.Map(ps.Topology.Spec.Roles, describe))
 }
 
@@ -203,7 +204,7 @@ func (r PasswordRotation) build(in Input) *Plan { return BuildPasswordRotation(i
 func (PasswordRotation) evidence(ps *planState) []evidence.Kind { return ps.accountsEvidence() }
 
 func (r PasswordRotation) addSteps(ps *planState, b *planBuilder) {
-	role, result := regions.SafeValue(r.Role), ps.Evidence[evidence.Accounts]
+	role, result := texts.SafeValue(r.Role), ps.Evidence[evidence.Accounts]
 	own := accounts.RotationChange(r.Role).Name
 	others := lists.Filter(ps.Accounts.Changes, func(c dbconfig.Change) bool { return c.Name != own })
 	switch {
@@ -215,7 +216,7 @@ func (r PasswordRotation) addSteps(ps *planState, b *planBuilder) {
 		return
 	case result.Status != evidence.Known && result.Status != evidence.NotQueried:
 		b.addRefusal(Refusal{
-			Code: codeAccountRefused, Message: "cannot read the role's password: " + regions.SafeLine(result.Cause),
+			Code: codeAccountRefused, Message: "cannot read the role's password: " + texts.SafeLine(result.Cause),
 			Hint: "see `quorate status`",
 		})
 		return

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety/evidence"
-	"quorate.dev/quorate/regions"
 )
 
 // Backup describes the database's latest backup.
@@ -52,7 +52,7 @@ func refuseWithoutBackup(ps *planState, b *planBuilder, steps []Step) {
 		return
 	}
 	for _, s := range steps {
-		b.holdBack(s, DeferredStep{Reason: regions.SafeLine(message), Until: "there is a recent backup", Check: checkBackup})
+		b.holdBack(s, DeferredStep{Reason: texts.SafeLine(message), Until: "there is a recent backup", Check: checkBackup})
 	}
 	b.addNote("this run only repairs the sick replicas. For the deferred steps, " + hint)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -43,7 +44,7 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 	addReportedProblems(b, reports)
 	switch {
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
-		b.deferStepUntil(configuredStep(), "the configuration could not be compared with the topology: "+regions.SafeLine(result.Cause),
+		b.deferStepUntil(configuredStep(), "the configuration could not be compared with the topology: "+texts.SafeLine(result.Cause),
 			"the running replicas can be queried")
 	case result.Status == evidence.Forbidden:
 		b.addNote(noteConfigurationNotCompared)
@@ -61,12 +62,12 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 func addReportedProblems(b *planBuilder, reports dbconfig.Reports) {
 	for _, problem := range reports.Problems() {
 		b.addRefusal(Refusal{
-			Code: "invalid-configuration", Message: "the database rejects the configuration: " + regions.SafeLine(problem),
+			Code: "invalid-configuration", Message: "the database rejects the configuration: " + texts.SafeLine(problem),
 			Hint: "correct the topology. If a parameter needs a new image or more memory, apply that first",
 		})
 	}
 	for _, warning := range reports.Warnings() {
-		b.addNote(regions.SafeLine(warning) + " [doubtful-value]")
+		b.addNote(texts.SafeLine(warning) + " [doubtful-value]")
 	}
 	if reason := reports.Deferred(); reason != "" {
 		b.deferStep(Step{ID: "configure/rest", Summary: "Apply the rest of the database configuration"}, reason)
@@ -112,7 +113,7 @@ func restartForConfiguration(ps *planState, b *planBuilder) {
 		restarts, why = restartsForAnyLeader(ps.Topology, restarts), "; skipped unless the replica's role by then puts it at this position"
 	}
 	for i, r := range restarts {
-		id, required := r.Replica, "required by "+regions.SafeLine(strings.Join(r.Parameters, ", "))
+		id, required := r.Replica, "required by "+texts.SafeLine(strings.Join(r.Parameters, ", "))
 		step := Step{
 			ID: fmt.Sprintf("%s/restart-server/%s/%d", id.Cluster, id.Pod(), r.Order), Kind: KindRestartServer, Cluster: id.Cluster,
 			Region: ps.Topology.RegionOf(id.Cluster), Summary: "Restart the database server in " + id.String(),
@@ -167,6 +168,6 @@ func configurationSettingChanges(ps *planState, _ Payload) []SettingChange {
 
 func toSettingChange(c dbconfig.Change) SettingChange {
 	return SettingChange{
-		Name: regions.SafeValue(c.Name), Before: regions.SafeLine(c.Before), After: regions.SafeLine(c.After), Restart: c.Restart,
+		Name: texts.SafeValue(c.Name), Before: texts.SafeLine(c.Before), After: texts.SafeLine(c.After), Restart: c.Restart,
 	}
 }

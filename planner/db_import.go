@@ -1,9 +1,9 @@
 package planner
 
 import (
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/planner/safety/evidence"
-	"quorate.dev/quorate/regions"
 )
 
 const codeImportObstacle = "import-obstacle"
@@ -26,7 +26,7 @@ func (r Import) build(in Input) *Plan { return BuildImport(in, r) }
 func (Import) evidence(ps *planState) []evidence.Kind { return ps.toleranceEvidence() }
 
 func (r Import) undo() Undo {
-	database := ShellQuote(regions.SafeValue(r.Request.Database))
+	database := ShellQuote(texts.SafeValue(r.Request.Database))
 	return map[dbimport.Action]Undo{
 		dbimport.Start:   {Command: "quorate import abort " + database},
 		dbimport.Cutover: {Final: []string{"writes to the imported database are not replicated back to the source"}},
@@ -37,12 +37,12 @@ func (r Import) undo() Undo {
 func (r Import) addSteps(ps *planState, b *planBuilder) {
 	for _, o := range r.Proposal.Obstacles {
 		b.addRefusal(Refusal{
-			Code: codeImportObstacle, Message: regions.SafeValue(o.Code) + ": " + regions.SafeLine(o.Message),
-			Hint: regions.SafeLine(o.Remedy),
+			Code: codeImportObstacle, Message: texts.SafeValue(o.Code) + ": " + texts.SafeLine(o.Message),
+			Hint: texts.SafeLine(o.Remedy),
 		})
 	}
 	for _, note := range r.Proposal.Notes {
-		b.addNote(regions.SafeLine(note))
+		b.addNote(texts.SafeLine(note))
 	}
 	if len(b.plan.Refusals) > 0 || r.Proposal.Summary == "" {
 		return
@@ -51,7 +51,7 @@ func (r Import) addSteps(ps *planState, b *planBuilder) {
 		addHealthCheck(ps, b, "")
 	}
 	b.chainStep(Step{
-		ID: "import", Kind: KindHook, Summary: regions.SafeLine(r.Proposal.Summary),
+		ID: "import", Kind: KindHook, Summary: texts.SafeLine(r.Proposal.Summary),
 		Why: map[dbimport.Action]string{
 			dbimport.Start:   "the copy then continues in the database; see `quorate import status`",
 			dbimport.Cutover: "disconnects the source's clients",

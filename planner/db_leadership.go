@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -94,7 +95,7 @@ func (ps *planState) unknownLeaderRefusal() Refusal {
 	if rejected := ps.Leadership.Rejected; len(rejected) > 0 {
 		out.Message = "no reachable replica reports that it is the leader, and " + rejected[0].String()
 	} else if result.Cause != "" {
-		out.Message = "cannot query the replicas for the leader: " + regions.SafeLine(result.Cause)
+		out.Message = "cannot query the replicas for the leader: " + texts.SafeLine(result.Cause)
 	}
 	if result.Status == evidence.Forbidden {
 		out.Hint = "obtain the permissions of `quorate rbac --mode apply`"

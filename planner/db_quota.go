@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -85,9 +86,9 @@ type overQuotaMember struct {
 func OverQuotaMessage(m dboutput.QuotaUsage) string {
 	const mebibyte = 1 << 20
 	if m.Quota == 0 {
-		return "the quota of " + regions.SafeValue(m.Host) + " is unknown: neither the member nor its pod template reports it"
+		return "the quota of " + texts.SafeValue(m.Host) + " is unknown: neither the member nor its pod template reports it"
 	}
-	return fmt.Sprintf("%s holds %s of data, so less than 10%% of its %s data quota is free", regions.SafeValue(m.Host),
+	return fmt.Sprintf("%s holds %s of data, so less than 10%% of its %s data quota is free", texts.SafeValue(m.Host),
 		regions.FormatQuantity((m.Size+mebibyte-1)/mebibyte*mebibyte), regions.FormatQuantity(m.Quota))
 }
 

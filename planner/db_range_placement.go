@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -90,13 +91,13 @@ func (ps *planState) describeUnplaceableData() []string {
 	layout := regions.DeclaredLayout(ps.Topology)
 	var out []string
 	for _, rule := range ps.Replication {
-		switch name := regions.SafeValue(rule.Of); {
+		switch name := texts.SafeValue(rule.Of); {
 		case rule.OneRegion:
 			out = append(out, name+" is constrained to one region")
 		case !ps.needsMoreVoters(rule) && !layout.CanSpreadVoters(rule.Voters):
-			out = append(out, fmt.Sprintf("%s has %s", name, formatCount(rule.Voters, "voter")))
+			out = append(out, fmt.Sprintf("%s has %s", name, texts.Count(rule.Voters, "voter")))
 		case rule.Constraints != nil && !layout.CanTolerateRegionLoss(ps.withRaisedVoters(rule)):
-			out = append(out, name+" is constrained to "+regions.SafeValue(rule.Constraints.Text))
+			out = append(out, name+" is constrained to "+texts.SafeValue(rule.Constraints.Text))
 		}
 	}
 	if own := ps.Profile.Hooks.Placement.Internal; !layout.CanSpreadVoters(own) {
@@ -123,7 +124,7 @@ func noteUnplaceableData(ps *planState, b *planBuilder) {
 	for _, rule := range ps.Replication {
 		if want := ps.Topology.Spec.Survive.Voters; ps.expandingRegions && rule.Voters < want && !ps.needsMoreVoters(rule) {
 			b.addNote(fmt.Sprintf("%s is configured in the database with %s, but survive.voters is %d. quorate does not change that "+
-				"database setting", regions.SafeValue(rule.Of), formatCount(rule.Voters, "voter"), want))
+				"database setting", texts.SafeValue(rule.Of), texts.Count(rule.Voters, "voter"), want))
 		}
 	}
 	if ps.Placing == nil && PlacementQuery(ps.Input) != nil {

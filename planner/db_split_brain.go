@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -22,7 +23,7 @@ func AddQuorumFindings(p *Plan, in Input) {
 		return
 	}
 	if id := assessment.UnrecordedDatabaseID(states); id != "" {
-		p.Notes = append(p.Notes, "the replicas report database ID "+regions.SafeValue(id)+", which differs from the recorded ID. "+
+		p.Notes = append(p.Notes, "the replicas report database ID "+texts.SafeValue(id)+", which differs from the recorded ID. "+
 			"Runs stop when they check the ID; "+quorum.AcceptDatabaseIDHint(id))
 	}
 	unreachable := lists.SortedUnique(lists.Map(p.UnreachableClusters(), in.Topology.RegionOf))

@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
@@ -52,7 +53,7 @@ func (ps *planState) podDefaultsObstacle() string {
 
 func (ps *planState) dataChecksObstacle() string {
 	isDataChecks := func(d profiles.PodDefault) bool { return d.Setting == regions.SettingDataChecks }
-	problem := cmp.Or(ps.describeDivergedData(), regions.SafeLine(ps.describeFailedQuery(evidence.Hashes)))
+	problem := cmp.Or(ps.describeDivergedData(), texts.SafeLine(ps.describeFailedQuery(evidence.Hashes)))
 	if problem == "" || !slices.ContainsFunc(ps.pendingPodDefaults(), isDataChecks) {
 		return ""
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -164,7 +165,7 @@ func (b *planBuilder) deleteAllObjects(ps *planState) {
 		b.listAsDeleted(s, refs)
 		removed = append(removed, b.addStep(Step{
 			ID: s.name + "/retire", Kind: KindPrune, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("Delete %s from %s", formatCount(len(refs), "object"), s.name), Payload: Payload{Objects: refs},
+			Summary: fmt.Sprintf("Delete %s from %s", texts.Count(len(refs), "object"), s.name), Payload: Payload{Objects: refs},
 		}, before...))
 	}
 	if len(removed) > 0 {
@@ -242,7 +243,7 @@ func (b *planBuilder) deleteAllData(ps *planState) {
 		b.listAsDeleted(s, refs)
 		b.addStep(Step{
 			ID: s.name + "/erase", Kind: KindDeleteData, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("Delete the data in %s (%s)", s.name, formatCount(pvcs, "PVC")),
+			Summary: fmt.Sprintf("Delete the data in %s (%s)", s.name, texts.Count(pvcs, "PVC")),
 			Why:     "the data can only be recovered from a backup",
 			Payload: Payload{Objects: refs, Discards: volumes},
 		}, before...)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -17,7 +18,7 @@ func (b *planBuilder) deletableVolumes(s *targetCluster) []regions.RetainedVolum
 	}
 	var out []regions.RetainedVolume
 	for _, retained := range slices.Concat(regions.UnusedVolumes(s.state), regions.PartlyRetainedVolumes(s.state)) {
-		switch volume := regions.SafeValue(retained.Volume); {
+		switch volume := texts.SafeValue(retained.Volume); {
 		case retained.Unverified:
 			b.addNote(fmt.Sprintf("%s: no permission to read PV %s, so it is not deleted and may still exist", s.name, volume))
 		case retained.Unbound && retained.Reclaim == regions.ReclaimRetain:
@@ -52,7 +53,7 @@ func (ps *planState) replicaVolume(s *targetCluster, pvc regions.PVCState) []Vol
 func noteRemovedClusterVolumes(ps *planState, b *planBuilder) {
 	agreed, disputed := regions.RecordedClusterRemovals(ps.clusterStates)
 	for _, c := range slices.Concat(agreed, disputed) {
-		volumes := lists.Map(c.Volumes, func(volume regions.RetainedVolumeRef) string { return regions.SafeValue(volume.Volume) })
+		volumes := lists.Map(c.Volumes, func(volume regions.RetainedVolumeRef) string { return texts.SafeValue(volume.Volume) })
 		what := "the cluster was unreachable when it was removed, and may still have PVCs and retained PVs"
 		if len(volumes) > 0 {
 			what = "the cluster had these retained PVs when it was removed: " + strings.Join(volumes, ", ")
@@ -60,6 +61,6 @@ func noteRemovedClusterVolumes(ps *planState, b *planBuilder) {
 		b.addNote(fmt.Sprintf("this destroy deletes no data in cluster %s (context %s, namespace %s), which was removed from the "+
 			"topology; "+
 			"%s. Before you continue, run `quorate volumes` and save the cleanup commands that it prints. After the destroy, quorate "+
-			"can no longer list this cluster's volumes", c.Name, ShellQuote(regions.SafeValue(c.Context)), c.Namespace, what))
+			"can no longer list this cluster's volumes", c.Name, ShellQuote(texts.SafeValue(c.Context)), c.Namespace, what))
 	}
 }

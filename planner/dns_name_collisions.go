@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
@@ -31,7 +32,7 @@ func (n NameCollision) String() string {
 		}
 		names = append(names, id.String())
 	}
-	return fmt.Sprintf("%s advertise the same hostname %s", joinWithAnd(names), regions.SafeValue(n.Name))
+	return fmt.Sprintf("%s advertise the same hostname %s", joinWithAnd(names), texts.SafeValue(n.Name))
 }
 
 // advertisedAddresses has the addresses that a replica from the user's own manifests advertises to its peers.
@@ -102,7 +103,7 @@ func NameCollisionWarning(all []NameCollision) string {
 func describeNameCollisions(all []NameCollision) string {
 	text := all[0].String()
 	if more := len(all) - 1; more > 0 {
-		text += fmt.Sprintf(" (and %s)", formatCount(more, "more duplicate hostname"))
+		text += fmt.Sprintf(" (and %s)", texts.Count(more, "more duplicate hostname"))
 	}
 	return text
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -104,7 +105,7 @@ func refusePendingHealthCheck(ps *planState, b *planBuilder) {
 	if at >= 0 {
 		b.addRefusal(Refusal{
 			Code: "health-check-pending", Cluster: ps.clusterStates[at].Cluster,
-			Message: "run " + regions.SafeValue(ps.clusterStates[at].Record.Database.Unverified) + " stopped before its final health check",
+			Message: "run " + texts.SafeValue(ps.clusterStates[at].Record.Database.Unverified) + " stopped before its final health check",
 			Hint:    "complete the health check first: quorate apply",
 		})
 	}

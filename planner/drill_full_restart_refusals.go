@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -146,7 +147,7 @@ func refuseUnknownDataVolumes(ps *planState, b *planBuilder) {
 		if err != nil {
 			b.addRefusal(Refusal{
 				Code: codeDataVolumeUnknown, Cluster: p.cluster.name,
-				Message: regions.SafeLine(fmt.Sprintf("%s: the data of StatefulSet %s is not known to survive the deletion of its pods: %v",
+				Message: texts.SafeLine(fmt.Sprintf("%s: the data of StatefulSet %s is not known to survive the deletion of its pods: %v",
 					p.cluster.name, p.name, err)),
 				Hint: "a full restart requires a profile that declares the data directories, a pod template that puts them on a " +
 					"volumeClaimTemplate, and permission to get the ConfigMaps that configure the database. To restart one replica at a " +

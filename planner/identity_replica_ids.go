@@ -7,6 +7,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -44,7 +45,7 @@ func refuseReplicaIDConflict(ps *planState, b *planBuilder, ids regions.ReplicaI
 		owner := recorded[reused]
 		refusal.Code = "replica-id-reused"
 		refusal.Message = fmt.Sprintf("%s, but StatefulSet %s was deployed with %s. An ID stays reserved after its replica is removed, "+
-			"because the database may still remember it", subject, regions.SafeValue(owner.Cluster+"/"+owner.Pool), owner)
+			"because the database may still remember it", subject, texts.SafeValue(owner.Cluster+"/"+owner.Pool), owner)
 		refusal.Hint = fmt.Sprintf("set %s to an unused base%s", describeReplicaIDBase(ps.Topology, ids),
 			suggestReplicaIDBase(ps.Topology, ids, recorded))
 		if slices.ContainsFunc(recorded, ids.IsSamePool) {

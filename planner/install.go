@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/lifecycle"
@@ -87,7 +88,7 @@ func refuseServingDatabase(ps *planState, b *planBuilder, p *pool) bool {
 		Code: codeInitUnfinished, Cluster: p.cluster.name,
 		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. Until an installation or adoption has finished, that "+
 			"restarts all replicas at once. They are not ready, but may be serving clients: %s",
-			p.cluster.name, p.name, regions.SafeLine(reason)),
+			p.cluster.name, p.name, texts.SafeLine(reason)),
 		Hint: "if the database has no clients yet, or you accept an outage, re-run the command with --expect-unavailable. Otherwise, " +
 			"revert your change, fix the replicas, and run `quorate apply` to finish the installation first",
 	})

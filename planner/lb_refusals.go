@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/loadbalancer"
 )
@@ -302,7 +303,7 @@ func checkLoadBalancer(ps *planState, b *planBuilder, s *targetCluster, lb regio
 	case ps.Topology.UsesLoadBalancers() && lb.Settings.ClassName != want.ClassName:
 		b.refuseOrNote(!ps.isRepairing(), Refusal{
 			Code: "load-balancer-class", Cluster: s.name, Message: fmt.Sprintf("%s: the loadBalancerClass of Service %s is immutable, "+
-				"and cannot change from %q to %q", s.name, lb.Name, regions.SafeValue(lb.Settings.ClassName), want.ClassName),
+				"and cannot change from %q to %q", s.name, lb.Name, texts.SafeValue(lb.Settings.ClassName), want.ClassName),
 			Hint: "restore the previous className or preset, or " + recreate,
 		})
 	}

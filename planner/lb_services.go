@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/loadbalancer"
 	"quorate.dev/quorate/regions/replicas"
@@ -190,7 +191,7 @@ func (p *plannedLoadBalancers) provisionStep(ps *planState, s *targetCluster, pu
 	p.recorded[s.name] = p.recorded[s.name] || p.required
 	step := Step{
 		ID: s.name + "/load-balancers/" + purpose, Kind: KindCreateLoadBalancers, Cluster: s.name, Region: s.region,
-		Summary: fmt.Sprintf("%s %s in %s", verb, formatCount(len(ids), "load balancer"), s.name), Why: why,
+		Summary: fmt.Sprintf("%s %s in %s", verb, texts.Count(len(ids), "load balancer"), s.name), Why: why,
 		Payload: Payload{Targets: ids, Published: p.required},
 	}
 	if len(ids) == 0 {
@@ -274,7 +275,7 @@ func (p *plannedLoadBalancers) deleteStep(s *targetCluster, purpose string, ids 
 	}
 	step := Step{
 		ID: s.name + "/load-balancers/" + purpose, Kind: KindDeleteLoadBalancers, Cluster: s.name, Region: s.region,
-		Summary: fmt.Sprintf("Delete %s in %s", formatCount(len(ids), "load balancer"), s.name), Why: why, Payload: Payload{Targets: ids},
+		Summary: fmt.Sprintf("Delete %s in %s", texts.Count(len(ids), "load balancer"), s.name), Why: why, Payload: Payload{Targets: ids},
 	}
 	if len(ids) == 0 {
 		step.Summary, step.Why = "Record that "+s.name+" has no load balancers", ""

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/loadbalancer"
 )
@@ -102,12 +103,12 @@ func joinOrAny(ranges []string) string {
 // public address while a replica in the cluster accepts connections without TLS. state is the Service's cluster.
 func LoadBalancerRejection(t *regions.Topology, state regions.ClusterState, lb regions.LoadBalancerState) string {
 	if reason := loadbalancer.Rejection(t, lb); reason != "" || !acceptsPlaintext(t, state) {
-		return regions.SafeLine(reason)
+		return texts.SafeLine(reason)
 	}
 	strict := *t
 	strict.Spec.TLS.Certificates = regions.CertificatesOptional
 	if reason := loadbalancer.Rejection(&strict, lb); reason != "" {
-		return regions.SafeLine(reason) + ", and replicas in " + state.Cluster + " still accept connections without TLS"
+		return texts.SafeLine(reason) + ", and replicas in " + state.Cluster + " still accept connections without TLS"
 	}
 	return ""
 }

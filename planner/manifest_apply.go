@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
 )
@@ -191,13 +192,13 @@ func applySummary(b *planBuilder, s *targetCluster, refs []regions.ObjectRef) st
 	case created+updated == 0 && len(refs) == 0:
 		return "Update the state ConfigMap in " + s.name
 	case created+updated == 0:
-		return fmt.Sprintf("Take ownership of %s in %s", formatCount(len(refs), "object"), s.name)
+		return fmt.Sprintf("Take ownership of %s in %s", texts.Count(len(refs), "object"), s.name)
 	case updated == 0:
-		return fmt.Sprintf("Create %s in %s", formatCount(created, "object"), s.name)
+		return fmt.Sprintf("Create %s in %s", texts.Count(created, "object"), s.name)
 	case created == 0:
-		return fmt.Sprintf("Update %s in %s", formatCount(updated, "object"), s.name)
+		return fmt.Sprintf("Update %s in %s", texts.Count(updated, "object"), s.name)
 	}
-	return fmt.Sprintf("Create %d and update %s in %s", created, formatCount(updated, "object"), s.name)
+	return fmt.Sprintf("Create %d and update %s in %s", created, texts.Count(updated, "object"), s.name)
 }
 
 func applyReason(s *targetCluster) string {

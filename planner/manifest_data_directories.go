@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
@@ -16,7 +17,7 @@ func refuseDataDirectoryMoves(ps *planState, b *planBuilder, s *targetCluster) {
 		if len(moves) == 0 {
 			continue
 		}
-		text := regions.SafeLine(fmt.Sprintf("%s: StatefulSet %s: replicas would restart without their data: %s", s.name, p.name,
+		text := texts.SafeLine(fmt.Sprintf("%s: StatefulSet %s: replicas would restart without their data: %s", s.name, p.name,
 			strings.Join(moves, "; ")))
 		if ps.SkipDataVolumeChecks {
 			b.addNote(text + " (allowed by " + manifest.SkipDataChecksFlag + ")")

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -188,9 +189,9 @@ func restrictListItems(live any, wanted []any) any {
 func (c FieldChange) String() string {
 	by := ""
 	if c.By != "" {
-		by = "  (" + regions.SafeLine(c.By) + ")"
+		by = "  (" + texts.SafeLine(c.By) + ")"
 	}
-	path := regions.SafeValue(c.Path)
+	path := texts.SafeValue(c.Path)
 	switch {
 	case c.Before == nil:
 		return fmt.Sprintf("%s: + %s%s", path, formatValue(c.After), by)
@@ -206,7 +207,7 @@ func formatValue(v any) string {
 	if v == nil {
 		return "absent"
 	}
-	return regions.SafeValue(formatRawValue(v))
+	return texts.SafeValue(formatRawValue(v))
 }
 
 // formatValuePair formats two different values so that the difference stays visible.
@@ -214,12 +215,12 @@ func formatValuePair(a, b any) (string, string) {
 	if a == nil || b == nil {
 		return formatValue(a), formatValue(b)
 	}
-	return regions.SafeValueDiff(formatRawValue(a), formatRawValue(b))
+	return texts.SafeValueDiff(formatRawValue(a), formatRawValue(b))
 }
 
 func formatRawValue(v any) string {
 	if s, ok := v.(string); ok {
 		return s
 	}
-	return regions.SafeLine(compactJSON(v))
+	return texts.SafeLine(compactJSON(v))
 }

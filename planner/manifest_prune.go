@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -22,7 +23,7 @@ func pruneObjects(ps *planState, b *planBuilder) {
 		}
 		b.chainStep(Step{
 			ID: s.name + "/retire", Kind: KindPrune, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("Delete %s from %s (no longer in the overlay)", formatCount(len(refs), "object"), s.name),
+			Summary: fmt.Sprintf("Delete %s from %s (no longer in the overlay)", texts.Count(len(refs), "object"), s.name),
 			Payload: Payload{Objects: refs},
 		})
 	}

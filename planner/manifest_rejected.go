@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -86,7 +87,7 @@ func rejectedObjectHint(s *targetCluster, o regions.ObjectState) string {
 		return "set `minKubernetesVersion: " + regions.OldestKubernetesVersion + "` under spec in the topology, or upgrade the cluster"
 	}
 	if !o.Ref.IsBuiltinKind("Service") || !strings.Contains(o.Rejected, "failed to allocate IP") {
-		return regions.SafeLine(RejectionHint(o.Rejected))
+		return texts.SafeLine(RejectionHint(o.Rejected))
 	}
 	return fmt.Sprintf("give %s a different static IP address (for the DNS server: dnsServers in the topology). Choose a free address "+
 		"at the low end of the cluster's Service range, which Kubernetes does not allocate automatically. To list the addresses in use: "+

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -45,7 +46,7 @@ func TransientWaitConditions(in Input) []string {
 		for _, object := range o.Objects {
 			if isTransientRejection(object.Rejected) && !o.State.NamespaceTerminating {
 				out = append(out, fmt.Sprintf("the API server of %s accepts %s (%s)", o.Cluster, object.Ref,
-					regions.SafeLine(object.Rejected)))
+					texts.SafeLine(object.Rejected)))
 				break
 			}
 		}

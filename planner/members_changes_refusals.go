@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -26,7 +27,7 @@ func membershipChangeRefusal(m regions.MembershipChange) Refusal {
 	}
 	return Refusal{
 		Code: codeMembershipChanging, Cluster: m.Replica.Cluster,
-		Message: fmt.Sprintf("%s %s; no other replica can be changed until that finishes", regions.SafeValue(m.Replica.String()), what),
+		Message: fmt.Sprintf("%s %s; no other replica can be changed until that finishes", texts.SafeValue(m.Replica.String()), what),
 		Hint:    "finish the membership change first: " + command,
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -67,7 +68,7 @@ func refuseRetainedPVCReuse(ps *planState, b *planBuilder, s *targetCluster) {
 		if !retained.Left || s.state.IsReadReplica(retained.Replica) {
 			continue
 		}
-		pvc := regions.SafeValue(retained.Claim)
+		pvc := texts.SafeValue(retained.Claim)
 		if !slices.Contains(s.desiredReplicas(), retained.Replica) {
 			b.addNote(fmt.Sprintf("%s: PVC %s of a removed replica still has its original name. If you scale up the StatefulSet manually, "+
 				"the new pod reuses the old data", s.name, pvc))

@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -13,7 +14,7 @@ func refuseInstallationDuringMove(ps *planState, b *planBuilder) {
 	if n := len(voting.Spec.Regions); want.Regions > 0 && n > want.Regions && !ps.stage.IsInstalled() {
 		b.addRefusal(Refusal{
 			Code: regions.CodeUnsupportedLayout, Hint: fmt.Sprintf("list %d regions in the topology", want.Regions),
-			Message: fmt.Sprintf("the database cannot be installed in %d regions: %s", n, regions.SafeLine(want.Reason)),
+			Message: fmt.Sprintf("the database cannot be installed in %d regions: %s", n, texts.SafeLine(want.Reason)),
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -21,7 +22,7 @@ func refuseLongMemberNames(ps *planState, b *planBuilder) {
 			continue
 		}
 		text := fmt.Sprintf("the name of member %s is too long (%d bytes; at most %d): %s", name, len(name), rule.MaxBytes,
-			regions.SafeLine(rule.Reason))
+			texts.SafeLine(rule.Reason))
 		if ps.GoesBack || r.ID.Ordinal < max(p.members, p.liveReplicas()) || ps.isRecordedMember(r.ID) {
 			b.addNote(fmt.Sprintf("%s. Move it to a cluster with a shorter name [%s]", text, regions.CodeMemberNameTooLong))
 			continue

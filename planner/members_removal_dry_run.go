@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -97,7 +98,7 @@ func errorSummary(out dboutput.Output) string {
 	const maxLines = 3
 	text := cmp.Or(out.Failure, strings.TrimSpace(out.Stderr), strings.TrimSpace(out.Stdout), fmt.Sprint("exit code ", out.ExitCode))
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
-	return regions.SafeLine(strings.Join(lines[:min(len(lines), maxLines)], "; "))
+	return texts.SafeLine(strings.Join(lines[:min(len(lines), maxLines)], "; "))
 }
 
 // refuseFailedRemovalCheck refuses a plan whose removal the database has rejected in a dry run. The result only holds for the current

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,7 +21,7 @@ func removesMember(s Step) bool {
 // noteRemovalEffects adds notes on how a removal interacts with a pause and with node maintenance.
 func noteRemovalEffects(ps *planState, b *planBuilder) {
 	if by := regions.ActivePause(ps.clusterStates); by != nil && slices.ContainsFunc(b.plan.Steps, Step.StopsOnPause) {
-		b.addNote(regions.SafeLine(by.Reason()) + ". Run `quorate resume` first. Otherwise, this run will stop before it removes or " +
+		b.addNote(texts.SafeLine(by.Reason()) + ". Run `quorate resume` first. Otherwise, this run will stop before it removes or " +
 			"replaces a member")
 	}
 	drains := slices.ContainsFunc(b.plan.Steps, func(s Step) bool { return s.Traits().PreparesRemoval && s.Payload.MovesData })

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -11,8 +12,8 @@ const checkLostNode, lostNodeRunbook = "lost-node", "docs/runbooks/lost-node.md"
 // LostNodeHint returns the next step for a replica on a lost node. Only the user can know that the node has stopped running the replica.
 func LostNodeHint(t *regions.Topology, id regions.ReplicaID, n *regions.LostNode) string {
 	c, _ := t.ClusterByName(id.Cluster)
-	node, replace := ShellQuote(regions.SafeValue(n.Name)), "run `quorate replace "+id.String()+"`"
-	taint := "kubectl --context " + ShellQuote(regions.SafeValue(c.Context)) + " taint node " + node + " node.kubernetes.io/out-of-service"
+	node, replace := ShellQuote(texts.SafeValue(n.Name)), "run `quorate replace "+id.String()+"`"
+	taint := "kubectl --context " + ShellQuote(texts.SafeValue(c.Context)) + " taint node " + node + " node.kubernetes.io/out-of-service"
 	switch {
 	case n.MayRunPods():
 		return "if node " + node + " can return, bring it back, and the replica recovers by itself. If it is gone, power the node off, " +

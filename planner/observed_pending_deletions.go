@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -94,7 +95,7 @@ func statefulSetReadsDisagree(state regions.ClusterState, o regions.ObjectState)
 
 func describeFinalizers(o regions.ObjectState) string {
 	if finalizers := fieldText(o.Live, "metadata.finalizers"); finalizers != "" {
-		return " (finalizers: " + regions.SafeValue(finalizers) + ")"
+		return " (finalizers: " + texts.SafeValue(finalizers) + ")"
 	}
 	return ""
 }

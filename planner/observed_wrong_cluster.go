@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -149,7 +150,7 @@ func describeClusterContents(state regions.ClusterState) string {
 		noun string
 	}{{len(state.StatefulSets), "StatefulSet"}, {len(state.AllPods()), "pod"}, {len(state.Claims), "PVC"}} {
 		if part.n > 0 {
-			out = append(out, formatCount(part.n, part.noun))
+			out = append(out, texts.Count(part.n, part.noun))
 		}
 	}
 	return joinWithAnd(out)

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -36,7 +37,7 @@ func (p *Plan) IrreversibleEffects() []string {
 	for i, why := range reasons {
 		subject := `step "` + first[i] + `" is`
 		if n := more[why]; n > 0 {
-			subject = `step "` + first[i] + `" and ` + formatCount(n, "more step") + " are"
+			subject = `step "` + first[i] + `" and ` + texts.Count(n, "more step") + " are"
 		}
 		reasons[i] = subject + " irreversible, because " + why
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -170,7 +171,7 @@ func (ps *planState) expectedWaits(p *Plan, length DurationEstimate) []ExpectedW
 	}
 	if by := regions.ActivePause(ps.clusterStates); by != nil && p.Summary.Disruptive+p.Summary.Added > 0 &&
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.StopsOnPause() || s.Payload.Replaces }) {
-		out = append(out, ExpectedWait{For: AwaitResume, Why: regions.SafeLine(by.Reason())})
+		out = append(out, ExpectedWait{For: AwaitResume, Why: texts.SafeLine(by.Reason())})
 	}
 	if window := ps.maintenanceWindowWait(p, length); window != nil {
 		out = append(out, *window)

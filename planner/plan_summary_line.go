@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -55,13 +56,13 @@ func (p *Plan) objectCounts() string {
 	}
 	text := fmt.Sprintf("%d to create, %d to update, %d to delete", p.Summary.Create, updated, p.Summary.Delete)
 	if adopted > 0 {
-		text += ", " + formatCount(adopted, "object") + " to adopt"
+		text += ", " + texts.Count(adopted, "object") + " to adopt"
 	}
 	if recreated > 0 {
-		text += ", " + formatCount(recreated, "StatefulSet") + " to recreate"
+		text += ", " + texts.Count(recreated, "StatefulSet") + " to recreate"
 	}
 	if expanded > 0 {
-		text += ", " + formatCount(expanded, "PVC") + " to expand"
+		text += ", " + texts.Count(expanded, "PVC") + " to expand"
 	}
 	return text
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -12,7 +13,7 @@ import (
 // kstatus: the controller must have observed the latest spec, PVCs must be bound, and a ready pod must also be available
 // (minReadySeconds).
 func ReadinessBlocker(state regions.ClusterState, id regions.ReplicaID, want Condition) string {
-	return describeReadinessBlocker(state, id, want, regions.SafeValue)
+	return describeReadinessBlocker(state, id, want, texts.SafeValue)
 }
 
 // ReadinessBlockerVerbatim is like ReadinessBlocker, but leaves the cluster's messages unchanged, for machine-readable output.
@@ -96,7 +97,7 @@ func describePendingEvents(state regions.ClusterState, r replicas.Replica, forma
 
 // PodWaitingReason returns the reason and message that Kubernetes reports for a waiting pod.
 func PodWaitingReason(pod regions.PodState) string {
-	return replicas.WaitingReason(pod, regions.SafeValue)
+	return replicas.WaitingReason(pod, texts.SafeValue)
 }
 
 func findUnboundPVC(state regions.ClusterState, id regions.ReplicaID) string {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/regions"
@@ -25,9 +26,9 @@ type StaleConfig struct {
 func (c StaleConfig) String() string {
 	replicas := formatReplicaCount(len(c.Replicas))
 	if len(c.Replicas) == 1 {
-		replicas = regions.SafeValue(c.Replicas[0].String())
+		replicas = texts.SafeValue(c.Replicas[0].String())
 	}
-	object := regions.SafeValue(c.Kind) + " " + regions.SafeValue(c.Name)
+	object := texts.SafeValue(c.Kind) + " " + texts.SafeValue(c.Name)
 	if c.MayReload {
 		return fmt.Sprintf("the change of %s updates mounted files, but does not restart %s. Unless the database reloads them, run `%s`",
 			object, replicas, c.Command)

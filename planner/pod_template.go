@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -62,18 +63,18 @@ func describeTemplateChange(fields []FieldChange) string {
 	case 0:
 		return ""
 	case 1:
-		return regions.SafeValue(fields[0].Path) + " changes"
+		return texts.SafeValue(fields[0].Path) + " changes"
 	case 2:
-		return regions.SafeValue(fields[0].Path) + ", " + regions.SafeValue(fields[1].Path) + " change"
+		return texts.SafeValue(fields[0].Path) + ", " + texts.SafeValue(fields[1].Path) + " change"
 	}
-	return fmt.Sprintf("%s and %d more fields change", regions.SafeValue(fields[0].Path), len(fields)-1)
+	return fmt.Sprintf("%s and %d more fields change", texts.SafeValue(fields[0].Path), len(fields)-1)
 }
 
 // describeImageChange shows only the tags, unless the repositories differ.
 func describeImageChange(before, after any) string {
 	old, _ := before.(string)
 	wanted, _ := after.(string)
-	old, wanted = regions.SafeValueDiff(profiles.ShortImages(old, wanted))
+	old, wanted = texts.SafeValueDiff(profiles.ShortImages(old, wanted))
 	return fmt.Sprintf("image %s → %s", old, wanted)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
@@ -22,7 +23,7 @@ func refuseFailedPrechecks(ps *planState, b *planBuilder) {
 			b.addRefusal(Refusal{
 				Code: "precheck-failed", Cluster: s.name, Hint: "re-run the command",
 				Message: s.name + ": the server-side dry run of this plan's changes could not be completed: " +
-					regions.SafeLine(result.Problem),
+					texts.SafeLine(result.Problem),
 			})
 			continue
 		}
@@ -70,8 +71,8 @@ func firstDenial(result regions.Precheck, writes []regions.PlannedWrite) string 
 }
 
 func describeDenial(write regions.PlannedWrite, message string) string {
-	return fmt.Sprintf("the API server denies %s %s %s: %s", write.Action, regions.SafeValue(write.Object.Kind),
-		regions.SafeValue(write.Object.Name), regions.SafeLine(message))
+	return fmt.Sprintf("the API server denies %s %s %s: %s", write.Action, texts.SafeValue(write.Object.Kind),
+		texts.SafeValue(write.Object.Name), texts.SafeLine(message))
 }
 
 // quotaProblem describes a ResourceQuota that the changes exceed; empty: none. If quotas may not be listed, the dry runs stand in for
@@ -96,12 +97,12 @@ func noteUncheckedWrites(b *planBuilder, s *targetCluster, result regions.Preche
 	for _, write := range writes {
 		if message := result.Denied[write.WriteKey]; message != "" && write.Action == regions.WriteRetainedPVC {
 			b.addNote(fmt.Sprintf("%s: %s. PV %s will be retained without a PVC; `quorate volumes` lists it", s.name,
-				describeDenial(write, message), regions.SafeValue(write.Volume)))
+				describeDenial(write, message), texts.SafeValue(write.Volume)))
 		}
 	}
 	if at := slices.IndexFunc(writes, func(w regions.PlannedWrite) bool { return result.Unchecked[w.WriteKey] != "" }); at >= 0 {
 		b.addNote(fmt.Sprintf("%s: the request \"%s %s\" could not be tested with a dry run, so the API server may still deny it during "+
-			"the run: %s", s.name, writes[at].Action, writes[at].Object, regions.SafeLine(result.Unchecked[writes[at].WriteKey])))
+			"the run: %s", s.name, writes[at].Action, writes[at].Object, texts.SafeLine(result.Unchecked[writes[at].WriteKey])))
 	}
 }
 

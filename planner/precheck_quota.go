@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -93,8 +94,8 @@ func exceededQuota(quotas []regions.Quota, changes []storageChange) string {
 			needed, requests = needed+amount, requests || amount > 0
 		}
 		if requests && needed > q.Hard {
-			return fmt.Sprintf("ResourceQuota %s limits %s to %s, but %s would be needed", regions.SafeValue(q.Name),
-				regions.SafeValue(q.Resource), text(q.Hard), text(needed))
+			return fmt.Sprintf("ResourceQuota %s limits %s to %s, but %s would be needed", texts.SafeValue(q.Name),
+				texts.SafeValue(q.Resource), text(q.Hard), text(needed))
 		}
 	}
 	return ""
@@ -120,7 +121,7 @@ func quotaBlockingRecreation(quotas []regions.Quota, state regions.ClusterState,
 			}
 			if needed > q.Hard {
 				return fmt.Sprintf("%s %s could not be recreated: it would exceed ResourceQuota %s for %s", write.Object.Kind,
-					regions.SafeValue(write.Object.Name), regions.SafeValue(q.Name), regions.SafeValue(q.Resource))
+					texts.SafeValue(write.Object.Name), texts.SafeValue(q.Name), texts.SafeValue(q.Resource))
 			}
 		}
 	}

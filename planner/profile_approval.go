@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -113,7 +114,7 @@ func refuseSkippedProfileQueries(p *Plan, in Input) {
 	p.Refusals, p.Outlook = slices.Insert(p.Refusals, 0, Refusal{
 		Code: codeProfileNotApproved, Cluster: skipped[0].Cluster, Hint: hint,
 		Message: fmt.Sprintf("this plan depends on database queries that did not run, because profile %s is new or has changed in %s",
-			regions.SafeValue(p.Profile.Path),
+			texts.SafeValue(p.Profile.Path),
 			strings.Join(lists.Map(skipped, func(s regions.ClusterState) string { return s.Cluster }), ", ")),
 	}), nil
 }

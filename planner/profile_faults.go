@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,7 +21,7 @@ func checkProfileFaults(ps *planState, b *planBuilder) {
 	}
 	profile := ps.Topology.ProfileSource
 	for i, f := range profile.Faults {
-		text := regions.SafeLine(fmt.Sprintf("%s: %s: %s", profile.FaultLocations[i], f.Path, f.Message))
+		text := texts.SafeLine(fmt.Sprintf("%s: %s: %s", profile.FaultLocations[i], f.Path, f.Message))
 		isApproved := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
 			return approvesFault(s.Record.Profile, profile, f)
 		})

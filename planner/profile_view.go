@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -70,7 +71,7 @@ func diffProfile(entries []profiles.Entry, approvals []*regions.ProfileApproval)
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(previous)) {
-		out = append(out, ProfileChange{Action: ActionDelete, Path: regions.SafeValue(path)})
+		out = append(out, ProfileChange{Action: ActionDelete, Path: texts.SafeValue(path)})
 	}
 	return out
 }

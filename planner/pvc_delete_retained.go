@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -32,11 +33,11 @@ func BuildDeleteRetainedPVCs(in Input, names []string) *Plan {
 		resuming := slices.ContainsFunc(volumes, ps.deletionStarted)
 		for _, name := range unknown {
 			if resuming { // a run that was killed near its end has already unlisted some of its PVCs
-				b.addNote("retained PVC " + regions.SafeValue(name) + " was not found; it may already be deleted")
+				b.addNote("retained PVC " + texts.SafeValue(name) + " was not found; it may already be deleted")
 				continue
 			}
 			b.addRefusal(Refusal{
-				Code: "no-such-disk", Message: "no retained PVC is named " + regions.SafeValue(name),
+				Code: "no-such-disk", Message: "no retained PVC is named " + texts.SafeValue(name),
 				Hint: "list retained PVCs with `quorate volumes`; if an earlier command deleted this PVC, there is nothing to do",
 			})
 		}
@@ -76,14 +77,14 @@ func (b *planBuilder) findRetainedPVCs(ps *planState, name string) (found []regi
 	case len(found) == 0 && len(used) > 0:
 		b.addRefusal(Refusal{
 			Code: "disk-in-use", Cluster: used[0].Cluster,
-			Message: fmt.Sprintf("PVC %s is in use by %s", regions.SafeValue(name), joinIDs(used)),
+			Message: fmt.Sprintf("PVC %s is in use by %s", texts.SafeValue(name), joinIDs(used)),
 			Hint: "only retained PVCs can be deleted; a PVC is retained when its replica is removed (`quorate scale`) or replaced " +
 				"(`quorate replace`)",
 		})
 	case slices.ContainsFunc(found, func(k regions.RetainedVolume) bool { return k.Name() != found[0].Name() }):
 		b.addRefusal(Refusal{
-			Code: "ambiguous-disk", Message: "more than one cluster has a retained PVC named " + regions.SafeValue(name),
-			Hint: "include the cluster name, for example " + regions.SafeValue(found[0].Name()),
+			Code: "ambiguous-disk", Message: "more than one cluster has a retained PVC named " + texts.SafeValue(name),
+			Hint: "include the cluster name, for example " + texts.SafeValue(found[0].Name()),
 		})
 	}
 	return found, len(found)+len(used) > 0
@@ -92,11 +93,11 @@ func (b *planBuilder) findRetainedPVCs(ps *planState, name string) (found []regi
 func (b *planBuilder) refusePVCInUnavailableCluster(s *targetCluster, name string, qualified bool) {
 	hint := b.plan.availabilityHint()
 	if !qualified {
-		hint = "include the cluster name (CLUSTER/" + regions.SafeValue(name) + "). Alternatively, " + hint
+		hint = "include the cluster name (CLUSTER/" + texts.SafeValue(name) + "). Alternatively, " + hint
 	}
 	b.addRefusal(Refusal{
 		Code: "silent-cluster", Cluster: s.name, Hint: hint,
-		Message: fmt.Sprintf("cannot check whether PVC %s is in cluster %s: %s", regions.SafeValue(name), s.name,
+		Message: fmt.Sprintf("cannot check whether PVC %s is in cluster %s: %s", texts.SafeValue(name), s.name,
 			b.plan.describeUnavailable()),
 	})
 }
@@ -128,25 +129,25 @@ func (b *planBuilder) deleteRetainedPVCs(ps *planState, id string, volumes []reg
 			})
 			if volume.Reclaim == regions.ReclaimRetain {
 				b.addNote(fmt.Sprintf("%s: PV %s and its underlying disk are not deleted, because its original reclaim policy is Retain",
-					s.name, regions.SafeValue(volume.Volume)))
+					s.name, texts.SafeValue(volume.Volume)))
 			}
 		}
 	}
 	if clusters = slices.Compact(clusters); len(clusters) == 1 {
 		step.Cluster, step.Region = clusters[0].name, clusters[0].region
 	}
-	step.Summary = "Delete " + formatCount(len(step.Payload.Discards), "retained PVC")
+	step.Summary = "Delete " + texts.Count(len(step.Payload.Discards), "retained PVC")
 	return b.addStep(step, needs...)
 }
 
 // describeRetainedPVC formats the previous replica, the retention time and the size, as far as they are known.
 func describeRetainedPVC(volume regions.RetainedVolume) string {
-	text := "previously used by " + regions.SafeValue(volume.Replica.String())
+	text := "previously used by " + texts.SafeValue(volume.Replica.String())
 	if !volume.Since.IsZero() {
 		text += ", retained since " + formatTimestamp(volume.Since)
 	}
 	if volume.Size != "" {
-		text += ", " + regions.SafeValue(volume.Size)
+		text += ", " + texts.SafeValue(volume.Size)
 	}
 	return text
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -37,7 +38,7 @@ func (ps *planState) shrinkOrClassChangeRefusals(s *targetCluster) []Refusal {
 	switch class, large := s.volumesWithMismatch(regions.VolumeWrongClass), s.volumesWithMismatch(regions.VolumeTooLarge); {
 	case len(class) > 0:
 		refusal.Message = fmt.Sprintf("%s: the topology sets StorageClass \"%s\", but %s in StorageClass \"%s\". The class of an "+
-			"existing volume cannot change", s.name, class[0].Want.Class, pvcsAreClause(class), regions.SafeValue(class[0].Claim.Class))
+			"existing volume cannot change", s.name, class[0].Want.Class, pvcsAreClause(class), texts.SafeValue(class[0].Claim.Class))
 		refusal.Hint = "restore the previous StorageClass in the topology. Alternatively, " + migrateVolumesHint
 	case len(large) > 0:
 		refusal.Message = fmt.Sprintf("%s: the topology sets the volume size to %s, but %s larger (up to %s): volumes cannot shrink",
@@ -64,16 +65,16 @@ func (ps *planState) expansionRefusals(s *targetCluster) []Refusal {
 	})
 	switch exceeded := exceededQuota(offer.Quotas, expansionStorageChanges(small, s.volumesOfNewReplicas())); {
 	case offer.Problem != "":
-		return refusal("cannot check whether the PVCs can be expanded: "+regions.SafeValue(offer.Problem), "re-run the command")
+		return refusal("cannot check whether the PVCs can be expanded: "+texts.SafeValue(offer.Problem), "re-run the command")
 	case exceeded != "":
 		return refusal(exceeded, "raise the ResourceQuota, or set a smaller size")
 	case len(refused) > 0:
 		return refusal(fmt.Sprintf("%s not allowed to expand to %s: %s", pvcsAreClause(refused), refused[0].Want.Size,
-			regions.SafeValue(offer.Refused[refused[0].Claim.Name])), rejectedResizeHint(refused[0], offer.Refused[refused[0].Claim.Name]))
+			texts.SafeValue(offer.Refused[refused[0].Claim.Name])), rejectedResizeHint(refused[0], offer.Refused[refused[0].Claim.Name]))
 	case infeasible >= 0:
 		v := small[infeasible]
-		return refusal(fmt.Sprintf("the CSI driver cannot expand PVC %s to %s: %s", regions.SafeValue(v.Claim.Name), v.Want.Size,
-			regions.SafeValue(v.Claim.Resize.Answer)), InfeasibleSizeAdvice())
+		return refusal(fmt.Sprintf("the CSI driver cannot expand PVC %s to %s: %s", texts.SafeValue(v.Claim.Name), v.Want.Size,
+			texts.SafeValue(v.Claim.Resize.Answer)), InfeasibleSizeAdvice())
 	}
 	return ps.offlineExpansionRefusals(s, small)
 }
@@ -91,9 +92,9 @@ func rejectedResizeHint(v regions.Volume, answer string) string {
 	case strings.Contains(answer, "can not be less than previous value"): // without the feature gate RecoverVolumeExpansionFailure
 		return fmt.Sprintf("the storage request of a PVC can be lowered only on Kubernetes 1.32 or later. To retry the expansion, set "+
 			"the size back to %s and fix the CSI driver's error. To stop expanding, set the size to %s. For any other size, %s",
-			regions.SafeValue(v.Claim.Size), regions.SafeValue(v.Claim.Capacity), migrateVolumesHint)
+			texts.SafeValue(v.Claim.Size), texts.SafeValue(v.Claim.Capacity), migrateVolumesHint)
 	case strings.Contains(answer, "must support resize"): // the admission plugin PersistentVolumeClaimResize
-		return "if the CSI driver supports expansion, set allowVolumeExpansion in StorageClass " + regions.SafeValue(v.Claim.Class) +
+		return "if the CSI driver supports expansion, set allowVolumeExpansion in StorageClass " + texts.SafeValue(v.Claim.Class) +
 			". Otherwise, " + migrateVolumesHint
 	}
 	return "change the LimitRange, ResourceQuota or admission policy that rejects the request, or set a size that it allows"
@@ -121,7 +122,7 @@ func OnlineExpansionFailedMessage(v regions.Volume) string {
 	text := fmt.Sprintf("PVC %s cannot be expanded while it is mounted: its capacity is still %s (requested: %s)", v, v.Claim.Capacity,
 		v.Claim.Size)
 	if answer := v.Claim.Resize.Answer; answer != "" {
-		text += " (" + regions.SafeValue(answer) + ")"
+		text += " (" + texts.SafeValue(answer) + ")"
 	}
 	return text
 }
@@ -145,7 +146,7 @@ func refuseUnknownStorageClass(ps *planState, b *planBuilder, s *targetCluster) 
 		if classes != nil && !slices.Contains(classes, class) {
 			b.addRefusal(Refusal{
 				Code: "no-such-class", Cluster: s.name, Message: fmt.Sprintf("%s has no StorageClass \"%s\"", s.name, class),
-				Hint: "use one of the cluster's StorageClasses: " + regions.SafeValue(strings.Join(classes, ", ")),
+				Hint: "use one of the cluster's StorageClasses: " + texts.SafeValue(strings.Join(classes, ", ")),
 			})
 		}
 	}
@@ -153,7 +154,7 @@ func refuseUnknownStorageClass(ps *planState, b *planBuilder, s *targetCluster) 
 
 // pvcsAreClause starts a sentence about PVCs in one cluster, such as "PVC a and 2 more are".
 func pvcsAreClause(volumes []regions.Volume) string {
-	first := regions.SafeValue(volumes[0].Claim.Name)
+	first := texts.SafeValue(volumes[0].Claim.Name)
 	if len(volumes) == 1 {
 		return "PVC " + first + " is"
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -25,7 +26,7 @@ func refuseFractionalSizes(ps *planState, b *planBuilder) {
 			reported = append(reported, v.Size)
 			b.addRefusal(Refusal{
 				Code: regions.CodeFractionalSize, Cluster: p.cluster.name, Hint: hint,
-				Message: fmt.Sprintf("%s: StatefulSet %s, volume %s: %s", p.cluster.name, p.name, regions.SafeValue(v.Name), problem),
+				Message: fmt.Sprintf("%s: StatefulSet %s, volume %s: %s", p.cluster.name, p.name, texts.SafeValue(v.Name), problem),
 			})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -30,7 +31,7 @@ func claimTemplateRefusal(ps *planState, s *targetCluster, o regions.ObjectState
 		desired = regions.ClaimTemplatesOf(o.After) // as the API server saw it
 	}
 	liveNames, desiredNames := slices.Sorted(maps.Keys(live)), slices.Sorted(maps.Keys(desired))
-	list := func(names []string) string { return regions.SafeValue(cmp.Or(strings.Join(names, ", "), "none")) }
+	list := func(names []string) string { return texts.SafeValue(cmp.Or(strings.Join(names, ", "), "none")) }
 	if !slices.Equal(liveNames, desiredNames) {
 		return &Refusal{
 			Code: codeVolumeTemplatesChanged, Cluster: s.name,
@@ -51,8 +52,8 @@ func volumeAttributesRefusal(s *targetCluster, pool string, live, desired map[st
 			return &Refusal{
 				Code: codeVolumeAttributesChanged, Cluster: s.name, Hint: volumeAttributesHint(s, pool, name, after),
 				Message: fmt.Sprintf("%s: volumeAttributesClassName of volume claim template %s in StatefulSet %s is immutable: %s → %s",
-					s.name, regions.SafeValue(name), pool, regions.SafeValue(cmp.Or(before, "none")),
-					regions.SafeValue(cmp.Or(after, "none"))),
+					s.name, texts.SafeValue(name), pool, texts.SafeValue(cmp.Or(before, "none")),
+					texts.SafeValue(cmp.Or(after, "none"))),
 			}
 		}
 	}
@@ -69,7 +70,7 @@ func volumeAttributesHint(s *targetCluster, pool, template, class string) string
 	volumes := regions.PoolVolumes(s.state, pool, sts.Replicas, []regions.VolumeTemplate{{Name: template}})
 	pvcs := lists.Map(volumes, func(v regions.Volume) string { return ShellQuote(v.Claim.Name) })
 	patch := compactJSON(map[string]any{"spec": map[string]any{"volumeAttributesClassName": class}})
-	return regions.SafeLine(fmt.Sprintf("%s, and change the PVCs instead, which restarts no pod: kubectl --context %s -n %s patch pvc %s "+
+	return texts.SafeLine(fmt.Sprintf("%s, and change the PVCs instead, which restarts no pod: kubectl --context %s -n %s patch pvc %s "+
 		"--type merge -p %s", restore, ShellQuote(s.spec.Context), s.spec.Namespace, strings.Join(pvcs, " "), ShellQuote(patch)))
 }
 
@@ -82,13 +83,13 @@ func noteKeptClaimMetadata(b *planBuilder, s *targetCluster, o regions.ObjectSta
 	}
 	kept, wanted := regions.ClaimTemplatesOf(regions.WithLiveClaimMetadata(desired, o.Live)), regions.ClaimTemplatesOf(desired)
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		fields := lists.Map(diffObjects(kept[name], wanted[name]), func(f FieldChange) string { return regions.SafeValue(f.Path) })
+		fields := lists.Map(diffObjects(kept[name], wanted[name]), func(f FieldChange) string { return texts.SafeValue(f.Path) })
 		if len(fields) == 0 {
 			continue
 		}
 		note := fmt.Sprintf("volume claim template %s of StatefulSet %s keeps its live value of %s, because volume claim templates are "+
 			"immutable. To change the labels or annotations of existing PVCs, use `kubectl label` or `kubectl annotate`",
-			regions.SafeValue(name), o.Ref.Name, joinWithAnd(fields))
+			texts.SafeValue(name), o.Ref.Name, joinWithAnd(fields))
 		if !slices.Contains(b.plan.Notes, note) {
 			b.addNote(note)
 		}

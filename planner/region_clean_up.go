@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -56,11 +57,11 @@ func refuseUnsafeCleanUps(ps *planState, b *planBuilder) {
 // less likely, and their volumes are retained.
 func (ps *planState) cleanUpRefusal(c TombstonedCluster) Refusal {
 	state, drop := c.Observed.State, "run `quorate apply --drop-tombstone "+c.Name+"`"
-	kubectl := "kubectl --context " + ShellQuote(regions.SafeValue(c.Context)) + " -n " + c.Namespace
+	kubectl := "kubectl --context " + ShellQuote(texts.SafeValue(c.Context)) + " -n " + c.Namespace
 	switch {
 	case c.Observed.Unreachable != "":
 		return Refusal{
-			Code: "tombstone-unreachable", Message: "it is unreachable: " + regions.SafeLine(c.Observed.Unreachable),
+			Code: "tombstone-unreachable", Message: "it is unreachable: " + texts.SafeLine(c.Observed.Unreachable),
 			Hint: "re-run the command when the cluster is reachable. If it will never return, make sure that the topology does not " +
 				"list it, and " + drop,
 		}
@@ -68,7 +69,7 @@ func (ps *planState) cleanUpRefusal(c TombstonedCluster) Refusal {
 		return Refusal{
 			Code: "wrong-cluster", Hint: "correct the context in the kubeconfig. If the Kubernetes cluster was rebuilt, " + drop,
 			Message: fmt.Sprintf("its context points to a different cluster (UID %s; the recorded UID is %q)",
-				regions.SafeValue(state.UID), regions.SafeValue(c.UID)),
+				texts.SafeValue(state.UID), texts.SafeValue(c.UID)),
 		}
 	case !state.IsEmpty() && state.Record.Clusters[c.Name] != c.UID:
 		return Refusal{
@@ -136,7 +137,7 @@ func refuseMissingTombstones(ps *planState, b *planBuilder) {
 			b.addNote("cluster " + name + " has no tombstone, so there is nothing to clean up or drop")
 		default:
 			b.addRefusal(Refusal{
-				Code: "no-tombstone", Message: "no tombstone is named " + regions.SafeValue(name),
+				Code: "no-tombstone", Message: "no tombstone is named " + texts.SafeValue(name),
 				Hint: "list the tombstones with `quorate status`",
 			})
 		}
@@ -159,7 +160,7 @@ func cleanUpClusters(ps *planState, b *planBuilder) {
 	var stops, detaches []Step
 	for _, c := range ps.ClustersToCleanUp() {
 		b.addNote(fmt.Sprintf("tombstoned cluster %s (context %s, namespace %s) will be cleaned up. No volume is deleted", c.Name,
-			ShellQuote(regions.SafeValue(c.Context)), c.Namespace))
+			ShellQuote(texts.SafeValue(c.Context)), c.Namespace))
 		if !c.Observed.State.IsEmpty() {
 			stop, detach := stopReplicasStep(c.Observed.State, c.Region), detachVolumesStep(c.Name, c.Region)
 			stop.Payload.Tombstone, detach.Payload.Tombstone = &c.Tombstone, &c.Tombstone

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -182,13 +183,13 @@ func (ps *planState) describeExpansionCosts(p *Plan) []string {
 		}
 	}
 	if restarts > 0 {
-		out = append(out, formatCount(restarts, "restart")+", one at a time")
+		out = append(out, texts.Count(restarts, "restart")+", one at a time")
 	}
 	if added > 0 {
 		out = append(out, ps.describeDataTransfer(added))
 	}
 	if volumes > 0 {
-		out = append(out, fmt.Sprintf("%s, %s in total", formatCount(volumes, "new volume"), regions.FormatQuantity(bytes)))
+		out = append(out, fmt.Sprintf("%s, %s in total", texts.Count(volumes, "new volume"), regions.FormatQuantity(bytes)))
 	}
 	if n := len(p.RemovedReplicas()); n > 0 {
 		out = append(out, "the volumes of the "+formatReplicaCount(n)+" to be removed are retained until you delete them")
@@ -200,7 +201,7 @@ func (ps *planState) describeDataTransfer(added int) string {
 	text := fmt.Sprintf("each new replica (%d in total) receives a full copy of the data across regions", added)
 	if ps.Topology.Spec.Survive.Model == regions.ModelRanges {
 		voters, all := ps.Topology.Spec.Survive.Voters, len(ps.desiredReplicas())
-		text = fmt.Sprintf("filling %s copies about %.1f times the database's data size between regions", formatCount(added, "new replica"),
+		text = fmt.Sprintf("filling %s copies about %.1f times the database's data size between regions", texts.Count(added, "new replica"),
 			float64(voters*added)/float64(all))
 	}
 	return text

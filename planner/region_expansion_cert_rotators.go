@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
-	"quorate.dev/quorate/regions"
 )
 
 // ClustersToCheckForRotators returns the clusters whose CronJobs a plan needs in UserSecrets.CronJobs.
@@ -25,12 +25,12 @@ func checkCertificateRotators(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
 		if why := ps.OwnSecrets.CronJobErrors[s.name]; why != "" && ps.expandingRegions {
 			b.addNote(fmt.Sprintf("%s: could not check for CronJobs that rotate the certificates: %s. `quorate rbac --mode apply` prints "+
-				"the permission to list them", s.name, regions.SafeLine(why)))
+				"the permission to list them", s.name, texts.SafeLine(why)))
 		}
 		var names []string
 		for _, p := range s.pools {
 			for _, name := range startup.ActiveRotators(rotator, p.name, ps.OwnSecrets.CronJobs[s.name]) {
-				names = append(names, regions.SafeValue(name))
+				names = append(names, texts.SafeValue(name))
 			}
 		}
 		if len(names) == 0 {

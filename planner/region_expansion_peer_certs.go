@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -65,7 +66,7 @@ func uncoveredHostnames(leaf *x509.Certificate, names []string) string {
 	if leaf == nil {
 		return ""
 	}
-	return regions.SafeLine(strings.Join(slices.DeleteFunc(slices.Compact(slices.Clone(names)), func(name string) bool {
+	return texts.SafeLine(strings.Join(slices.DeleteFunc(slices.Compact(slices.Clone(names)), func(name string) bool {
 		return leaf.VerifyHostname(name) == nil
 	}), ", "))
 }
@@ -149,7 +150,7 @@ func (r peerCertificateRules) refuseInvalidCertificate(b *planBuilder, id region
 	if cert.Unseen != "" {
 		b.addRefusal(Refusal{
 			Code: "certificate-unseen", Cluster: id.Cluster,
-			Message: "cannot read the certificates served by " + id.String() + ": " + regions.SafeLine(cert.Unseen),
+			Message: "cannot read the certificates served by " + id.String() + ": " + texts.SafeLine(cert.Unseen),
 			Hint:    "quorate reads them through the API server, which requires permission for pods/portforward (`quorate rbac`)",
 		})
 	}

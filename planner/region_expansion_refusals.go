@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -54,7 +55,7 @@ func refuseRevertToLocalHostnames(ps *planState, b *planBuilder) {
 			b.addRefusal(Refusal{
 				Code: codeNameCollision, Cluster: p.cluster.name,
 				Message: fmt.Sprintf("%s would advertise hostname %s, but the replicas in %s cannot reach %s by that name", p.replicaID(0),
-					regions.SafeValue(name), ps.clusters[at].name, p.replicaID(0)),
+					texts.SafeValue(name), ps.clusters[at].name, p.replicaID(0)),
 				Hint: "apply the multi-region topology (spread: " + regions.RegionExpansionEnabled + "). To return to a single cluster, " +
 					"first " +
 					"remove the other clusters from the multi-region topology",

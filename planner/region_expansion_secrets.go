@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -122,9 +123,9 @@ func refuseMissingSecrets(ps *planState, b *planBuilder) {
 		var missing, unknown []string
 		for _, name := range required[s.name] {
 			if exists, known := ps.OwnSecrets.Exist[s.name][name]; !known {
-				unknown = append(unknown, regions.SafeValue(name))
+				unknown = append(unknown, texts.SafeValue(name))
 			} else if !exists {
-				missing = append(missing, regions.SafeValue(name))
+				missing = append(missing, texts.SafeValue(name))
 			}
 		}
 		if len(unknown) > 0 {
@@ -201,8 +202,8 @@ func (ps *planState) userCertificateProblem(id regions.ReplicaID, cert UserCerti
 	}
 	var missing []string
 	for _, name := range slices.Concat(ps.hostnamesDuringExpansion(id), certificateSANs(served)) {
-		if next.VerifyHostname(name) != nil && !slices.Contains(next.DNSNames, name) && !slices.Contains(missing, regions.SafeValue(name)) {
-			missing = append(missing, regions.SafeValue(name))
+		if next.VerifyHostname(name) != nil && !slices.Contains(next.DNSNames, name) && !slices.Contains(missing, texts.SafeValue(name)) {
+			missing = append(missing, texts.SafeValue(name))
 		}
 	}
 	if len(missing) > 0 {
@@ -212,7 +213,7 @@ func (ps *planState) userCertificateProblem(id regions.ReplicaID, cert UserCerti
 		held := certificates.ClusterFiles{Trusted: cert.Trusted, Chains: map[string]string{"": chain}}
 		if leaf := leafCertificate(chain); leaf != nil && cert.Trusted != "" {
 			if why := held.DescribeProblem(certificates.Requirement{User: leaf.Subject.CommonName, Server: true}, nil, ps.Now); why != "" {
-				return regions.SafeLine(why) + " (checked against the CAs mounted in the pod)"
+				return texts.SafeLine(why) + " (checked against the CAs mounted in the pod)"
 			}
 		}
 	}
@@ -253,7 +254,7 @@ func (ps *planState) reissueUserCertificateHint(cert UserCertificate) string {
 	}
 	var words []string
 	for _, name := range append(has, lists.Difference(wildcardNames(ps.Topology, regions.ClusterNames(ps.Topology)...), has)...) {
-		words = append(words, ShellQuote(regions.SafeValue(name)))
+		words = append(words, ShellQuote(texts.SafeValue(name)))
 	}
 	tools := "cert-manager: dnsNames and ipAddresses"
 	if by := ps.Profile.Certificates.IssuedBy; by != "" {

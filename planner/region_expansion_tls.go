@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
@@ -118,7 +119,7 @@ func refuseServicesMissingFromCertificate(ps *planState, b *planBuilder, p *pool
 	for _, object := range p.cluster.desired {
 		if ref := RefOf(object); ref.IsBuiltinKind("Service") && !slices.Contains(listed, ref.Name) && serviceSelectsPods(object,
 			p.cluster.desiredStatefulSet(p.name)) {
-			missing = append(missing, regions.SafeValue(ref.Name))
+			missing = append(missing, texts.SafeValue(ref.Name))
 		}
 	}
 	if len(missing) > 0 {
@@ -146,7 +147,7 @@ func refuseProbesWithoutCertificate(ps *planState, b *planBuilder, p *pool, prob
 		return
 	}
 	what := fmt.Sprintf("StatefulSet %s has probes that connect to port %d without a client certificate: %s", p.name,
-		ps.Profile.SeedPort, regions.SafeLine(strings.Join(probes, ", ")))
+		ps.Profile.SeedPort, texts.SafeLine(strings.Join(probes, ", ")))
 	hint := ps.Profile.Running.TLS.Probes + "; an exec probe can use the certificates in " + ps.Topology.CertificatesDirectory()
 	if regions.RequiresCertificates(ps.Topology) {
 		b.addRefusal(Refusal{Code: "probe-uncertified", Cluster: p.cluster.name, Message: p.cluster.name + ": " + what, Hint: hint})

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -87,7 +88,7 @@ func (ps *planState) describeForcedMembers() string {
 	case members == nil || ps.Profile.Members.List.Live == "":
 		return "they are removed even if they are still running, and without a leadership transfer"
 	case len(live) > 0:
-		return "the database reports " + regions.SafeLine(joinIDs(replicasOfMembers(live))) + " as live, so the region may not be lost"
+		return "the database reports " + texts.SafeLine(joinIDs(replicasOfMembers(live))) + " as live, so the region may not be lost"
 	}
 	return "the database reports them as down, and re-replicates their data from the remaining replicas"
 }

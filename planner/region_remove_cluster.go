@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -72,7 +73,7 @@ func refuseRemovalWhileUnavailable(ps *planState, b *planBuilder) {
 			b.addRefusal(Refusal{
 				Code: "silent-cluster", Cluster: s.name, Message: "cannot remove cluster " + s.name + ": it is unreachable",
 				Hint: fmt.Sprintf("wait until context %s is reachable, or %s. If the cluster is permanently lost, force the removal of "+
-					"its members: quorate apply --exclude-region %s", ShellQuote(regions.SafeValue(s.spec.Context)),
+					"its members: quorate apply --exclude-region %s", ShellQuote(texts.SafeValue(s.spec.Context)),
 					addBackToTopologyHint(s.name),
 					s.region),
 			})
@@ -118,7 +119,7 @@ func uninstallFromCluster(ps *planState, b *planBuilder, s *targetCluster) {
 	}
 	b.chainStep(Step{
 		ID: s.name + "/withdraw", Kind: KindUninstallCluster, Cluster: s.name, Region: s.region,
-		Summary: fmt.Sprintf("Delete %s from %s", formatCount(len(refs), "object"), s.name), Why: why, Payload: Payload{Objects: refs},
+		Summary: fmt.Sprintf("Delete %s from %s", texts.Count(len(refs), "object"), s.name), Why: why, Payload: Payload{Objects: refs},
 	})
 	if len(s.state.Claims)+len(s.state.Kept) > 0 {
 		b.addNote(s.name + ": the cluster's PVs are retained; `quorate volumes` lists them and prints the commands to delete them")
@@ -184,7 +185,7 @@ func unregisterCluster(ps *planState, b *planBuilder, l removedCluster) {
 
 func (ps *planState) describeLostCluster(l removedCluster) string {
 	text := []string{fmt.Sprintf("nothing is deleted in cluster %s, because it is unreachable (%s). It gets a tombstone. If it returns, "+
-		"run `quorate apply --clean-up %s`", l.Name, regions.SafeLine(l.Untouched), l.Name)}
+		"run `quorate apply --clean-up %s`", l.Name, texts.SafeLine(l.Untouched), l.Name)}
 	if ps.Topology.IssuesCertificates() {
 		text = append(text, "The cluster may still hold the CA key: if that key could be compromised, run `quorate certs rotate --ca`")
 	}

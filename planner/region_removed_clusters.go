@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -134,7 +135,7 @@ func listRemovedClusters(ps *planState, b *planBuilder) {
 	for _, l := range ps.removedClusters {
 		b.plan.Leavers = append(b.plan.Leavers, l.RemovedClusterView)
 		b.addNote(fmt.Sprintf("cluster %s (context %s, namespace %s) will be removed from the deployment, because it is no longer in the "+
-			"topology", l.Name, ShellQuote(regions.SafeValue(l.Context)), l.Namespace))
+			"topology", l.Name, ShellQuote(texts.SafeValue(l.Context)), l.Namespace))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -98,7 +99,7 @@ func refuseTombstonedClusters(ps *planState, b *planBuilder) {
 	in := SeparateTombstonedClusters(ps.Input)
 	for _, c := range in.ListedTombstones() {
 		message := fmt.Sprintf("cluster %s was removed from deployment %s by run %s, and has not been cleaned up, but the topology "+
-			"lists it", c.Name, b.plan.Deployment, regions.SafeValue(c.Run))
+			"lists it", c.Name, b.plan.Deployment, texts.SafeValue(c.Run))
 		if c.ListedAs != c.Name {
 			message += " as " + c.ListedAs
 		}

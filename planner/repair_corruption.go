@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
@@ -33,7 +34,7 @@ func (c Corruption) Summary() string {
 	case len(c.Replicas) == 0:
 		return "alarm " + c.Alarm + " is still active for a removed member"
 	}
-	return "alarm " + c.Alarm + " is active for " + regions.SafeValue(joinIDs(c.Replicas))
+	return "alarm " + c.Alarm + " is active for " + texts.SafeValue(joinIDs(c.Replicas))
 }
 
 // Advice describes the recovery.
@@ -145,7 +146,7 @@ func replicasOfMembers(members regions.DatabaseMembers) []regions.ReplicaID {
 }
 
 func replaceCommand(id regions.ReplicaID) string {
-	return "quorate replace " + ShellQuote(regions.SafeValue(id.String()))
+	return "quorate replace " + ShellQuote(texts.SafeValue(id.String()))
 }
 
 // clientCommand returns the command that runs the database's client in the first of the replicas, which need not be ready.
@@ -153,7 +154,7 @@ func clientCommand(replicas []regions.ReplicaID, arguments string) string {
 	if len(replicas) == 0 {
 		return "quorate client -- " + arguments
 	}
-	return "quorate client --replica " + ShellQuote(regions.SafeValue(replicas[0].String())) + " -- " + arguments
+	return "quorate client --replica " + ShellQuote(texts.SafeValue(replicas[0].String())) + " -- " + arguments
 }
 
 func removeMemberCommand(cfg profiles.Recovery, connected regions.DatabaseMembers, m regions.DatabaseMember) string {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -58,7 +59,7 @@ func refuseUnverifiedDowngrade(ps *planState, b *planBuilder) {
 			b.addRefusal(Refusal{
 				Code: codeIncompatibleImage, Cluster: r.pool.cluster.name,
 				Message: fmt.Sprintf("cannot downgrade %s from %s to %s: no replica is running that could report the version of the data",
-					r.id(), regions.SafeValue(change.from), regions.SafeValue(change.to)),
+					r.id(), texts.SafeValue(change.from), texts.SafeValue(change.to)),
 				Hint: "keep the current image until the replicas run again. " + hintAssumeDataVersion,
 			})
 			return

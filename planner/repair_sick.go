@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -154,7 +155,7 @@ func checkHealthEverywhere(ps *planState, b *planBuilder, steps []Step) {
 	restarts := slices.ContainsFunc(steps, func(s Step) bool {
 		return s.Traits().Renews || isRequest[Restart](b.plan) || isRequest[evictionRequest](b.plan)
 	})
-	switch problem := regions.SafeLine(ps.Health.Problem); {
+	switch problem := texts.SafeLine(ps.Health.Problem); {
 	case !restarts || ps.running != nil:
 	case ps.trustsExpiredCA() && len(ps.replicasChangingTrust()) > 0 && !ps.ExpectsOutage:
 		b.addRefusal(Refusal{

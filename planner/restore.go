@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
@@ -179,7 +180,7 @@ func (r *recoveryPlanner) undoInstructions(ps *planState, p *Plan) Undo {
 	case p.ReplacesExistingData():
 		return Undo{Command: undoRestore}
 	case r.DatabaseID != "" && ps.hasDatabaseID():
-		return Undo{Final: []string{"the recorded database ID " + regions.SafeValue(ps.databaseID()) + " is replaced"}}
+		return Undo{Final: []string{"the recorded database ID " + texts.SafeValue(ps.databaseID()) + " is replaced"}}
 	}
 	return p.Outlook.Undo
 }

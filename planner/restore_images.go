@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -100,15 +101,15 @@ func refuseIncompatibleImage(ps *planState, b *planBuilder) {
 				b.addRefusal(Refusal{
 					Code: codeIncompatibleImage, Cluster: p.cluster.name,
 					Message: fmt.Sprintf("%s: the replicas would start on data from image %s, but the topology has %s, %s",
-						p.cluster.name, regions.SafeValue(from), regions.SafeValue(change.to), problem),
-					Hint: "set the image to " + regions.SafeValue(from) + " in the topology, and re-run the command. " +
+						p.cluster.name, texts.SafeValue(from), texts.SafeValue(change.to), problem),
+					Hint: "set the image to " + texts.SafeValue(from) + " in the topology, and re-run the command. " +
 						hintAssumeDataVersion,
 				})
 				return
 			}
 			if op.undoes && isMinorDowngrade(imageChange{change.to, from}) {
 				addNoteOnce(b, fmt.Sprintf("the previous volumes were written by %s, and starting them with %s upgrades their data. To "+
-					"avoid that, set the previous image in the topology", regions.SafeValue(from), regions.SafeValue(change.to)))
+					"avoid that, set the previous image in the topology", texts.SafeValue(from), texts.SafeValue(change.to)))
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -95,22 +96,22 @@ func (l lostCluster) isFenced() bool {
 // so a pod that was removed from a node that is not ready proves nothing.
 func (l lostCluster) fencingObstacle() string {
 	if l.Unreachable != "" {
-		return "it is unreachable (" + regions.SafeLine(l.Unreachable) + ")"
+		return "it is unreachable (" + texts.SafeLine(l.Unreachable) + ")"
 	}
 	for _, ref := range l.State.Record.Inventory {
 		if ref.IsBuiltinKind("StatefulSet") && !slices.Contains(l.State.Pools, ref.Name) && FindStatefulSet(l.State, ref.Name) == nil {
-			return "it has StatefulSet " + regions.SafeValue(ref.Name) + ", which is missing from the topology"
+			return "it has StatefulSet " + texts.SafeValue(ref.Name) + ", which is missing from the topology"
 		}
 	}
 	for _, pod := range l.State.AllPods() {
 		if quorum.IsOnFailedNode(l.State, pod) {
-			return fmt.Sprintf("node %s of pod %s is not ready", regions.SafeValue(pod.Node), pod.ID)
+			return fmt.Sprintf("node %s of pod %s is not ready", texts.SafeValue(pod.Node), pod.ID)
 		}
 	}
 	down := lists.Filter(l.State.Nodes, func(n regions.NodeState) bool { return !n.Ready })
 	for _, id := range ExpectedReplicas(l.State) {
 		if pod := FindPod(l.State, id); len(down) > 0 && (pod == nil || pod.Node == "") {
-			return fmt.Sprintf("%s may still run on a node that is not ready, such as %s", id, regions.SafeValue(down[0].Name))
+			return fmt.Sprintf("%s may still run on a node that is not ready, such as %s", id, texts.SafeValue(down[0].Name))
 		}
 	}
 	return ""

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -40,7 +41,7 @@ func (r *recoveryPlanner) compareSurvivorWithArchive(op *restoreOperation, b *pl
 	switch {
 	case best.RepositoryError != "":
 		b.addRefusal(Refusal{
-			Code: "repository-unreachable", Message: "cannot read the archive: " + regions.SafeLine(best.RepositoryError),
+			Code: "repository-unreachable", Message: "cannot read the archive: " + texts.SafeLine(best.RepositoryError),
 			Hint: "restore access to the repository, which may have later commits. To recover without them, pass --skip-archive",
 		})
 	case best.Archive == nil:
@@ -96,7 +97,7 @@ func refusePossibleFailover(ps *planState, reports archive.Reports, b *planBuild
 			b.addRefusal(Refusal{
 				Code: codeQuorumUnknown, Cluster: answered.Replica.Cluster,
 				Message: fmt.Sprintf("cannot check whether the database promotes %s by itself: %s", answered.Replica,
-					regions.SafeLine(cmp.Or(ps.Evidence[evidence.Survivors].Cause, "its query failed"))),
+					texts.SafeLine(cmp.Or(ps.Evidence[evidence.Survivors].Cause, "its query failed"))),
 				Hint: "re-run the command. If the query waits for the repository, pass --skip-archive",
 			})
 			return true

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
@@ -138,22 +139,22 @@ func (r *recoveryPlanner) checkDatabaseID(ps *planState, b *planBuilder) {
 	})
 	switch {
 	case at >= 0:
-		id := regions.SafeValue(reports[at].DatabaseID)
+		id := texts.SafeValue(reports[at].DatabaseID)
 		b.addRefusal(Refusal{
 			Code: codeOtherDatabase, Cluster: reports[at].Replica.Cluster,
-			Message: fmt.Sprintf("%s reports database ID %s instead of %s", reports[at].Replica, id, regions.SafeValue(expected)),
+			Message: fmt.Sprintf("%s reports database ID %s instead of %s", reports[at].Replica, id, texts.SafeValue(expected)),
 			Hint: "if you restored or rebuilt the database manually, and all replicas belong to the new database, re-run the " +
 				"command with --accept-database-id " + id + ". Otherwise, stop the replicas of the wrong database",
 		})
 	case r.DatabaseID == "":
 	case !slices.ContainsFunc(reports, func(v regions.ReplicaReport) bool { return v.Serves && v.DatabaseID == r.DatabaseID }):
 		b.addRefusal(Refusal{
-			Code: codeOtherDatabase, Message: "no replica with a quorum reports database ID " + regions.SafeValue(r.DatabaseID),
+			Code: codeOtherDatabase, Message: "no replica with a quorum reports database ID " + texts.SafeValue(r.DatabaseID),
 			Hint: "start the restored database first. `quorate status` shows the ID that its replicas report",
 		})
 	case slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Database.ClusterID != r.DatabaseID }):
 		b.chainStep(Step{
-			ID: "accept", Kind: KindHook, Summary: "Record database ID " + regions.SafeValue(r.DatabaseID), Why: "accepted by the user",
+			ID: "accept", Kind: KindHook, Summary: "Record database ID " + texts.SafeValue(r.DatabaseID), Why: "accepted by the user",
 			Payload: Payload{Hook: HookAcceptID, DatabaseID: r.DatabaseID},
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/planner/safety/evidence"
@@ -113,7 +114,7 @@ func (r *recoveryPlanner) refuseReadyLostReplicas(ps *planState, b *planBuilder)
 
 func unqueriedReplicaRefusal(report regions.ReplicaReport) Refusal {
 	return quorumUnknownRefusal(report.Replica,
-		fmt.Sprintf("cannot check whether %s has a quorum: %s", report.Replica, regions.SafeLine(report.Problem)))
+		fmt.Sprintf("cannot check whether %s has a quorum: %s", report.Replica, texts.SafeLine(report.Problem)))
 }
 
 func quorumUnknownRefusal(id regions.ReplicaID, message string) Refusal {
@@ -182,7 +183,7 @@ func (r *recoveryPlanner) refuseRebuildWithoutSource(ps *planState, b *planBuild
 		isRestoring := ps.findCluster(report.Replica.Cluster).state.Record.Restore.IsUnfinished()
 		if recorded != "" && report.DatabaseID != "" && report.DatabaseID != recorded && !isRestoring {
 			if sources = lists.Difference(sources, []regions.ReplicaID{report.Replica}); len(sources) == 0 {
-				refuse(codeOtherDatabase, "no surviving replica has the recorded database ID "+regions.SafeValue(recorded), viaBackup)
+				refuse(codeOtherDatabase, "no surviving replica has the recorded database ID "+texts.SafeValue(recorded), viaBackup)
 				return
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
@@ -31,7 +32,7 @@ func UnfinishedRestoreRefusal(cluster string, record regions.RestoreRecord) Refu
 	switch {
 	case record.Phase == regions.RestoreFenced:
 		refusal.Message = fmt.Sprintf("cluster %s was declared lost and fenced by run %s, so its replicas must not start again", cluster,
-			regions.SafeValue(record.Run))
+			texts.SafeValue(record.Run))
 		refusal.Hint = "if that run did not finish, re-run its command. Otherwise, use a topology file with the surviving clusters, and " +
 			"run `quorate apply --clean-up " + cluster + "`"
 		return refusal
@@ -40,7 +41,7 @@ func UnfinishedRestoreRefusal(cluster string, record regions.RestoreRecord) Refu
 	case record.Snapshot == "":
 		what, command = "recovery", "quorate recover"
 	}
-	refusal.Message = fmt.Sprintf("%s: the %s that run %s started is unfinished", cluster, what, regions.SafeValue(record.Run))
+	refusal.Message = fmt.Sprintf("%s: the %s that run %s started is unfinished", cluster, what, texts.SafeValue(record.Run))
 	refusal.Hint = "to finish it, re-run `" + command + "` with the same arguments"
 	if !record.Undone {
 		refusal.Hint += ". To return to the previous volumes, run `" + undoRestore + "`"

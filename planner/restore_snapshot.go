@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -35,7 +36,7 @@ func (r *recoveryPlanner) requireSnapshotOfOtherSide(ps *planState, b *planBuild
 	const retry = "make sure that `kubectl exec` works for this pod and that the database responds, then re-run the command"
 	sources := lists.Filter(running, func(s regions.ReplicaReport) bool { return !s.Learner && (s.Serves || s.DatabaseID != "") })
 	if len(sources) == 0 {
-		refuse(running[0].Replica, cmp.Or(regions.SafeLine(running[0].Problem), "no voting member responds"), retry)
+		refuse(running[0].Replica, cmp.Or(texts.SafeLine(running[0].Problem), "no voting member responds"), retry)
 		return
 	}
 	source := slices.MaxFunc(sources, compareSnapshotSources)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -188,14 +189,14 @@ func (op *restoreOperation) addStageStep(b *planBuilder) {
 	}
 	step := Step{
 		ID: "restore/stage", Kind: KindStageVolumes, Why: "the current volumes are not changed",
-		Summary: fmt.Sprintf("Restore the snapshot onto %s, and verify the data", formatCount(len(op.members), "staging PVC")),
+		Summary: fmt.Sprintf("Restore the snapshot onto %s, and verify the data", texts.Count(len(op.members), "staging PVC")),
 	}
 	if b.plan.Recovery.Snapshot == "" {
-		step.Summary = "Restore the most recent surviving data onto " + formatCount(len(op.members), "staging PVC")
+		step.Summary = "Restore the most recent surviving data onto " + texts.Count(len(op.members), "staging PVC")
 		step.Why = "reads copies of the retained volumes, including their write-ahead logs"
 	}
 	if op.promotesSurvivor() {
-		step.Summary = "Copy the surviving data onto " + formatCount(len(op.members), "staging PVC")
+		step.Summary = "Copy the surviving data onto " + texts.Count(len(op.members), "staging PVC")
 		step.Why = "the retained volumes stay as they are"
 	}
 	step.Payload.Staged = op.stagingVolumes(b.plan.Recovery.Snapshot == "")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -177,13 +178,13 @@ func refuseImpossibleUndo(op *restoreOperation, b *planBuilder) {
 		if pvc := findLaterStagingPVC(s.state); pvc != "" {
 			refuse(s.name, s.name+": a later restore stopped before it changed the database, and needs no undo. An undo would instead "+
 				"revert the restore before it, and discard all writes since then",
-				"delete the staging PVCs, such as "+regions.SafeValue(pvc)+", with `quorate volumes delete`. Re-run the command only if "+
+				"delete the staging PVCs, such as "+texts.SafeValue(pvc)+", with `quorate volumes delete`. Re-run the command only if "+
 					"you want to undo the earlier restore")
 		}
 		for _, v := range op.volumesToReturn(s) {
 			if !volumeExists(s.state, v.Volume) {
 				refuse(s.name, fmt.Sprintf("%s: the previous volume of %s (PV %s) no longer exists", s.name,
-					regions.SafeValue(v.Replica.String()), regions.SafeValue(v.Volume)), restoreInstead)
+					texts.SafeValue(v.Replica.String()), texts.SafeValue(v.Volume)), restoreInstead)
 			}
 		}
 	}

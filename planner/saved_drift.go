@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -23,9 +24,9 @@ type Drift struct {
 // String formats the drift as one line.
 func (m Drift) String() string {
 	if m.Cluster == "" {
-		return regions.SafeLine(m.Message)
+		return texts.SafeLine(m.Message)
 	}
-	return regions.SafeLine(m.Cluster + ": " + m.Message)
+	return texts.SafeLine(m.Cluster + ": " + m.Message)
 }
 
 // OfflineDrift returns the drift in the topology, the profile and the rendered overlays, in that order. It contacts no cluster.
@@ -262,7 +263,7 @@ func withChangesByKey(fields []FieldChange) []FieldChange {
 }
 
 func describeFieldDrift(saved *ObjectChange, current FieldChange) string {
-	path := regions.SafeValue(current.Path)
+	path := texts.SafeValue(current.Path)
 	before, after := formatValuePair(current.Before, current.After)
 	if saved != nil && saved.Action == ActionCreate {
 		return fmt.Sprintf("was created after the plan was saved. Field %s is %s and would become %s", path, before, after)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -88,7 +89,7 @@ func (p *pool) foreignTemplateFields(sts regions.StatefulSetState) []string {
 	for _, w := range sts.TemplateWriters {
 		among := func(f FieldChange) bool { return isPathPrefix(f.Path, w.Field) || isPathPrefix(w.Field, f.Path) }
 		if slices.ContainsFunc(added, among) && !hasServerDefault(w.Field) {
-			out = append(out, regions.SafeValue(fmt.Sprintf("%s (%s)", strings.TrimPrefix(w.Field, "."), w.Manager)))
+			out = append(out, texts.SafeValue(fmt.Sprintf("%s (%s)", strings.TrimPrefix(w.Field, "."), w.Manager)))
 		}
 	}
 	return out
@@ -110,7 +111,7 @@ func (p *pool) keepAnnotationsHint() string {
 	patch := wrapInStatefulSet(map[string]any{"metadata": map[string]any{"annotations": others}})
 	patch["apiVersion"], patch["kind"], patch["metadata"] = "apps/v1", "StatefulSet", map[string]any{"name": p.name}
 	return fmt.Sprintf("; to keep the annotations, add under cluster %s: patches: [{patch: '%s'}]", p.cluster.name,
-		regions.SafeLine(strings.ReplaceAll(compactJSON(patch), "'", "''")))
+		texts.SafeLine(strings.ReplaceAll(compactJSON(patch), "'", "''")))
 }
 
 // hasServerDefault reports whether the API server defaults this pod template field (kubernetes, pkg/apis/core/v1/defaults.go). A manager
@@ -147,7 +148,7 @@ func RunningTemplate(state regions.ClusterState, sts regions.StatefulSetState) (
 	case len(pods) < sts.Replicas:
 		return nil, fmt.Sprintf("all pods of StatefulSet %s in %s to exist", sts.Name, state.Cluster)
 	case at < 0:
-		return nil, fmt.Sprintf("ControllerRevision %s in %s", regions.SafeValue(revision), state.Cluster)
+		return nil, fmt.Sprintf("ControllerRevision %s in %s", texts.SafeValue(revision), state.Cluster)
 	}
 	return normalizeTemplate(sts.Revisions[at].Template), ""
 }

@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -65,7 +66,7 @@ func noteAchievableGoal(ps *planState, b *planBuilder) bool {
 	}
 	advice := "Run `quorate validate` for a layout that meets the goal"
 	if rule, found := layout.WeakestRule(); found {
-		advice = fmt.Sprintf("The database has %s. To meet the goal, %s", regions.SafeLine(rule.Describe()), limitingRuleHint(layout, rule))
+		advice = fmt.Sprintf("The database has %s. To meet the goal, %s", texts.SafeLine(rule.Describe()), limitingRuleHint(layout, rule))
 	}
 	b.addNote(fmt.Sprintf("the survival goal is not met. With all replicas ready, the database %s; during a rollout, it %s. Runs enforce "+
 		"`survive: {failure: %s, whileUpdating: %s}` instead. %s", steady, updating, steady.Cap(p.Failure), updating.Cap(p.WhileUpdating),
@@ -75,7 +76,7 @@ func noteAchievableGoal(ps *planState, b *planBuilder) bool {
 
 // limitingRuleHint says how to make the weakest rule tolerate as much as the topology declares.
 func limitingRuleHint(layout regions.Layout, rule regions.ReplicationRule) string {
-	switch target := regions.SafeLine(rule.Target()); {
+	switch target := texts.SafeLine(rule.Target()); {
 	case rule.Constraints != nil || rule.OneRegion:
 		return "change the placement constraints of " + target + " in the database, so that they spread its voters across regions and zones"
 	case rule.Voters < layout.Voters:

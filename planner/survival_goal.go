@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
@@ -151,7 +152,7 @@ func (b *planBuilder) describeWeakestRule() string {
 	case weakest.Placing != nil:
 		return " (the database has " + weakest.Of + ")"
 	case weakest.System || weakest.Constraints != nil:
-		return ". The database has " + regions.SafeLine(weakest.Describe())
+		return ". The database has " + texts.SafeLine(weakest.Describe())
 	case weakest.OneRegion:
 		return fmt.Sprintf(". The database keeps all %d voters of %s in one region", weakest.Voters, weakest.Of)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -44,7 +45,7 @@ func DescribeVotingChange(t *regions.Topology, states []regions.ClusterState) st
 		if t.IsVotingPool(pool) {
 			before, after = after, before
 		}
-		return fmt.Sprintf("pool %s was applied as %s, but the topology now declares it %s", regions.SafeValue(pool), before, after)
+		return fmt.Sprintf("pool %s was applied as %s, but the topology now declares it %s", texts.SafeValue(pool), before, after)
 	}), "; ")
 }
 

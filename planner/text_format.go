@@ -7,23 +7,14 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
-func formatCount(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
-func formatReplicaCount(n int) string { return formatCount(n, "replica") }
+func formatReplicaCount(n int) string { return texts.Count(n, "replica") }
 
 func replicasWithVerb(n int, singular, plural string) string {
-	if n == 1 {
-		return "1 replica " + singular
-	}
-	return fmt.Sprintf("%d replicas %s", n, plural)
+	return texts.CountAs(n, "replica "+singular, "replicas "+plural)
 }
 
 func isOrAre(n int) string {

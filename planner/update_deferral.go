@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -35,7 +36,7 @@ func (ps *planState) upgradeRestartEvidence() []evidence.Kind {
 // upgradeRestartObstacle returns why an upgrade restart must be deferred, or "". A query that has not run, or that the plan's role may not
 // run, is left to the engine, which plans again under the lock.
 func (ps *planState) upgradeRestartObstacle() string {
-	return regions.SafeLine(cmp.Or(ps.describeDownMember(), ps.describeFailingArchive(), ps.describeUnfinishedImport(),
+	return texts.SafeLine(cmp.Or(ps.describeDownMember(), ps.describeFailingArchive(), ps.describeUnfinishedImport(),
 		ps.describeRequiredBackup()))
 }
 

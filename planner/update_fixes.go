@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/planner/safety/evidence"
@@ -43,7 +44,7 @@ func (ps *planState) membersLackingFixes() (all []replica) {
 func (ps *planState) describeMissingFix(r replica) string {
 	for _, report := range ps.Configuration {
 		if report.Replica == r.id() && report.PodRestart != "" {
-			return regions.SafeLine(report.PodRestart)
+			return texts.SafeLine(report.PodRestart)
 		}
 	}
 	if ps.getsOtherRestartVersion(r) {
@@ -78,7 +79,7 @@ func (ps *planState) membersToRestartForFixes() []replica {
 // whyRestartForFixesIsDeferred returns an empty reason if the member may restart now.
 func (ps *planState) whyRestartForFixesIsDeferred(r replica) (reason, until string) {
 	// the step depends on that query
-	uncompared := regions.SafeLine(ps.describeFailedQuery(evidence.Configuration))
+	uncompared := texts.SafeLine(ps.describeFailedQuery(evidence.Configuration))
 	if obstacle := cmp.Or(ps.DefaultsDeferredBy, ps.upgradeRestartObstacle(), uncompared); obstacle != "" { // they share one restart
 		return obstacle, upgradeRestartCondition
 	}
@@ -159,5 +160,5 @@ func (p *Plan) DescribePendingPodRestarts(reports dbconfig.Reports) string {
 	if len(pending) == 0 {
 		return ""
 	}
-	return joinIDs(pending.Replicas()) + ": " + regions.SafeLine(pending[0].PodRestart) + "; run `quorate apply`"
+	return joinIDs(pending.Replicas()) + ": " + texts.SafeLine(pending[0].PodRestart) + "; run `quorate apply`"
 }

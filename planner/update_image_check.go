@@ -8,8 +8,8 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/regions"
 )
 
 // checkUpdatedImages runs the profile's image check before anything is applied, for each pool in which a running replica gets another
@@ -40,7 +40,7 @@ func addImageChecks(ps *planState, b *planBuilder, needsCheck func(*pool) bool) 
 			image := DatabaseImage(podTemplate(s.desiredStatefulSet(p.name)), ps.Topology, ps.Profile)
 			checks = append(checks, b.addStep(Step{
 				ID: s.name + "/check-image/" + p.name, Kind: KindHook, Cluster: s.name, Region: s.region,
-				Summary: "Check image " + regions.SafeValue(image) + " in " + s.name,
+				Summary: "Check image " + texts.SafeValue(image) + " in " + s.name,
 				Why:     "runs in a temporary pod, before any replica uses it",
 				Payload: Payload{Hook: HookCheckImage, Pool: p.name, Founds: ps.createsEmptyDatabase()},
 			}, b.chainDependencies()...))

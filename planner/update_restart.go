@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -160,7 +161,7 @@ func restartCommand(scope string) string {
 	if scope == "" {
 		return "quorate restart"
 	}
-	return "quorate restart " + ShellQuote(regions.SafeValue(scope))
+	return "quorate restart " + ShellQuote(texts.SafeValue(scope))
 }
 
 // recordStartStep records which pods to restart, before the first one is deleted.

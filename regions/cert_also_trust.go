@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"fmt"
 	"time"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // CheckAlsoTrust returns warnings about certificates in tls.alsoTrust that cannot verify anything at the given time. The problems
@@ -16,7 +18,7 @@ func CheckAlsoTrust(t *Topology, now time.Time) Problems {
 		warn := func(code, problem, hint string) {
 			out = append(out, Problem{
 				Severity: SeverityWarning, Code: code, Path: "spec.tls.alsoTrust", Hint: hint,
-				Message: fmt.Sprintf("certificate %d of tls.alsoTrust (%s) %s", i+1, SafeValue(c.Subject.String()), problem),
+				Message: fmt.Sprintf("certificate %d of tls.alsoTrust (%s) %s", i+1, texts.SafeValue(c.Subject.String()), problem),
 			})
 		}
 		if !canSignCertificates(c) {

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // ParseCertificates parses the certificates in a PEM file of any text encoding. Other PEM blocks are an error, so that a stray private
 // key is never treated as public. So is a malformed block that most PEM parsers would silently skip.
 func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
-	data = ToUTF8(data)
+	data = texts.Decode(data)
 	var out []*x509.Certificate
 	for from := 0; ; {
 		block, rest := pem.Decode(data[from:])
@@ -52,7 +54,7 @@ func FindMissingIssuer(chain, trusted []*x509.Certificate) (string, bool) {
 			break
 		}
 		if at = slices.IndexFunc(chain, isIssuer); at < 0 {
-			return strconv.Quote(truncateWithCount(current.Issuer.String(), maxValueLength)), true
+			return strconv.Quote(texts.Truncate(current.Issuer.String(), texts.MaxValueLength)), true
 		}
 	}
 	return "", false

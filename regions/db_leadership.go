@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // LeaderRegions is the value of spec.preferredLeaderRegions that was last applied.
@@ -35,7 +36,7 @@ func (c rolloutValidator) validateLeaderRegions() {
 	for i, name := range preferred {
 		switch {
 		case !slices.Contains(known, name):
-			c.errorf(indexPath(field, i), codeInvalidLeaderRegion, didYouMeanHint(name, known),
+			c.errorf(indexPath(field, i), codeInvalidLeaderRegion, texts.SuggestName(name, known),
 				"preferredLeaderRegions lists region %q, which is not in the topology", truncateForMessage(name))
 		case c.t.Spec.Regions[slices.Index(known, name)].hasOnlyReadReplicas():
 			c.errorf(indexPath(field, i), codeInvalidLeaderRegion, "remove the region from the list",

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // Change is one planned change of a run.
@@ -123,7 +124,7 @@ func changeTemplates() map[ChangeKind][2]string {
 func (c Change) String() string {
 	templates, known := changeTemplates()[c.Kind]
 	if !known {
-		return SafeValue(string(c.Kind))
+		return texts.SafeValue(string(c.Kind))
 	}
 	text := templates[0]
 	for token, value := range map[string]string{"{where}": c.Where, "{from}": c.From, "{to}": c.To} {
@@ -131,7 +132,8 @@ func (c Change) String() string {
 			text = templates[1]
 		}
 	}
-	return strings.NewReplacer("{where}", SafeValue(c.Where), "{from}", SafeValue(c.From), "{to}", SafeValue(c.To)).Replace(text)
+	return strings.NewReplacer("{where}", texts.SafeValue(c.Where), "{from}", texts.SafeValue(c.From), "{to}",
+		texts.SafeValue(c.To)).Replace(text)
 }
 
 // IsScaleDown reports whether the change permanently removes replicas or a cluster, but not the whole deployment.

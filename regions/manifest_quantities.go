@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // parseQuantity reads a quantity from a string or a plain number. Like the API server, it rounds up to thousandths.
@@ -159,5 +161,5 @@ func ExplainFractionalSize(size string) (problem, hint string) {
 	if q.Value() >= 100<<30 {
 		unit, suffix = 1<<30, "Gi"
 	}
-	return fmt.Sprintf("%s is not a whole number of bytes", SafeValue(size)), fmt.Sprintf("use %d%s", (q.Value()-1)/unit+1, suffix)
+	return fmt.Sprintf("%s is not a whole number of bytes", texts.SafeValue(size)), fmt.Sprintf("use %d%s", (q.Value()-1)/unit+1, suffix)
 }

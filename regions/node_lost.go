@@ -3,6 +3,8 @@ package regions
 import (
 	"slices"
 	"time"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // LostNode is a node that is not ready or out of service, and that has a replica's pod or the only access to its volume.
@@ -86,7 +88,7 @@ func (n *LostNode) NeedsUser() bool { return n.MayRunPods() || n != nil && n.Vol
 
 // String names the node, and since when it is down.
 func (n *LostNode) String() string {
-	node, state := "node "+SafeValue(n.Name), "unreachable"
+	node, state := "node "+texts.SafeValue(n.Name), "unreachable"
 	switch n.State {
 	case NodeOutOfService:
 		return node + " is out of service"

@@ -1,6 +1,10 @@
 package regions
 
-import "time"
+import (
+	"time"
+
+	"quorate.dev/quorate/internal/texts"
+)
 
 // ClusterState is a snapshot of the deployment in one cluster, read from that cluster's API server.
 type ClusterState struct {
@@ -188,9 +192,9 @@ func (p DeploymentProblem) AppendTo(message string) string {
 	case p.Reason == "" || message == "":
 		return message
 	case p.Pod == "":
-		return message + "; " + SafeValue(p.Reason)
+		return message + "; " + texts.SafeValue(p.Reason)
 	}
-	return message + "; pod " + SafeValue(p.Pod) + ": " + SafeValue(p.Reason)
+	return message + "; pod " + texts.SafeValue(p.Pod) + ": " + texts.SafeValue(p.Reason)
 }
 
 // ContainerState is whether a container's process is running.

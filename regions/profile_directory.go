@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // maxProfileSize is the size limit of a profile.yaml in bytes, both as a file and with its aliases expanded.
@@ -37,11 +38,11 @@ func (c validator) readProfileDirectory(topologyFile string, open ProfileOpener)
 		return
 	case errors.Is(err, fs.ErrNotExist):
 		c.errorf(field, codeUnknownProfile, "set spec.profile to a directory with a "+profiles.FileName+", relative to the topology file. "+
-			"`quorate profile show` prints a starting point", "%s does not exist", SafeValue(file))
+			"`quorate profile show` prints a starting point", "%s does not exist", texts.SafeValue(file))
 		return
 	default:
 		c.errorf(field, codeInvalidProfile, "put the directory and its "+profiles.FileName+" in the topology's git work tree. To use a "+
-			"directory elsewhere, pass --also-read DIRECTORY", "cannot read %s: %s", SafeValue(file), SafeLine(err.Error()))
+			"directory elsewhere, pass --also-read DIRECTORY", "cannot read %s: %s", texts.SafeValue(file), texts.SafeLine(err.Error()))
 		return
 	}
 	var problems Problems

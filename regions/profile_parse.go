@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 )
 
@@ -69,7 +70,7 @@ func (p profileParser) readDocument(data []byte) *yaml.Node {
 		p.errorAt(start, "", codeFileTooLarge, "move long scripts into a ConfigMap", "the profile is larger than %d bytes", maxProfileSize)
 		return nil
 	}
-	data = ToUTF8(data)
+	data = texts.Decode(data)
 	if err := CheckYAMLSyntax(data); err != nil {
 		p.reportSyntaxError(err, data, "the profile")
 		return nil
@@ -127,5 +128,5 @@ func (p profileParser) reportInvalidValue(err error) {
 	if rest, found := strings.CutPrefix(message, path+": "); found {
 		message = rest
 	}
-	p.errorf(path, codeInvalidProfileValue, profileKeysHint, "%s", truncateWithCount(message, maxValueLength))
+	p.errorf(path, codeInvalidProfileValue, profileKeysHint, "%s", texts.Truncate(message, texts.MaxValueLength))
 }

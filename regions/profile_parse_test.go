@@ -2,7 +2,6 @@ package regions
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"testing/fstest"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+	"golang.org/x/text/encoding/unicode"
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/profiles"
@@ -163,8 +163,8 @@ func TestProfileDigestCoversValuesButNotFormatting(t *testing.T) {
 	for _, same := range []string{
 		"# comment\n" + smallestProfile + "client:\n",
 		strings.ReplaceAll(smallestProfile, "\n", "\r\n"),
-		byteOrderMark + smallestProfile,
-		string(Encoding{utf16Width, binary.LittleEndian}.Encode([]byte(byteOrderMark + smallestProfile))),
+		"\ufeff" + smallestProfile,
+		inUTF16(smallestProfile),
 		strings.Replace(smallestProfile, "name: mydb\n", "", 1) + "name: 'mydb'\n",
 		strings.NewReplacer("name: ping", "name: &p ping", "ping, 1]", "*p, '1']").Replace(smallestProfile),
 	} {
@@ -258,4 +258,9 @@ func FuzzParseProfile(f *testing.F) {
 	f.Add(smallestProfile + "fixedFlags: &a [*a]\n")
 	f.Add(smallestProfile + "connections: {plain: {arguments: &a [x]}}\nclient: {argv: ['{arguments}']}\nfixedFlags: *a\n")
 	f.Fuzz(checkProfileOrProblems)
+}
+
+func inUTF16(text string) string {
+	encoded, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
+	return encoded
 }

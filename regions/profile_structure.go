@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 )
 
@@ -88,7 +89,7 @@ func (c *profileStructureChecker) checkStruct(n *yaml.Node, t reflect.Type, path
 		field, known := fields[key]
 		if !known {
 			if !c.exceedsLimits(value, at) {
-				c.errorAt(where, at, codeUnknownField, didYouMeanHint(key, slices.Sorted(maps.Keys(fields))), "%s has no field %q",
+				c.errorAt(where, at, codeUnknownField, texts.SuggestName(key, slices.Sorted(maps.Keys(fields))), "%s has no field %q",
 					cmp.Or(path, "a profile"), truncateForMessage(key))
 			}
 			return

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // VolumeTemplate is one of a StatefulSet's volumeClaimTemplates, with the two fields that quorate can change.
@@ -180,7 +182,7 @@ func (v Volume) RequestsDesiredSize() bool {
 }
 
 // String returns the cluster and PVC name, such as use1/datadir-bank-2.
-func (v Volume) String() string { return v.Replica.Cluster + "/" + SafeValue(v.Claim.Name) }
+func (v Volume) String() string { return v.Replica.Cluster + "/" + texts.SafeValue(v.Claim.Name) }
 
 // PoolVolumes returns the PVCs of a pool's first replicas, by ordinal, without terminating ones.
 func PoolVolumes(state ClusterState, pool string, replicas int, wanted []VolumeTemplate) []Volume {

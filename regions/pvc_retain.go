@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // RetainedVolumeRef is a volume that no replica may use again. A StatefulSet mounts any PVC named after its pod, so the PV is rebound to a
@@ -100,9 +102,9 @@ func LostVolumeReason(state ClusterState, id ReplicaID) string {
 		switch {
 		case !IsPVCOfReplica(state, c, id):
 		case c.IsLost():
-			return "the PV of PVC " + SafeValue(c.Name) + " is lost"
+			return "the PV of PVC " + texts.SafeValue(c.Name) + " is lost"
 		case c.NodeGone != "":
-			return "PVC " + SafeValue(c.Name) + " is bound to a PV that can only be used on node " + SafeValue(c.NodeGone) +
+			return "PVC " + texts.SafeValue(c.Name) + " is bound to a PV that can only be used on node " + texts.SafeValue(c.NodeGone) +
 				", and that node " +
 				"no longer exists"
 		}

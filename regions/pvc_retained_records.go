@@ -3,6 +3,8 @@ package regions
 import (
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // UnreadPVList is in ClusterState.NotLooked if PVs could not be listed: a retained PV that has no PVC was only found if the state
@@ -127,5 +129,5 @@ func FinalizersSuffix(finalizers []string) string {
 	if len(finalizers) == 0 {
 		return ""
 	}
-	return " (finalizers: " + SafeValue(strings.Join(finalizers, ", ")) + ")"
+	return " (finalizers: " + texts.SafeValue(strings.Join(finalizers, ", ")) + ")"
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // RemovedCluster is a cluster that was removed from the topology file, but that a majority of state ConfigMaps still list (decision 32).
@@ -144,8 +146,8 @@ func (l RemovedCluster) wasRenamed(t *Topology, states []ClusterState) bool {
 // location; its own state must prove that it belongs to the deployment.
 func (l RemovedCluster) OwnershipProblem(state ClusterState) string {
 	if state.UID != l.UID {
-		return fmt.Sprintf("context %q points to a different cluster (UID %s; the recorded UID is %s)", SafeValue(l.Cluster.Context),
-			SafeValue(state.UID), SafeValue(l.UID))
+		return fmt.Sprintf("context %q points to a different cluster (UID %s; the recorded UID is %s)", texts.SafeValue(l.Cluster.Context),
+			texts.SafeValue(state.UID), texts.SafeValue(l.UID))
 	}
 	if state.IsEmpty() {
 		return ""
@@ -158,7 +160,7 @@ func (l RemovedCluster) OwnershipProblem(state ClusterState) string {
 		}
 	}
 	return fmt.Sprintf("namespace %s has no state ConfigMap for this database, so quorate cannot confirm that the objects in the "+
-		"namespace belong to this database", SafeValue(l.Cluster.Namespace))
+		"namespace belong to this database", texts.SafeValue(l.Cluster.Namespace))
 }
 
 // WithRemovedClusters returns the topology with these clusters appended to their regions.

@@ -3,6 +3,8 @@ package regions
 import (
 	"fmt"
 	"time"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // RestoreRecord is the latest replacement of a database's volumes by `quorate backup restore` or `quorate recover`, as one cluster
@@ -62,12 +64,12 @@ type RestoredData struct {
 
 // String names the revision and its source.
 func (d RestoredData) String() string {
-	text := fmt.Sprintf("revision %d with %s", d.Revision, pluralize(int(d.Keys), "key"))
+	text := fmt.Sprintf("revision %d with %s", d.Revision, texts.Count(int(d.Keys), "key"))
 	if d.Position != "" {
-		text = SafeLine(d.Position)
+		text = texts.SafeLine(d.Position)
 	}
 	if d.From != (ReplicaID{}) {
-		text += " from the volume of " + SafeValue(d.From.String())
+		text += " from the volume of " + texts.SafeValue(d.From.String())
 	}
 	return text
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // RollbackTarget is the run and topology that a rollback restores.
@@ -63,7 +65,7 @@ func unconfirmedTargetError(runs []KnownRun, last KnownRun) error {
 	for _, r := range runs {
 		if r.Doubt != "" && r.Topology != "" && r.succeeded() && r.Sets != last.Sets {
 			return fmt.Errorf("cannot confirm the rollback target: run %s is the candidate, but %s. Review that run with `quorate "+
-				"history RUN --topology` before you select it with `quorate rollback --to RUN`", SafeValue(r.ID), r.Doubt)
+				"history RUN --topology` before you select it with `quorate rollback --to RUN`", texts.SafeValue(r.ID), r.Doubt)
 		}
 	}
 	return errNoRollbackTarget
@@ -104,7 +106,7 @@ func checkLatestRunConfirmed(runs []KnownRun) error {
 	for i, r := range runs {
 		if r.Doubt != "" && !r.Denied && r.Topology != "" && (known < 0 || i < known) {
 			return fmt.Errorf("cannot confirm that %s is the latest run: %s. Select the rollback target yourself with `quorate rollback "+
-				"--to RUN`", SafeValue(r.ID), r.Doubt)
+				"--to RUN`", texts.SafeValue(r.ID), r.Doubt)
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 )
 
@@ -95,7 +96,7 @@ type topologyPatches struct {
 
 // parseInlinePatches also accepts an invalid topology, because the state ConfigMap may contain any text.
 func parseInlinePatches(text string) (topologyPatches, error) {
-	data := ToUTF8([]byte(text))
+	data := texts.Decode([]byte(text))
 	if err := yamlnode.Check(data); err != nil {
 		return topologyPatches{}, fmt.Errorf("cannot read the topology: %w", err)
 	}

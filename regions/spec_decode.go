@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/redact"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 )
 
@@ -89,7 +90,7 @@ func (d *strictDecoder) decodeStruct(n *yaml.Node, into reflect.Value, path stri
 	d.forEachKey(n, path, "a mapping of fields", func(key string, value *yaml.Node, at string, where sourcePosition) {
 		i := slices.Index(fields, key)
 		if i < 0 {
-			d.errorAt(where, at, codeUnknownField, didYouMeanHint(key, fields), "%s has no field %q", describePath(path),
+			d.errorAt(where, at, codeUnknownField, texts.SuggestName(key, fields), "%s has no field %q", describePath(path),
 				truncateForMessage(key))
 			return
 		}

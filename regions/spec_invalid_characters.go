@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // DiagnoseText explains why a file was rejected, if the cause is its encoding, a Markdown code fence or an invisible character. text is
@@ -26,7 +28,7 @@ func DiagnoseText(text []byte, line int) (SyntaxError, bool) {
 
 // Error returns the line, the message and the hint.
 func (e SyntaxError) Error() string {
-	return SafeLine(fmt.Sprintf("line %d: %s (%s)", e.Line, e.Message, e.Hint))
+	return texts.SafeLine(fmt.Sprintf("line %d: %s (%s)", e.Line, e.Message, e.Hint))
 }
 
 // findIllegalCharacter finds the first byte that is not UTF-8, or the first control character. YAML allows neither, even in comments.
@@ -176,7 +178,7 @@ func addInvisibleCharacterHints(problems Problems, data []byte) Problems {
 	if len(problems.Errors()) == 0 || len(data) > maxFileSize {
 		return problems
 	}
-	all := findInvisibleCharacters(ToUTF8(data))
+	all := findInvisibleCharacters(texts.Decode(data))
 	for i, p := range problems {
 		if c, found := all.onLine(p.Line); found && p.File == "" && p.Severity == SeverityError && p.Code != codeNotYAML {
 			problems[i].Hint = c.toSyntaxError().Hint

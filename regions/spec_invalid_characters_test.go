@@ -8,6 +8,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
 	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 func TestEncodingsRoundTrip(t *testing.T) {
@@ -27,8 +29,8 @@ func TestEncodingsRoundTrip(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			data, err := e.NewEncoder().Bytes([]byte(text))
 			assert.NilError(t, err)
-			assert.Equal(t, string(ToUTF8(data)), text)
-			detected := DetectEncoding(data)
+			assert.Equal(t, string(texts.Decode(data)), text)
+			detected := texts.DetectEncoding(data)
 			assert.DeepEqual(t, detected.Encode(detected.Decode(data)), data)
 			got, problems := Parse(data, "")
 			assert.Equal(t, len(problems.Errors()), 0, problems)

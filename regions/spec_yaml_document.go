@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 )
 
@@ -22,7 +23,7 @@ func readSingleDocument(data []byte, file string, f *problemCollector) *yaml.Nod
 			"%s is %d bytes; the limit is %d", displayFileName(file), len(data), maxFileSize)
 		return nil
 	}
-	data = ToUTF8(data)
+	data = texts.Decode(data)
 	if e, exceeded := errors.AsType[yamlnode.LimitError](yamlnode.Check(data)); exceeded {
 		f.errorAt(sourcePosition{line: e.Line}, "", codeTooManyAliases, yamlnode.Hint, yamlnode.Message)
 		return nil

@@ -3,6 +3,8 @@ package regions
 import (
 	"fmt"
 	"slices"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // mostCommon returns the most frequent value and its count. Ties go to the first.
@@ -66,7 +68,7 @@ func RecordedDatabaseID(states []ClusterState) (id string, err error) {
 	other := withID[slices.IndexFunc(withID, func(s ClusterState) bool { return !same(s, most) })]
 	return id, fmt.Errorf("the state ConfigMaps disagree on the database ID: cluster %s records %s, but cluster %s records %s. The "+
 		"clusters may be running two separate databases. Find out which database is the correct one before you change anything",
-		most.Cluster, SafeValue(id), other.Cluster, SafeValue(other.Record.Database.ClusterID))
+		most.Cluster, texts.SafeValue(id), other.Cluster, texts.SafeValue(other.Record.Database.ClusterID))
 }
 
 // RecordedSeeds returns the replicas behind the seed DNS names, in seed order, as a majority of the non-empty recorded lists have them.

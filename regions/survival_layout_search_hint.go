@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // describeEdits returns the instruction, such as "add 1 replica to cluster use1 and set survive.voters: 5". If votersSet is true, it
@@ -51,11 +52,11 @@ func (g clusterAddition) describeEdits(t *Topology) []string {
 	case g.zones > 0 && len(declared.Zones) == 0:
 		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list them in the cluster's \"zones\" field)",
 			truncateForMessage(g.cluster),
-			pluralize(g.zones,
+			texts.Count(g.zones,
 				"zone")))
 	case g.zones > 0:
 		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list all %d in the cluster's \"zones\" field)",
-			truncateForMessage(g.cluster), pluralize(g.zones, "more zone"), len(declared.Zones)+g.zones))
+			truncateForMessage(g.cluster), texts.Count(g.zones, "more zone"), len(declared.Zones)+g.zones))
 	}
 	return parts
 }
@@ -68,7 +69,7 @@ func (c layoutChange) describeNewRegions() []string {
 	}
 	var parts []string
 	for _, size := range slices.Sorted(maps.Keys(bySize)) {
-		text := fmt.Sprintf("add %s with %s", pluralize(bySize[size], "region"), formatReplicas(size))
+		text := fmt.Sprintf("add %s with %s", texts.Count(bySize[size], "region"), formatReplicas(size))
 		if bySize[size] > 1 {
 			text += " each"
 		}
@@ -78,11 +79,4 @@ func (c layoutChange) describeNewRegions() []string {
 		parts = append(parts, text)
 	}
 	return parts
-}
-
-func pluralize(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 )
 
 const codeInvalidAccount = "invalid-account"
@@ -59,7 +60,8 @@ func (c databaseValidator) validateRole(i int, rules *profiles.Accounts) {
 	path, r, secrets := indexPath("spec.roles", i), c.t.Spec.Roles[i], c.t.ConnectionSecretNames()
 	c.validateNameList(path+".memberOf", r.MemberOf, rules.Memberships, r.Name)
 	for _, problem := range apivalidation.ValidateAnnotations(r.SecretAnnotations, field.NewPath("secretAnnotations")) {
-		c.errorf(path+".secretAnnotations", codeInvalidAccount, "use annotations that Kubernetes accepts", "%s", SafeLine(problem.Error()))
+		c.errorf(path+".secretAnnotations", codeInvalidAccount, "use annotations that Kubernetes accepts", "%s",
+			texts.SafeLine(problem.Error()))
 	}
 	if r.Database != "" {
 		c.validateAccountName(path+".database", r.Database, nil, nil)
@@ -101,7 +103,8 @@ func (c databaseValidator) validateAccountName(path, name string, rules []profil
 		reason = "it is repeated"
 	}
 	if reason != "" {
-		c.errorf(path, codeInvalidAccount, "correct or remove it", "the name %q is refused: %s", truncateForMessage(name), SafeLine(reason))
+		c.errorf(path, codeInvalidAccount, "correct or remove it", "the name %q is refused: %s", truncateForMessage(name),
+			texts.SafeLine(reason))
 		return
 	}
 	switch placeholder := DescribePlaceholder(name); {

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 )
 
 const (
@@ -58,12 +59,12 @@ func (c databaseValidator) validateRepository(own *Archive, rules *profiles.Arch
 		entry := name + "=" + own.Repository[name]
 		if size += len(entry); refusalReason(rules.Repository, entry) != "" { // the value may be a secret
 			c.errorf(fieldPath(path, name), codeInvalidArchive, "correct or remove the option", "option %q is refused: %s",
-				truncateForMessage(name), SafeLine(refusalReason(rules.Repository, entry)))
+				truncateForMessage(name), texts.SafeLine(refusalReason(rules.Repository, entry)))
 		}
 		c.warnIfDoubtful(fieldPath(path, name), rules.Repository, entry)
 		if missing := lists.Difference(rules.Expected[entry], slices.Collect(maps.Keys(own.Repository))); len(missing) > 0 {
 			c.warnf(path, codeDoubtfulValue, "add them here, unless the Secret has them", "a repository with %s needs the options %s",
-				truncateForMessage(entry), SafeLine(strings.Join(missing, ", ")))
+				truncateForMessage(entry), texts.SafeLine(strings.Join(missing, ", ")))
 		}
 	}
 	if size > maxArchiveBytes {

@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // CodeUnsupportedLayout is the code of a topology or a plan whose replicas are not arranged as the profile requires.
@@ -168,7 +169,8 @@ func (c databaseValidator) validateValues(rules *profiles.Configuration) {
 			c.errorf(path, codeInvalidParameter, "use letters, digits, dots, hyphens and underscores, and list each name once",
 				"%q is not a valid, unique parameter name", truncateForMessage(name))
 		case reason != "": // the value may be a secret
-			c.errorf(path, codeInvalidParameter, "correct or remove the parameter", "parameter %s is refused: %s", name, SafeLine(reason))
+			c.errorf(path, codeInvalidParameter, "correct or remove the parameter", "parameter %s is refused: %s", name,
+				texts.SafeLine(reason))
 		}
 		c.warnIfDoubtful(path, rules.Parameters, entry)
 		seen[strings.ToLower(name)] = true
@@ -176,7 +178,7 @@ func (c databaseValidator) validateValues(rules *profiles.Configuration) {
 	for i, rule := range s.ClientAuthentication {
 		path, rule := indexPath(authenticationPath, i), strings.ReplaceAll(rule, "\t", " ")
 		if reason := refusalReason(rules.ClientAuthentication, rule); reason != "" && !c.isUndecodable(path) {
-			c.errorf(path, codeInvalidAuthentication, "correct or remove the rule", "the rule is refused: %s", SafeLine(reason))
+			c.errorf(path, codeInvalidAuthentication, "correct or remove the rule", "the rule is refused: %s", texts.SafeLine(reason))
 		}
 		c.warnIfDoubtful(path, rules.ClientAuthentication, rule)
 	}
@@ -192,7 +194,7 @@ func (c databaseValidator) validateValues(rules *profiles.Configuration) {
 
 func (c databaseValidator) warnIfDoubtful(path string, rules []profiles.ValueRule, value string) {
 	if reason := profiles.WarningReason(rules, value); reason != "" && !c.isUndecodable(path) && refusalReason(rules, value) == "" {
-		c.warnf(path, codeDoubtfulValue, SafeLine(reason), "the value of %s may not work", truncateForMessage(path))
+		c.warnf(path, codeDoubtfulValue, texts.SafeLine(reason), "the value of %s may not work", truncateForMessage(path))
 	}
 }
 
@@ -213,7 +215,7 @@ func (c databaseValidator) validateSidecars() {
 	for _, name := range lists.Difference(slices.Sorted(maps.Keys(c.t.Spec.Sidecars)), names) {
 		hint := "remove it. Add your own containers with spec.patches, or in spec.base"
 		if len(names) > 0 {
-			hint = didYouMeanHint(name, names)
+			hint = texts.SuggestName(name, names)
 		}
 		c.errorf(fieldPath(path, name), codeNotForProfile, hint, "the manifests of profile %q have no sidecar %q",
 			truncateForMessage(c.t.Spec.Profile), truncateForMessage(name))
@@ -256,7 +258,7 @@ func (c databaseValidator) validateRequiredLayout() {
 			"profile %q supports %d regions only while one is being moved", profile, n)
 	default:
 		c.errorf("spec.regions", CodeUnsupportedLayout, fmt.Sprintf("list %d regions", want.Regions),
-			"profile %q requires %d regions, not %d: %s", profile, want.Regions, n, SafeLine(want.Reason))
+			"profile %q requires %d regions, not %d: %s", profile, want.Regions, n, texts.SafeLine(want.Reason))
 	}
 	for i, r := range c.t.Spec.Regions {
 		n := 0
@@ -274,7 +276,7 @@ func (c databaseValidator) validateRequiredLayout() {
 		if want.ReplicasPerRegion > 0 && n != want.ReplicasPerRegion && !r.hasOnlyReadReplicas() {
 			c.errorf(indexPath("spec.regions", i), CodeUnsupportedLayout, hint,
 				"region %q has %d replicas, but profile %q requires %d: %s", truncateForMessage(r.Name), n, profile, want.ReplicasPerRegion,
-				SafeLine(want.Reason))
+				texts.SafeLine(want.Reason))
 		}
 	}
 }
@@ -294,8 +296,8 @@ func (c databaseValidator) warnLongMemberNames() {
 			c.warnf(path+".name", CodeMemberNameTooLong, fmt.Sprintf("no plan installs this member: shorten the cluster's name to %d "+
 				"characters, and keep the long one in \"context\". If it is already installed, do not rename it; move it to a new cluster",
 				max(1, len(cl.Name)-most)),
-				"the name of member %s is too long (%d bytes; at most %d): %s", SafeValue(longest), len(longest), rule.MaxBytes,
-				SafeLine(rule.Reason))
+				"the name of member %s is too long (%d bytes; at most %d): %s", texts.SafeValue(longest), len(longest), rule.MaxBytes,
+				texts.SafeLine(rule.Reason))
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // The problem codes of spec.identity.
@@ -153,7 +154,7 @@ func (c identityValidator) validatePeerList() {
 		}
 		for i, pool := range list.Pools {
 			if pools := c.t.PoolNames(); !slices.Contains(pools, pool) {
-				c.errorf(indexPath(path+".pools", i), codeInvalidPeerList, didYouMeanHint(pool, pools), "no cluster has a pool %q",
+				c.errorf(indexPath(path+".pools", i), codeInvalidPeerList, texts.SuggestName(pool, pools), "no cluster has a pool %q",
 					truncateForMessage(pool))
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 )
 
 const nonVotingPoolsPath = "spec.nonVotingPools"
@@ -34,7 +35,7 @@ func (c survivalValidator) validateNonVotingPools() {
 	for i, name := range listed {
 		switch path := indexPath(nonVotingPoolsPath, i); {
 		case !slices.Contains(pools, name):
-			c.errorf(path, codeInvalidNonVotingPool, didYouMeanHint(name, pools), "no cluster has a pool named %q",
+			c.errorf(path, codeInvalidNonVotingPool, texts.SuggestName(name, pools), "no cluster has a pool named %q",
 				truncateForMessage(name))
 		case slices.Contains(listed[:i], name):
 			c.errorf(path, codeInvalidNonVotingPool, "remove the duplicate", "pool %q is listed twice", truncateForMessage(name))

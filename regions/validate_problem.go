@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // Severity distinguishes errors, which make a topology invalid, from warnings and informational notes.
@@ -44,7 +45,7 @@ func (p Problem) String() string {
 	if p.Hint != "" {
 		s = strings.TrimSuffix(s, ".") + ". Hint: " + p.Hint
 	}
-	return SafeLine(s)
+	return texts.SafeLine(s)
 }
 
 // Problems is a list of problems in file order.

@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // profileValidator checks spec.profile, and the fields that only some profiles support.
@@ -18,7 +19,7 @@ func (c profileValidator) validate() {
 	case s.Profile == "":
 		c.errorf("spec.profile", codeMissingProfile, "use one of: "+strings.Join(profiles.Names(), ", "), "spec.profile is missing")
 	case !c.t.UsesProfileDirectory() && !slices.Contains(profiles.Names(), s.Profile):
-		c.errorf("spec.profile", codeUnknownProfile, didYouMeanHint(s.Profile, profiles.Names())+directoryHint(s.Profile),
+		c.errorf("spec.profile", codeUnknownProfile, texts.SuggestName(s.Profile, profiles.Names())+directoryHint(s.Profile),
 			"unknown profile %q", truncateForMessage(s.Profile))
 	case !c.t.ProfileFacts().HasBuiltinManifests():
 		c.validateProfileWithoutManifests()
@@ -46,7 +47,7 @@ func (c profileValidator) validate() {
 
 // directoryHint explains how to name a directory, unless the name looks like a misspelled built-in profile.
 func directoryHint(profile string) string {
-	if closestMatch(profile, profiles.Names()) != "" {
+	if texts.ClosestName(profile, profiles.Names()) != "" {
 		return ""
 	}
 	return "; or a directory that starts with ./"

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 )
 
 type rolloutValidator struct{ validator }
@@ -111,7 +112,8 @@ func (c rolloutValidator) validateRegionOrder(order []string) {
 		at := indexPath("spec.rollout.order", i)
 		switch {
 		case !slices.Contains(known, name):
-			c.errorf(at, codeOrderUnknownRegion, didYouMeanHint(name, known), "rollout.order lists region %q, which is not in the topology",
+			c.errorf(at, codeOrderUnknownRegion, texts.SuggestName(name, known),
+				"rollout.order lists region %q, which is not in the topology",
 				truncateForMessage(name))
 		case seen[name] && c.isSet("spec.rollout.order"):
 			c.errorf(at, codeOrderRepeatsRegion, "list each region once", "rollout.order lists region %q twice", truncateForMessage(name))
@@ -132,7 +134,7 @@ func (c rolloutValidator) validateApproveRegions(regions []string) {
 	known := lists.Map(c.t.Spec.Regions, func(r Region) string { return r.Name })
 	for i, name := range regions {
 		if !slices.Contains(known, name) {
-			c.errorf(indexPath("spec.rollout.approve", i), codeOrderUnknownRegion, didYouMeanHint(name, known),
+			c.errorf(indexPath("spec.rollout.approve", i), codeOrderUnknownRegion, texts.SuggestName(name, known),
 				"rollout.approve lists region %q, which is not in the topology", truncateForMessage(name))
 		}
 	}

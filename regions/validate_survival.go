@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // survivalValidator checks the survival goals against the declared layout, and defaults those that are not set.
@@ -215,7 +217,7 @@ func (c survivalValidator) setDefaultGoalAndVoters(total int) {
 	layout := c.t.LayoutUnderDefaultGoal(DeclaredLayout(c.t).Members)
 	s.Failure, s.Voters = layout.Promise, layout.Voters
 	c.notef("spec.survive.failure", codeSurvivalGoalDefaulted, "",
-		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, pluralize(s.Voters, "voter"))
+		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, texts.Count(s.Voters, "voter"))
 }
 
 // LayoutUnderDefaultGoal returns the layout of these members with the goal and the voters that they get if survive.failure is omitted.
@@ -238,4 +240,4 @@ func SurvivalHintPrefix(want Failure) string {
 	return "to tolerate the loss of one " + string(want) + ", "
 }
 
-func formatReplicas(n int) string { return pluralize(n, "replica") }
+func formatReplicas(n int) string { return texts.Count(n, "replica") }

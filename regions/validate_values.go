@@ -11,13 +11,15 @@ import (
 
 	"github.com/distribution/reference"
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // validateSupported rejects a value that is unknown, or known but not supported yet.
 func (c validator) validateSupported(path, value string, known []string, supported ...string) {
 	switch {
 	case !slices.Contains(known, value):
-		c.errorf(path, codeUnknownValue, didYouMeanHint(value, known), "%s cannot be %q", path, truncateForMessage(value))
+		c.errorf(path, codeUnknownValue, texts.SuggestName(value, known), "%s cannot be %q", path, truncateForMessage(value))
 	case !slices.Contains(supported, value):
 		c.errorf(path, codeNotSupportedYet, "use "+strings.Join(supported, " or "), "quorate does not support `%s: %s` yet", path, value)
 	}
@@ -26,7 +28,7 @@ func (c validator) validateSupported(path, value string, known []string, support
 // validateEnum rejects an unknown value, and allows an empty one.
 func (c validator) validateEnum(path, value string, known []string) {
 	if value != "" && !slices.Contains(known, value) {
-		c.errorf(path, codeUnknownValue, didYouMeanHint(value, known), "%s cannot be %q", path, truncateForMessage(value))
+		c.errorf(path, codeUnknownValue, texts.SuggestName(value, known), "%s cannot be %q", path, truncateForMessage(value))
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"quorate.dev/quorate/internal/texts"
 )
 
 // workloadValidator checks the image, container, storage and resources.
@@ -98,7 +100,7 @@ func (c workloadValidator) validateResourceNames(path string, resources map[stri
 		domain, _, extended := strings.Cut(name, "/")
 		huge := strings.HasPrefix(name, "hugepages-")
 		if !slices.Contains(own, name) && !huge && !(extended && domain != "" && len(validation.IsQualifiedName(name)) == 0) {
-			c.errorf(fieldPath(path, name), codeUnknownResource, didYouMeanHint(name, own), "%q is not a Kubernetes resource name",
+			c.errorf(fieldPath(path, name), codeUnknownResource, texts.SuggestName(name, own), "%q is not a Kubernetes resource name",
 				truncateForMessage(name))
 		}
 	}

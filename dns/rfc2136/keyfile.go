@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -133,7 +134,7 @@ func (r *keyFileReader) readText(file string) (string, error) {
 	if len(text) > maxKeyFileBytes {
 		return "", fmt.Errorf("key file %s is larger than %d bytes", file, maxKeyFileBytes)
 	}
-	return string(regions.ToUTF8(text)), nil
+	return string(texts.Decode(text)), nil
 }
 
 func (r *keyFileReader) readInclude(file string, line int, other string) error {

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
@@ -71,7 +72,7 @@ func readManifest(text, configMap string) (CorefileSource, error) {
 
 // explainYAMLError replaces a parser error with its cause, if that is the encoding, a Markdown code fence or an invisible character.
 func explainYAMLError(err error, text string) error {
-	data := regions.ToUTF8([]byte(text))
+	data := texts.Decode([]byte(text))
 	if _, found := regions.DiagnoseText(data, 0); found {
 		return regions.ExplainYAMLError(err, data)
 	}

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
-	"quorate.dev/quorate/regions"
 )
 
 // certRotatorProblems describes the CronJobs that reissue the database's certificates, with the command that deletes them. It also finds
@@ -15,7 +15,7 @@ func (f *clusterInventory) certRotatorProblems() []string {
 	var out []string
 	for _, sts := range f.statefulSets {
 		if names := startup.ActiveRotators(f.certRotatorFor(sts), objectName(sts), f.CronJobs); len(names) > 0 {
-			out = append(out, regions.SafeLine(fmt.Sprintf("CronJob %s %s. Before adding a cluster, run `kubectl --context %s -n %s "+
+			out = append(out, texts.SafeLine(fmt.Sprintf("CronJob %s %s. Before adding a cluster, run `kubectl --context %s -n %s "+
 				"delete cronjob %s`. %s", strings.Join(names, ", "), startup.CertRotatorWarning, f.Context, f.Namespace, strings.Join(names,
 				" "), startup.RotatorNextSteps)))
 		}

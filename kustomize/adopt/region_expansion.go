@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -36,7 +37,7 @@ type regionExpansion struct {
 }
 
 func (w *regionExpansion) addRefusal(cluster, format string, args ...any) {
-	w.problems = multierror.Append(w.problems, fmt.Errorf("%s: %s", cluster, regions.SafeLine(fmt.Sprintf(format, args...))))
+	w.problems = multierror.Append(w.problems, fmt.Errorf("%s: %s", cluster, texts.SafeLine(fmt.Sprintf(format, args...))))
 }
 
 func (w *regionExpansion) addNote(format string, args ...any) {
@@ -58,7 +59,7 @@ func generateRegionExpansion(out Result, sources []clusterInventory, sets []stri
 		}
 	}
 	if !db.isRecognised() {
-		return Result{}, &NotAdoptableError{multierror.Append(w.problems, errors.New(regions.SafeLine(db.genericReason)+
+		return Result{}, &NotAdoptableError{multierror.Append(w.problems, errors.New(texts.SafeLine(db.genericReason)+
 			". Adding clusters requires a "+
 			"database-specific profile: with profile \"generic\", quorate cannot verify that a new replica has joined. To adopt the "+
 			"database in its current cluster only, omit --into"))}

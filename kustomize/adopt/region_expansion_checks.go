@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
@@ -178,7 +179,7 @@ func (w *regionExpansion) checkNodeRegions() {
 			w.addRefusal(c.Name, "this cluster's nodes are in the same region (%s) as the nodes of %s, so a regional outage affects both "+
 				"clusters. Specify the same @REGION for both clusters on the command line", nodeRegion, other.Name)
 		case !known && nodeRegion != c.Region:
-			w.addNote("%s: its nodes are labelled with region %s, but you specified region %s", c.Name, regions.SafeValue(nodeRegion),
+			w.addNote("%s: its nodes are labelled with region %s, but you specified region %s", c.Name, texts.SafeValue(nodeRegion),
 				c.Region)
 			fallthrough
 		case !known:

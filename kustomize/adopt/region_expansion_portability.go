@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // ClassRef names a cluster-scoped class that pods or PVCs reference: a PriorityClass, RuntimeClass or VolumeAttributesClass.
@@ -73,7 +73,7 @@ func formatJSONPatchOp(op, path string, value any) string {
 func (f *clusterInventory) addPatch(reason string, object map[string]any, ops ...string) {
 	target := fmt.Sprintf("- target: {kind: %s, name: %s}", nestedString(object, "kind"),
 		formatYAMLScalar(regexp.QuoteMeta(objectName(object))))
-	f.patches = append(f.patches, "# "+regions.SafeLine(reason), target, "  patch: |")
+	f.patches = append(f.patches, "# "+texts.SafeLine(reason), target, "  patch: |")
 	for _, op := range ops {
 		f.patches = append(f.patches, "    - "+op)
 	}
@@ -84,7 +84,7 @@ func (w *regionExpansion) lacksClass(c *clusterInventory, ref ClassRef) bool {
 	exists, known := c.HasClass[ref]
 	if !known {
 		w.addNote("%s: could not check that %s %s exists. The replicas need this %s to start. Create it if it is missing, or remove the "+
-			"reference with a patch in %s", c.Name, ref.Kind, regions.SafeValue(ref.Name), ref.Kind, RegionExpansionFile)
+			"reference with a patch in %s", c.Name, ref.Kind, texts.SafeValue(ref.Name), ref.Kind, RegionExpansionFile)
 	}
 	return known && !exists
 }
@@ -102,19 +102,19 @@ func (w *regionExpansion) adaptScheduling(c *clusterInventory, sts map[string]an
 		c.addPatch(fmt.Sprintf("The cluster has no %s %s.", ref.Kind, ref.Name), sts,
 			jsonPatchRemoveOps(podSpecPath, spec, append([]string{field}, derived[field]...))...)
 		w.addNote("%s has no %s %s, so %s removes %s in that cluster and the pods get the cluster's default. To keep the setting, create "+
-			"the %s and delete the patch that removes %s", c.Name, ref.Kind, regions.SafeValue(ref.Name), RegionExpansionFile, field,
+			"the %s and delete the patch that removes %s", c.Name, ref.Kind, texts.SafeValue(ref.Name), RegionExpansionFile, field,
 			ref.Kind, field)
 	}
 	if name := nestedString(spec, "schedulerName"); name != "" {
 		c.addPatch("Pods stay pending unless scheduler "+name+" runs in this cluster.", sts,
 			formatJSONPatchOp("remove", podSpecPath+"/schedulerName", nil))
 		w.addNote("%s removes schedulerName %s in the new clusters, because quorate cannot check that they run this scheduler. If they do "+
-			"run it, delete the patches that remove schedulerName", RegionExpansionFile, regions.SafeValue(name))
+			"run it, delete the patches that remove schedulerName", RegionExpansionFile, texts.SafeValue(name))
 	}
 	if name := nestedString(spec, "nodeName"); name != "" {
 		c.addPatch("Node "+name+" belongs to the original cluster.", sts, formatJSONPatchOp("remove", podSpecPath+"/nodeName", nil))
 		w.addNote("%s removes nodeName %s in the new clusters: that node belongs to the original cluster", RegionExpansionFile,
-			regions.SafeValue(name))
+			texts.SafeValue(name))
 	}
 }
 
@@ -143,7 +143,7 @@ func (w *regionExpansion) noteEnvironmentDependencies(sts map[string]any) {
 	for _, owner := range slices.Concat([]map[string]any{spec}, nestedObjects(spec, "initContainers"), nestedObjects(spec, "containers")) {
 		for _, kind := range []string{"seccompProfile", "appArmorProfile"} {
 			if name := nestedString(owner, "securityContext", kind, "localhostProfile"); name != "" {
-				found = append(found, kind+" "+regions.SafeValue(name))
+				found = append(found, kind+" "+texts.SafeValue(name))
 			}
 		}
 	}
@@ -153,7 +153,7 @@ func (w *regionExpansion) noteEnvironmentDependencies(sts map[string]any) {
 	for _, volume := range nestedObjects(spec, "volumes") {
 		for source := range volume {
 			if !slices.Contains(portable, source) {
-				found = append(found, source+" volume "+regions.SafeValue(nestedString(volume, "name")))
+				found = append(found, source+" volume "+texts.SafeValue(nestedString(volume, "name")))
 			}
 		}
 	}
@@ -165,7 +165,7 @@ func (w *regionExpansion) noteEnvironmentDependencies(sts map[string]any) {
 	}
 	for _, binding := range w.sharedBaseObjects("RoleBinding") {
 		if nestedString(binding, "roleRef", "kind") == "ClusterRole" {
-			found = append(found, "ClusterRole "+regions.SafeValue(nestedString(binding, "roleRef", "name")))
+			found = append(found, "ClusterRole "+texts.SafeValue(nestedString(binding, "roleRef", "name")))
 		}
 	}
 	if slices.Sort(found); len(found) > 0 {

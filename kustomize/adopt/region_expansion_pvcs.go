@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -48,7 +49,7 @@ func (w *regionExpansion) adaptPVCTemplates(c *clusterInventory, sts map[string]
 			c.addPatch("The cluster has no VolumeAttributesClass "+ref.Name+".", sts, pvc.nameTest,
 				formatJSONPatchOp("remove", pvc.path+"/spec/volumeAttributesClassName", nil))
 			w.addNote("%s has no VolumeAttributesClass %s, so %s removes volumeAttributesClassName from volume %s in that cluster. Check "+
-				"that the StorageClass alone provides enough IOPS and throughput", c.Name, regions.SafeValue(ref.Name),
+				"that the StorageClass alone provides enough IOPS and throughput", c.Name, texts.SafeValue(ref.Name),
 				RegionExpansionFile, pvc.name)
 		}
 	}
@@ -67,11 +68,11 @@ func (w *regionExpansion) removeSourceVolumeBindings(c *clusterInventory, sts ma
 			"their PVCs start empty", pvc.name, description, RegionExpansionFile)
 	}
 	for _, key := range []string{"dataSource", "dataSourceRef"} {
-		remove("/spec", pvc.spec, key, key+" "+regions.SafeValue(nestedString(pvc.spec, key, "kind")+"/"+nestedString(pvc.spec, key,
+		remove("/spec", pvc.spec, key, key+" "+texts.SafeValue(nestedString(pvc.spec, key, "kind")+"/"+nestedString(pvc.spec, key,
 			"name")))
 	}
 	remove("/spec", pvc.spec, "selector", "a PV selector")
-	remove("/spec", pvc.spec, "volumeName", "volumeName "+regions.SafeValue(nestedString(pvc.spec, "volumeName")))
+	remove("/spec", pvc.spec, "volumeName", "volumeName "+texts.SafeValue(nestedString(pvc.spec, "volumeName")))
 	for _, key := range []string{
 		"volume.alpha.kubernetes.io/storage-class", "volume.beta.kubernetes.io/storage-provisioner",
 		"volume.kubernetes.io/storage-provisioner", "volume.kubernetes.io/selected-node", "pv.kubernetes.io/bind-completed",

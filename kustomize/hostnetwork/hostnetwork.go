@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/addresses"
@@ -77,7 +78,7 @@ type pool struct {
 
 func (c *checker) add(blocking bool, code, hint, format string, args ...any) {
 	c.findings = append(c.findings, Finding{
-		Cluster: c.Name, Code: code, Blocking: blocking, Message: regions.SafeLine(fmt.Sprintf(format, args...)), Hint: hint,
+		Cluster: c.Name, Code: code, Blocking: blocking, Message: texts.SafeLine(fmt.Sprintf(format, args...)), Hint: hint,
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -41,7 +42,7 @@ func (w *Workload) checkNetworkPolicies() []Finding {
 			name := strings.ToLower(string(direction))
 			out = append(out, Finding{
 				Code: regions.CodePolicyBlocksPeers, Kind: "NetworkPolicy", Name: cmp.Or(policy, isolating[0].Name), Subject: name,
-				Message: regions.SafeLine(fmt.Sprintf("no %s rule allows traffic between StatefulSet %s and the replicas of other "+
+				Message: texts.SafeLine(fmt.Sprintf("no %s rule allows traffic between StatefulSet %s and the replicas of other "+
 					"clusters%s. A podSelector matches only pods in the same cluster", name, objectName(w.statefulSet), ports)),
 				Hint: "add an " + name + " rule for the peer ports, with an ipBlock for the pod CIDR range of each other cluster",
 			})
@@ -152,7 +153,7 @@ func (w *Workload) checkDisruptionBudgets() []Finding {
 		if err == nil && required >= selected {
 			out = append(out, Finding{
 				Code: regions.CodePDBBlocksDrains, Kind: "PodDisruptionBudget", Name: budget.Name,
-				Message: regions.SafeLine(fmt.Sprintf("minAvailable is %s, but a budget counts only the pods of its own cluster, "+
+				Message: texts.SafeLine(fmt.Sprintf("minAvailable is %s, but a budget counts only the pods of its own cluster, "+
 					"which has %d. It blocks every node drain", budget.Spec.MinAvailable, selected)),
 				Hint: "replace minAvailable with `maxUnavailable: 1`",
 			})

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -59,7 +60,7 @@ func (f Finding) Key(cluster string) string {
 }
 
 // String returns the object and the message.
-func (f Finding) String() string { return f.Kind + " " + regions.SafeValue(f.Name) + ": " + f.Message }
+func (f Finding) String() string { return f.Kind + " " + texts.SafeValue(f.Name) + ": " + f.Message }
 
 // Check returns the problems in the built objects of a cluster.
 func Check(t *regions.Topology, c regions.Cluster, objects []map[string]any) []Finding {

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/shellscript"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -148,7 +149,7 @@ func (c flagChecker) explainUnavailable(flag string) (reason, hint string) {
 }
 
 func (c flagChecker) suggestFlag(flag string) string {
-	if hint := regions.SuggestName(flag, c.rules.Names()); strings.HasSuffix(hint, "?") {
+	if hint := texts.SuggestName(flag, c.rules.Names()); strings.HasSuffix(hint, "?") {
 		return hint
 	}
 	return "check the flag's name in " + c.title + "'s documentation"

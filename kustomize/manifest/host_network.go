@@ -11,6 +11,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -184,7 +185,7 @@ func (w *Workload) checkIgnoredPolicies() []Finding {
 		if schedulingRulesOf(w.statefulSet).selectsOwnPods(&policy.Spec.PodSelector) {
 			out = append(out, Finding{
 				Code: regions.CodeHostNetworkPolicy, Kind: "NetworkPolicy", Name: policy.Name, Subject: policy.Name,
-				Message: regions.SafeLine("it selects the pods of StatefulSet " + objectName(w.statefulSet) + ", but most CNI plugins do " +
+				Message: texts.SafeLine("it selects the pods of StatefulSet " + objectName(w.statefulSet) + ", but most CNI plugins do " +
 					"not apply policies to pods in the host network"),
 				Hint: "restrict access with the nodes' firewall rules and TLS. Policies that admit the replicas must list the node CIDRs",
 			})

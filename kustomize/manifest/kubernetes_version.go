@@ -5,6 +5,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -18,7 +19,7 @@ func CheckKubernetesVersion(t *regions.Topology, desired map[string][]map[string
 			object := unstructured.Unstructured{Object: desired[c.Name][at]}
 			return regions.Problems{{
 				Severity: regions.SeverityWarning, Code: regions.CodeKubernetesTooOld, Path: "spec.minKubernetesVersion",
-				Message: object.GetKind() + " " + regions.SafeValue(object.GetName()) + " needs Kubernetes v1.30 or newer, because " +
+				Message: object.GetKind() + " " + texts.SafeValue(object.GetName()) + " needs Kubernetes v1.30 or newer, because " +
 					regions.OldestKubernetesVersion + " rejects its preStop.sleep hook",
 				Hint: "upgrade the clusters, and remove spec.minKubernetesVersion",
 			}}

@@ -10,6 +10,7 @@ import (
 	"github.com/distribution/reference"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -76,9 +77,9 @@ func registryOf(image string) string {
 func (g pullSecretGap) warning(t *regions.Topology) regions.Problem {
 	workloads := lists.SortedUnique(lists.Map(g.lacking, func(p podTemplate) string {
 		if !slices.ContainsFunc(p.images, func(image string) bool { return registryOf(image) == g.registry }) {
-			return "the helper pods of " + p.kind + " " + regions.SafeValue(p.name)
+			return "the helper pods of " + p.kind + " " + texts.SafeValue(p.name)
 		}
-		return p.kind + " " + regions.SafeValue(p.name)
+		return p.kind + " " + texts.SafeValue(p.name)
 	}))
 	where, owner := "all clusters", "spec"
 	if len(g.clusters) < len(t.OrderedClusters()) {
@@ -87,8 +88,8 @@ func (g pullSecretGap) warning(t *regions.Topology) regions.Problem {
 	return regions.Problem{
 		Severity: regions.SeverityWarning, Code: regions.CodePullSecretMissing, Path: "spec.patches",
 		Message: fmt.Sprintf("in %s, some pods pull from %s with the Secret %s, but these have no imagePullSecrets: %s", where,
-			g.registry, regions.SafeValue(strings.Join(g.secrets, ", ")), strings.Join(workloads, ", ")),
-		Hint: regions.SafeLine("unless their images are public, add to the patches of " + owner + ", which restarts those pods: " +
+			g.registry, texts.SafeValue(strings.Join(g.secrets, ", ")), strings.Join(workloads, ", ")),
+		Hint: texts.SafeLine("unless their images are public, add to the patches of " + owner + ", which restarts those pods: " +
 			"patches: [" + strings.Join(g.patches(), ", ") + "]"),
 	}
 }

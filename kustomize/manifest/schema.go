@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -62,7 +63,7 @@ func (s *schemaValidator) addFinding(code, hint, format string, args ...any) {
 	path := strings.ReplaceAll(strings.Join(s.path, "."), ".[", "[")
 	s.findings = append(s.findings, Finding{
 		Code: code, Kind: s.kind, Name: s.name, Subject: path, Hint: hint,
-		Message: regions.SafeLine(path + " " + fmt.Sprintf(format, args...)),
+		Message: texts.SafeLine(path + " " + fmt.Sprintf(format, args...)),
 	})
 }
 
@@ -170,5 +171,5 @@ func unknownFieldHint(key string, siblings map[string]reflect.StructField) strin
 	if len(places) > 0 {
 		return "check the indentation: field \"" + key + "\" belongs in " + strings.Join(places, " or ")
 	}
-	return regions.SuggestName(key, slices.Sorted(maps.Keys(siblings)))
+	return texts.SuggestName(key, slices.Sorted(maps.Keys(siblings)))
 }

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/shellscript"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -55,7 +56,7 @@ func configFilesOf(object map[string]any) []configFile {
 // interpreter returns the program in the file's #! line, or "".
 func (f configFile) interpreter() string {
 	const maxLine = 1024
-	line, _, _ := strings.Cut(string(regions.ToUTF8([]byte(f.content[:min(len(f.content), maxLine)]))), "\n")
+	line, _, _ := strings.Cut(string(texts.Decode([]byte(f.content[:min(len(f.content), maxLine)]))), "\n")
 	command, found := strings.CutPrefix(line, "#!")
 	if words := shellscript.WithoutWrappers(strings.Fields(command)); found && len(words) > 0 {
 		return words[0]
@@ -80,8 +81,8 @@ const (
 // diagnose returns what is wrong with a script, or "". fatal is false if the script may still run.
 func (f configFile) diagnose(by launcher) (cause string, fatal bool) {
 	firstLine, _, _ := strings.Cut(f.content, "\n")
-	switch encoding := regions.DetectEncoding([]byte(f.content)); {
-	case encoding != regions.Encoding{}:
+	switch encoding := texts.DetectEncoding([]byte(f.content)); {
+	case encoding != texts.Encoding{}:
 		return "is encoded as " + encoding.String(), true
 	case by < byShell && f.interpreter() != "" && strings.Contains(firstLine, "\r"):
 		return causeLineEndings, true
@@ -101,7 +102,7 @@ func checkScriptFiles(object map[string]any, reported []Finding) []Finding {
 	for _, f := range configFilesOf(object) {
 		// Other interpreters accept CRLF and a byte order mark.
 		isUnreadable := slices.Contains([]string{".py", ".pl", ".rb", ".js", ".lua", ".sql"}, path.Ext(f.key)) &&
-			regions.DetectEncoding([]byte(f.content)) != regions.Encoding{}
+			texts.DetectEncoding([]byte(f.content)) != texts.Encoding{}
 		if !isUnreadable && f.interpreter() == "" && !f.isShellScript() {
 			continue
 		}
@@ -110,7 +111,7 @@ func checkScriptFiles(object map[string]any, reported []Finding) []Finding {
 		if cause != "" && !slices.ContainsFunc(reported, func(r Finding) bool { return r.Subject == subject }) {
 			out = append(out, Finding{
 				Code: regions.CodeScriptEncoding, Kind: f.kind, Name: f.name, Subject: subject, Advisory: true, Hint: hintScriptEncoding,
-				Message: regions.SafeLine("script " + subject + ", so it may not run"), content: sha256.Sum256([]byte(f.content)),
+				Message: texts.SafeLine("script " + subject + ", so it may not run"), content: sha256.Sum256([]byte(f.content)),
 			})
 		}
 	}

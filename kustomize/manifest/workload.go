@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -82,7 +83,7 @@ func (w *Workload) Findings() []Finding {
 func (w *Workload) newFinding(code, subject, hint, format string, args ...any) Finding {
 	return Finding{
 		Code: code, Kind: "StatefulSet", Name: objectName(w.statefulSet), Subject: subject,
-		Message: regions.SafeLine(fmt.Sprintf(format, args...)), Hint: regions.SafeLine(hint),
+		Message: texts.SafeLine(fmt.Sprintf(format, args...)), Hint: texts.SafeLine(hint),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -13,7 +14,7 @@ import (
 func FormatSummary(d regions.DrillRecord, n regions.DrillNote) string {
 	intro := "On " + d.Began.UTC().Format("2 January 2006 at 15:04 UTC") + ", "
 	if who, _, _ := strings.Cut(n.Who, "@"); who != "" {
-		intro += regions.SafeValue(who) + " ran a drill " + describeInjectedFailure(d)
+		intro += texts.SafeValue(who) + " ran a drill " + describeInjectedFailure(d)
 	} else {
 		intro += "an unrecorded user ran a drill " + describeInjectedFailure(d)
 	}
@@ -38,9 +39,9 @@ func describeInjectedFailure(d regions.DrillRecord) string {
 		"failover-failback": "that evacuated and restored region %s",
 	}[d.Drill]
 	if !known {
-		return "of type " + regions.SafeValue(d.Drill) + " against " + regions.SafeValue(d.Lost)
+		return "of type " + texts.SafeValue(d.Drill) + " against " + texts.SafeValue(d.Lost)
 	}
-	return fmt.Sprintf(format, regions.SafeValue(d.Lost))
+	return fmt.Sprintf(format, texts.SafeValue(d.Lost))
 }
 
 func describeDowntime(d regions.DrillRecord, n regions.DrillNote) string {

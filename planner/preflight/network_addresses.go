@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions/addresses"
 )
 
@@ -104,7 +104,7 @@ func (ch *checker) checkPodCIDROverlap(clusters []TargetCluster) {
 	if t := ch.settings.Topology; t != nil {
 		var reason, advice string
 		code, reason, advice = adviseNetworkMode(t, clusters)
-		alternative = ". To keep overlapping pod CIDRs, " + advice + " (" + regions.SafeLine(reason) + ")"
+		alternative = ". To keep overlapping pod CIDRs, " + advice + " (" + texts.SafeLine(reason) + ")"
 	}
 	used := lists.Map(clusters, func(s TargetCluster) addresses.UsedRanges { return podAddressesOf(s).UsedRanges() })
 	for i, a := range clusters {

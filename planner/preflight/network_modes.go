@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/hostnetwork"
 	"quorate.dev/quorate/regions"
 )
@@ -52,7 +53,7 @@ func unreachedClusters(paths []NetworkPath) []string {
 }
 
 func (ch *checker) addCodedFinding(level Level, check, code, message, hint string) {
-	ch.addFinding(level, check, regions.SafeLine(message), hint)
+	ch.addFinding(level, check, texts.SafeLine(message), hint)
 	ch.findings[len(ch.findings)-1].Code = code
 }
 

@@ -12,6 +12,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -71,7 +72,7 @@ func (ch *checker) checkPreStopSleep() {
 		return
 	}
 	if semver.Compare(semver.MajorMinor(version), regions.OldestKubernetesVersion) < 0 {
-		ch.addFinding(Failed, "server-version", "the cluster runs Kubernetes "+regions.SafeValue(version)+", but quorate needs "+
+		ch.addFinding(Failed, "server-version", "the cluster runs Kubernetes "+texts.SafeValue(version)+", but quorate needs "+
 			regions.OldestKubernetesVersion+" or newer", "upgrade the cluster")
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -47,8 +48,8 @@ func (d databaseClient) agreedClusterID(ctx context.Context, v clusterSnapshot, 
 			id, source = t.id, t.replica.String()
 		case t.id != id:
 			return "", nil, fmt.Errorf("found two separate databases: %s reports database cluster ID %s, but %s has %s. Do not change "+
-				"either database until you know which one holds your data; %s", t.replica, regions.SafeValue(t.id), source,
-				regions.SafeValue(id), databaseIDMismatchHint(reports, t.id))
+				"either database until you know which one holds your data; %s", t.replica, texts.SafeValue(t.id), source,
+				texts.SafeValue(id), databaseIDMismatchHint(reports, t.id))
 		}
 	}
 	return id, missing, nil
@@ -152,7 +153,7 @@ func (d databaseClient) declaredHost(id regions.ReplicaID) string {
 
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	return regions.SafeLine(line)
+	return texts.SafeLine(line)
 }
 
 // recordedClusterID returns the database cluster ID in a majority of the state ConfigMaps.

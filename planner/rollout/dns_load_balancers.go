@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/loadbalancer"
 )
@@ -45,7 +46,7 @@ func (n dnsChecker) describeViewMismatch(ctx context.Context, pod regions.PodSta
 		server, fix = "the DNS servers in "+wrong.Viewer, "set serve.inCluster.image to this version of quorate, and check their logs"
 	}
 	text := fmt.Sprintf("%s: %s resolve %s to [%s], but ", pod.ID, server, name, strings.Join(wrong.Got, " "))
-	want := regions.SafeLine(strings.Join(wrong.Want, " "))
+	want := texts.SafeLine(strings.Join(wrong.Want, " "))
 	if !loadbalancer.IsTarget(n.run.Topology, pod.ID, lb, wrong.Viewer) {
 		return text + "the pod's IP addresses are [" + want + "]"
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout/journal"
@@ -114,7 +115,7 @@ type planExecution struct {
 // planning time are skipped, and their replicas count as down.
 func Run(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan) error {
 	if len(plan.Refusals) > 0 {
-		return fmt.Errorf("cannot run a refused plan: %s", regions.SafeLine(plan.Refusals[0].Message))
+		return fmt.Errorf("cannot run a refused plan: %s", texts.SafeLine(plan.Refusals[0].Message))
 	}
 	if plan.ReadOnly {
 		return errors.New("cannot run a plan that was created with --read-only")

@@ -3,8 +3,8 @@ package rollout
 import (
 	"errors"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // ErrDenied matches (errors.Is) a write that an API server rejected because of RBAC, an admission policy or a ResourceQuota. Retrying
@@ -31,7 +31,7 @@ func withHintIfDenied(err error, hint string) error {
 // was not permitted, or the cluster has changed since.
 func withRejectionHint(err error) error {
 	if hint := planner.RejectionHint(err.Error()); hint != "" {
-		return hintedError{err, regions.SafeLine(hint) + "; then re-run the command"}
+		return hintedError{err, texts.SafeLine(hint) + "; then re-run the command"}
 	}
 	if planner.RejectsImmutableField(err.Error()) {
 		return hintedError{err, "revert the change to the immutable field in the topology or in your own manifests; then re-run the " +

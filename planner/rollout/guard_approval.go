@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/disruption"
 	"quorate.dev/quorate/regions"
@@ -72,7 +73,7 @@ func (x *planExecution) statesWithMajorityApprovals(v clusterSnapshot) []regions
 // describePause returns who paused the deployment, or "" if it is not paused.
 func (x *planExecution) describePause(v clusterSnapshot) string {
 	if p := regions.ActivePause(x.statesWithMajorityApprovals(v)); p != nil {
-		return regions.SafeLine(p.Reason())
+		return texts.SafeLine(p.Reason())
 	}
 	return ""
 }

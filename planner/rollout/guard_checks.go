@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/collector"
 	"quorate.dev/quorate/planner/safety/evidence"
@@ -36,7 +37,7 @@ type CheckError struct {
 }
 
 func (e *CheckError) Error() string {
-	reasons := lists.Map(e.Refusals, func(r planner.Refusal) string { return regions.SafeLine(r.Message) + " [" + r.Code + "]" })
+	reasons := lists.Map(e.Refusals, func(r planner.Refusal) string { return texts.SafeLine(r.Message) + " [" + r.Code + "]" })
 	text := "refused: " + summarisePending(reasons)
 	if len(reasons) == 0 {
 		text = summarisePending(lists.Map(e.Unknown, planner.UnknownResult.String))
@@ -55,7 +56,7 @@ func (e *CheckError) hint() string {
 		return e.Unknown[0].Hint()
 	}
 	if hint := e.Refusals[0].Hint; hint != "" {
-		return regions.SafeLine(hint)
+		return texts.SafeLine(hint)
 	}
 	return "re-run the command to create a new plan"
 }
@@ -221,7 +222,7 @@ func (b stepBase) retryOrStop(result planner.CheckResult) ([]string, error) {
 func describeBlockers(result planner.CheckResult) []string {
 	return slices.Concat(
 		lists.Map(result.Refusals, func(r planner.Refusal) string {
-			return fmt.Sprintf("the step to become safe (%s)", regions.SafeLine(strings.TrimSuffix(r.Message, ".")))
+			return fmt.Sprintf("the step to become safe (%s)", texts.SafeLine(strings.TrimSuffix(r.Message, ".")))
 		}),
 		lists.Map(result.Blocking(), func(u planner.UnknownResult) string { return "a query to succeed: " + u.String() }))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
@@ -154,7 +155,7 @@ func (x *planExecution) checkNotScaledDown(cluster string, sts *regions.Stateful
 	if managers := slices.DeleteFunc(slices.Clone(sts.ReplicasManagers), func(m string) bool {
 		return m == planner.RolloutManager
 	}); len(managers) > 0 {
-		who = regions.SafeLine(strings.Join(managers, ", "))
+		who = texts.SafeLine(strings.Join(managers, ", "))
 	}
 	if !sts.ReplicasTime.IsZero() {
 		when = " at " + sts.ReplicasTime.UTC().Format(time.RFC3339)
@@ -234,7 +235,7 @@ func (x *planExecution) describeOutdatedPods(state regions.ClusterState, sts reg
 		case planner.ImageTagsDiffer(pod.Image, image):
 			return nil, imageMismatchError{fmt.Errorf("pod %s runs image %s, but its StatefulSet specifies %s: the pod was modified "+
 				"directly",
-				pod.ID, regions.SafeValue(pod.Image), regions.SafeValue(image))}
+				pod.ID, texts.SafeValue(pod.Image), texts.SafeValue(image))}
 		}
 	}
 	return missing, nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -56,7 +57,7 @@ func (p *startFailureTracker) checkPodStart(state regions.ClusterState, id regio
 	if !p.hasFailedFor(pod.UID, grace) {
 		return nil
 	}
-	err := fmt.Errorf("pod %s fails to start: %s (image %s)", id, planner.PodWaitingReason(*pod), regions.SafeValue(pod.Image))
+	err := fmt.Errorf("pod %s fails to start: %s (image %s)", id, planner.PodWaitingReason(*pod), texts.SafeValue(pod.Image))
 	if r.IsPullDenied() {
 		return imagePullDeniedError{err}
 	}
@@ -79,7 +80,7 @@ func (p *startFailureTracker) checkContainerStart(pod, uid string, failure regio
 	if !p.hasFailedFor(key, grace) {
 		return nil
 	}
-	return podStartError{fmt.Errorf("pod %s fails to start: %s", pod, regions.SafeValue(failure.Reason))}
+	return podStartError{fmt.Errorf("pod %s fails to start: %s", pod, texts.SafeValue(failure.Reason))}
 }
 
 // checkDeploymentStart is checkContainerStart for a Deployment's new pods. field is where the topology sets their images.
@@ -87,7 +88,7 @@ func (p *startFailureTracker) checkDeploymentStart(cluster string, problem regio
 	if problem.UID == "" {
 		return nil
 	}
-	err := p.checkContainerStart(cluster+"/"+regions.SafeValue(problem.Pod), problem.UID, problem.StartFailure)
+	err := p.checkContainerStart(cluster+"/"+texts.SafeValue(problem.Pod), problem.UID, problem.StartFailure)
 	if err == nil {
 		return nil
 	}
@@ -106,7 +107,7 @@ func (p *startFailureTracker) checkPodCreation(state regions.ClusterState, id re
 	if !p.hasFailedFor(id.String(), p.gracePeriodFor(replicas.BackOff)) {
 		return nil
 	}
-	err := fmt.Errorf("pod %s cannot be created: %s", id, regions.SafeValue(sts.CreateFailure))
+	err := fmt.Errorf("pod %s cannot be created: %s", id, texts.SafeValue(sts.CreateFailure))
 	if strings.Contains(sts.CreateFailure, regions.DrillObjectName("")) {
 		return blockedByDrillError{err}
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // outageTracker remembers the first error of each unreachable cluster. The error varies from read to read, but an outage should be reported
@@ -92,10 +92,10 @@ func describeClusterError(err error) string {
 	}
 	cause := errors.Unwrap(e)
 	if cause == nil || !isUnreachableError(err) {
-		return regions.SafeLine(e.Reason())
+		return texts.SafeLine(e.Reason())
 	}
 	for errors.Unwrap(cause) != nil {
 		cause = errors.Unwrap(cause)
 	}
-	return regions.SafeLine(cause.Error())
+	return texts.SafeLine(cause.Error())
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/database/dbclient"
@@ -36,7 +37,7 @@ func (b stepBase) runArchiveJob(ctx context.Context, id regions.ReplicaID) (resu
 			case errors.As(err, new(*dbclient.JobError)):
 				return nil, err
 			case err != nil: // the job does not depend on the connection
-				return []string{id.String() + " (retrying after an error: " + regions.SafeLine(err.Error()) + ")"}, nil
+				return []string{id.String() + " (retrying after an error: " + texts.SafeLine(err.Error()) + ")"}, nil
 			case job.State == archive.Done:
 				result = job.Result
 				return nil, nil
@@ -91,13 +92,13 @@ func (s backupStep) performStep(ctx context.Context) error {
 				archive.Request{Operation: archive.Status})
 			for _, r := range reports {
 				if r.Problem != "" { // it could not archive after a failover
-					return []string{r.Replica.String() + ": " + regions.SafeLine(r.Problem)}, nil
+					return []string{r.Replica.String() + ": " + texts.SafeLine(r.Problem)}, nil
 				}
 			}
 			found := reports.Primary("")
 			switch {
 			case err != nil:
-				return []string{"the replicas to report their archive (" + regions.SafeLine(err.Error()) + ")"}, nil
+				return []string{"the replicas to report their archive (" + texts.SafeLine(err.Error()) + ")"}, nil
 			case found == nil:
 				return []string{"a primary"}, nil
 			}

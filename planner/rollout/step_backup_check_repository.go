@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
@@ -40,7 +41,7 @@ func (c checkRepositoryStep) performStep(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, ErrForbidden), err != nil && c.step.Payload.Optional:
-			c.warn("the backup repository was not checked in " + cluster + ": " + regions.SafeLine(err.Error()))
+			c.warn("the backup repository was not checked in " + cluster + ": " + texts.SafeLine(err.Error()))
 		case err != nil:
 			return fmt.Errorf("cannot check the backup repository in %s (to skip the check, add --skip-preflight): %w", cluster, err)
 		case c.step.Payload.Optional:

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -73,7 +74,7 @@ func (c certificatesStep) describeUnissued(states []regions.ClusterState) []stri
 func (c certificatesStep) describePendingCertificate(s regions.ClusterState, file string) string {
 	name := regions.IssuedSecretName(c.run.Topology.Metadata.Name, file)
 	if why := s.Certificates.Brought.Issuing[file]; why != "" {
-		return fmt.Sprintf("certificate %s to be issued in %s (Certificate/%s: %s)", file, s.Cluster, name, regions.SafeValue(why))
+		return fmt.Sprintf("certificate %s to be issued in %s (Certificate/%s: %s)", file, s.Cluster, name, texts.SafeValue(why))
 	}
 	return fmt.Sprintf("certificate %s to be issued in %s (see Certificate/%s)", file, s.Cluster, name)
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/accounts"
-	"quorate.dev/quorate/regions"
 )
 
 // AccountStore reads and writes the connection Secrets, and runs the profile's configuration.accounts.run in the leader.
@@ -43,7 +43,7 @@ func (s accountsStep) observe(ctx context.Context) (observed *accounts.Observati
 			if err == nil || errors.Is(err, ErrForbidden) {
 				return nil, err
 			}
-			return []string{"the roles and their Secrets (retrying after an error: " + regions.SafeLine(err.Error()) + ")"}, nil
+			return []string{"the roles and their Secrets (retrying after an error: " + texts.SafeLine(err.Error()) + ")"}, nil
 		},
 	})
 	return observed, err
@@ -76,7 +76,7 @@ func (s accountsStep) performStep(ctx context.Context) error {
 func (s accountsStep) checkDecision(d accounts.Summary) error {
 	if len(d.Problems) > 0 {
 		return fmt.Errorf("cannot update the databases and roles: %s. Correct that, then re-run the command",
-			regions.SafeLine(strings.Join(d.Problems, "; ")))
+			texts.SafeLine(strings.Join(d.Problems, "; ")))
 	}
 	if unapproved := s.run.plan.UnapprovedAccounts(s.step, d.Changes); unapproved != "" {
 		return stalePlanError(unapproved)
@@ -86,7 +86,7 @@ func (s accountsStep) checkDecision(d accounts.Summary) error {
 			d.Notes = append(d.Notes, "warning: no Secret has the password of role "+role+". Run `quorate password rotate`")
 		}
 		for _, note := range append(lists.Map(d.Changes, accounts.Describe), d.Notes...) {
-			s.emitNote(regions.SafeLine(note))
+			s.emitNote(texts.SafeLine(note))
 		}
 	}
 	return nil

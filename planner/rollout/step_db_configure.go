@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/planner/database/diagnosis"
@@ -34,7 +35,7 @@ func requiresConfiguration(action func(configurationStep) stepAction) func(stepB
 func (c configurationStep) compare(ctx context.Context, seen clusterSnapshot) (dbconfig.Reports, error) {
 	reports, err := c.databaseClient().client().CompareConfiguration(ctx, c.run.Profile, seen.sortedStates())
 	if err != nil {
-		err = pendingError("the replicas to report their configuration (retrying after an error: " + regions.SafeLine(err.Error()) + ")")
+		err = pendingError("the replicas to report their configuration (retrying after an error: " + texts.SafeLine(err.Error()) + ")")
 	}
 	return reports, err
 }
@@ -76,7 +77,7 @@ func (c configureStep) performStep(ctx context.Context) error {
 			return err
 		case len(reports.Problems()) > 0:
 			return fmt.Errorf("the database rejects the configuration: %s. Correct the topology, then re-run the command",
-				regions.SafeLine(strings.Join(reports.Problems(), "; ")))
+				texts.SafeLine(strings.Join(reports.Problems(), "; ")))
 		case len(reports.Changes()) == 0:
 			return nil
 		}
@@ -85,7 +86,7 @@ func (c configureStep) performStep(ctx context.Context) error {
 		}
 		if c.step.Payload.Provisional {
 			names := lists.Map(reports.Changes(), func(change dbconfig.Change) string { return change.Name + "=" + change.After })
-			c.emitNote("with the new scripts, the changes are " + regions.SafeLine(strings.Join(names, ", ")))
+			c.emitNote("with the new scripts, the changes are " + texts.SafeLine(strings.Join(names, ", ")))
 		}
 		if err := c.journalIntent(ctx, c.step.Summary, seen); err != nil {
 			return err
@@ -129,7 +130,7 @@ func (c checkConfiguredStep) verifyStep(ctx context.Context) error {
 		for _, changed := range c.run.plan.Settings {
 			if problem := reports.DescribeIneffective(changed.Name); problem != "" {
 				return &CheckError{Refusals: []planner.Refusal{{
-					Code: "invalid-configuration", Step: c.step.ID, Message: regions.SafeLine(problem),
+					Code: "invalid-configuration", Step: c.step.ID, Message: texts.SafeLine(problem),
 					Hint: "the other changes are in effect. Correct the topology, then re-run the command",
 				}}}
 			}
@@ -145,7 +146,7 @@ func (c checkConfiguredStep) verifyStep(ctx context.Context) error {
 
 func unplannedRestartError(r dbconfig.Restart) error {
 	return stalePlanError(fmt.Sprintf("%s needs a restart for %s that the plan does not have at this point", r.Replica,
-		regions.SafeLine(strings.Join(r.Parameters, ", "))))
+		texts.SafeLine(strings.Join(r.Parameters, ", "))))
 }
 
 // restartServerStep restarts the database process of one replica, for a parameter that needs it.

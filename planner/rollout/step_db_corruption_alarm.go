@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -64,5 +65,5 @@ func (b stepBase) failIfCorrupt(members regions.DatabaseMembers) error {
 		return nil
 	}
 	return stalePlanError(fmt.Sprintf("alarm %s is active for member %s (%s); `quorate status` lists the recovery steps",
-		b.run.Profile.Members.Recovery.Advice.Alarm, members[at].ID, regions.SafeValue(members[at].Host)))
+		b.run.Profile.Members.Recovery.Advice.Alarm, members[at].ID, texts.SafeValue(members[at].Host)))
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
-	"quorate.dev/quorate/regions"
 )
 
 // disarmQuotaAlarmStep makes a database that exceeded its quota accept writes again, once every member has enough space.
@@ -103,7 +103,7 @@ func (s disarmQuotaAlarmStep) runDisarmCommand(ctx context.Context, v clusterSna
 	for line := range strings.Lines(strings.TrimSpace(stdout)) {
 		if expected, _ := regexp.MatchString(s.space.Alarm, line); !expected {
 			return fmt.Errorf("a second alarm was raised just as quorate disarmed the original alarm, so both were disarmed. "+
-				"Investigate the second alarm before you do anything else: %s", regions.SafeValue(strings.TrimSpace(line)))
+				"Investigate the second alarm before you do anything else: %s", texts.SafeValue(strings.TrimSpace(line)))
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -92,7 +93,7 @@ func (s deleteAllPodsStep) waitUntilSafe(ctx context.Context) (seen clusterSnaps
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
 			if s.run.CheckTestWrite != nil {
 				if err := s.run.CheckTestWrite(); err != nil {
-					return []string{"the database to acknowledge a test write (" + regions.SafeLine(err.Error()) + ")"}, nil
+					return []string{"the database to acknowledge a test write (" + texts.SafeLine(err.Error()) + ")"}, nil
 				}
 			}
 			if seen, missing, err = s.checkPreconditions(ctx); err != nil || len(missing) > 0 {
@@ -227,7 +228,7 @@ func (s verifyFullRestartStep) verifySameVolumes(v clusterSnapshot, id regions.R
 			return c.Name == old.Name && c.UID == old.UID && c.Volume == old.Volume && !c.Terminating && !c.IsLost()
 		}) {
 			return newNotRecoveredError(fmt.Sprintf("%s has lost its volume: PVC %s is no longer bound to PV %s", id,
-				regions.SafeValue(old.Name), regions.SafeValue(old.Volume)),
+				texts.SafeValue(old.Name), texts.SafeValue(old.Volume)),
 				"find out what deleted the PVC or its PV, and check whether the PV still exists. Then run `quorate status`, which names "+
 					"the command that recovers the replica")
 		}
@@ -248,7 +249,7 @@ func (s verifyFullRestartStep) verifySameDatabase(ctx context.Context) error {
 					unanswered, missing = append(unanswered, id), append(missing, problem)
 				case reported != s.run.fullRestart.databaseID:
 					return nil, newNotRecoveredError(fmt.Sprintf("%s restarted as a different database: its ID is %s instead of %s",
-						id, regions.SafeValue(reported), regions.SafeValue(s.run.fullRestart.databaseID)),
+						id, texts.SafeValue(reported), texts.SafeValue(s.run.fullRestart.databaseID)),
 						"stop your clients from writing, and do not delete any volume. Then run `quorate status` to see which replicas "+
 							"still have the previous database")
 				}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/database/leadership"
@@ -86,7 +87,7 @@ func (b stepBase) waitForProxies(ctx context.Context, isRollout bool, check func
 	fail := func(cause error) error {
 		return &CheckError{Refusals: []planner.Refusal{{
 			Code: "proxies-failed", Cluster: cluster, Step: b.step.ID,
-			Message: "the proxies in " + cluster + " do not work: " + regions.SafeLine(cause.Error()),
+			Message: "the proxies in " + cluster + " do not work: " + texts.SafeLine(cause.Error()),
 			Hint: "read `" + endpoints.LogsCommand(b.run.Topology, cluster) + "`. Correct spec.endpoints, your patches or the " +
 				"network, or delete a pod that does not respond. Then re-run the command",
 		}}}
@@ -109,7 +110,7 @@ func (b stepBase) waitForProxies(ctx context.Context, isRollout bool, check func
 			for _, pod := range proxies.Ready {
 				report, err := endpoints.Read(b.run.Proxies.Report(ctx, cluster, pod))
 				if err != nil {
-					return []string{"proxy " + cluster + "/" + pod + " to respond (" + regions.SafeLine(err.Error()) + ")"}, nil
+					return []string{"proxy " + cluster + "/" + pod + " to respond (" + texts.SafeLine(err.Error()) + ")"}, nil
 				}
 				if missing, err := check(ctx, report); err != nil {
 					return nil, fail(fmt.Errorf("pod %s: %w", pod, err))

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dbimport"
-	"quorate.dev/quorate/regions"
 )
 
 // Importer runs the profile's import.run in whichever replica is the leader, and passes it the source's Secret.
@@ -42,24 +42,24 @@ func (s importStep) performStep(ctx context.Context) error {
 			case errors.Is(err, ErrForbidden):
 				return nil, err
 			case err != nil: // the job does not depend on the connection
-				return []string{"the leader (retrying after an error: " + regions.SafeLine(err.Error()) + ")"}, nil
+				return []string{"the leader (retrying after an error: " + texts.SafeLine(err.Error()) + ")"}, nil
 			}
 			advanced, last = advanced || job.Progress != last.Progress, job
 			if job.State == archive.Running {
-				return []string{"the import: " + regions.SafeLine(job.Message)}, nil
+				return []string{"the import: " + texts.SafeLine(job.Message)}, nil
 			}
 			return nil, nil
 		},
 	}
 	err := s.pollWhileAdvancing(ctx, spec, &advanced)
 	if err == nil && last.State == archive.Failed {
-		err = errors.New(regions.SafeLine(last.Message))
+		err = errors.New(texts.SafeLine(last.Message))
 	}
 	if err != nil {
-		return hintedError{err, fmt.Sprintf("run `quorate import status %s` for the next step", regions.SafeValue(request.Database))}
+		return hintedError{err, fmt.Sprintf("run `quorate import status %s` for the next step", texts.SafeValue(request.Database))}
 	}
 	for line := range strings.Lines(last.Message) {
-		s.emitNote(regions.SafeLine(strings.TrimSuffix(line, "\n")))
+		s.emitNote(texts.SafeLine(strings.TrimSuffix(line, "\n")))
 	}
 	return s.journalWrite("database", "")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -52,10 +53,10 @@ func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state reg
 			switch done, err := r.run.Retention.Restore(ctx, id.Cluster, disk); {
 			case errors.Is(err, ErrDenied):
 				r.emitNote(fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica %s): "+
-					"%s. The policy may still be Retain. Check the PV with `quorate volumes`", regions.SafeValue(disk.Volume), id,
-					regions.SafeLine(err.Error())))
+					"%s. The policy may still be Retain. Check the PV with `quorate volumes`", texts.SafeValue(disk.Volume), id,
+					texts.SafeLine(err.Error())))
 			case err != nil:
-				return fmt.Errorf("cannot restore the reclaim policy of PV %s in %s: %w", regions.SafeValue(disk.Volume), id.Cluster, err)
+				return fmt.Errorf("cannot restore the reclaim policy of PV %s in %s: %w", texts.SafeValue(disk.Volume), id.Cluster, err)
 			case done:
 				restored = append(restored, disk.Volume)
 			default:
@@ -101,7 +102,7 @@ func (r cancelRemovalStep) finishRetaining(ctx context.Context, state regions.Cl
 		return err
 	}
 	return needsReplaceError{fmt.Errorf("cannot cancel the replacement of %s, because PVC %s is already deleted. The PV is retained", id,
-		regions.SafeValue(disks[0].Claim)), id}
+		texts.SafeValue(disks[0].Claim)), id}
 }
 
 // membersToRecommission returns the members of a replica that the database is decommissioning.

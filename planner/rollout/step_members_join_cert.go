@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -28,7 +29,7 @@ func (j joinMemberStep) checkMemberCertificates(ctx context.Context, seen cluste
 			"Wait a minute or two for the pod to receive the change, then re-run the command")
 	}
 	if promoting && certificate.Unseen != "" {
-		return pendingError("the certificates of pod " + pod.ID.String() + " to become readable: " + regions.SafeLine(certificate.Unseen))
+		return pendingError("the certificates of pod " + pod.ID.String() + " to become readable: " + texts.SafeLine(certificate.Unseen))
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,7 +21,7 @@ func (n dnsChecker) waitUntilNamesAreKnown(ctx context.Context, ids []regions.Re
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, _ error) {
 			for _, id := range ids {
 				if err := n.run.NewNames.CheckNewName(ctx, n.run.Topology.Spec.DNS.Zone, id); err != nil {
-					missing = append(missing, "the DNS servers to be ready for "+id.String()+": "+regions.SafeLine(err.Error()))
+					missing = append(missing, "the DNS servers to be ready for "+id.String()+": "+texts.SafeLine(err.Error()))
 				}
 			}
 			return missing, nil

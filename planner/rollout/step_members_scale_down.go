@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -175,7 +176,7 @@ func (k pvRetention) retainPVsAndDeletePVCs(ctx context.Context) error {
 func (k pvRetention) requirePVCsDeleted(state regions.ClusterState) error {
 	for _, disk := range k.disks {
 		if disk.FindPVC(state) != nil {
-			return pendingError("PVC " + regions.SafeValue(disk.Claim) + " in " + state.Cluster + " to be deleted")
+			return pendingError("PVC " + texts.SafeValue(disk.Claim) + " in " + state.Cluster + " to be deleted")
 		}
 	}
 	return nil
@@ -208,10 +209,10 @@ func (k pvRetention) createRetainedPVCIfAllowed(ctx context.Context, disk region
 		return err
 	}
 	if k.run.Now().Sub(began) < min(resourceQuotaLag, k.waitTimeout()/2) {
-		return pendingError("PVC " + regions.SafeValue(disk.RetainedPVCName()) + " in " + cluster + " to be admitted")
+		return pendingError("PVC " + texts.SafeValue(disk.RetainedPVCName()) + " in " + cluster + " to be admitted")
 	}
 	k.emitNote(fmt.Sprintf("PV %s in %s is retained, but creating a PVC for it failed: %s. To list retained "+
-		"PVs, run `quorate volumes`", regions.SafeValue(disk.Volume), cluster, regions.SafeLine(err.Error())))
+		"PVs, run `quorate volumes`", texts.SafeValue(disk.Volume), cluster, texts.SafeLine(err.Error())))
 	return nil
 }
 
@@ -219,7 +220,7 @@ func (k pvRetention) forEachVolume(ctx context.Context, operation string, do fun
 	regions.RetainedVolumeRef) error,
 ) error {
 	for _, disk := range k.disks {
-		pvc := "PersistentVolumeClaim/" + regions.SafeValue(disk.Claim)
+		pvc := "PersistentVolumeClaim/" + texts.SafeValue(disk.Claim)
 		if err := do(ctx, k.step.Cluster, disk); err != nil {
 			return fmt.Errorf("cannot %s %s in %s: %w", operation, pvc, k.step.Cluster, err)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -78,7 +79,7 @@ func (s deleteRetainedVolumesStep) deleteRecordedVolumes(ctx context.Context) er
 func (s deleteRetainedVolumesStep) discardVolume(ctx context.Context, seen clusterSnapshot, disk regions.RetainedVolumeRef,
 	retained map[regions.RetainedVolumeRef]bool,
 ) ([]string, error) {
-	cluster, pvc := disk.Replica.Cluster, regions.SafeValue(disk.Claim)
+	cluster, pvc := disk.Replica.Cluster, texts.SafeValue(disk.Claim)
 	if id, mounted := regions.ReplicaUsingPVC(seen.states[cluster], disk.Claim); mounted {
 		return nil, fmt.Errorf("not deleting PVC %s in %s: replica %s started using it after the plan was created", pvc, cluster, id)
 	}

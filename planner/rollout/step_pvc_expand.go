@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -141,7 +142,7 @@ func (g expandPVCStep) resizeStageTimeout(stage regions.ResizeStage) time.Durati
 // checkResizeProgress decides whether to wait, finish or fail for a volume that is still too small. overdue means that its stage has
 // timed out.
 func (g expandPVCStep) checkResizeProgress(v regions.Volume, mounted, overdue bool) error {
-	message := regions.SafeValue(v.Claim.Resize.Answer)
+	message := texts.SafeValue(v.Claim.Resize.Answer)
 	switch stage := v.Claim.Resize.Stage; {
 	case stage == regions.ResizeInfeasible:
 		return hintedError{

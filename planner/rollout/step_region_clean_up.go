@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,7 +25,7 @@ func (w cleanUpClusterStep) deleteTombstonedLeases(ctx context.Context) error {
 				return nil, err
 			}
 			if lease := seen.states[w.step.Cluster].Lease; lease != nil {
-				return []string{"the Lease in " + w.step.Cluster + " to expire (held by " + regions.SafeValue(lease.Holder) + ")"}, nil
+				return []string{"the Lease in " + w.step.Cluster + " to expire (held by " + texts.SafeValue(lease.Holder) + ")"}, nil
 			}
 			return nil, w.noteLeftovers(notes, nil)
 		},

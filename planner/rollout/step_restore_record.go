@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -126,12 +127,12 @@ func (b stepBase) requireOnlyIncomingVolumes(seen clusterSnapshot, complete bool
 		})
 		if at := slices.IndexFunc(current, isOutgoingIn(state)); at >= 0 && !(record.Undone && planner.HasOriginalPVCs(state)) {
 			return stalePlanError(fmt.Sprintf("PVC %s in %s does not belong to the restore. Another client may have scaled the "+
-				"StatefulSet up", regions.SafeValue(current[at].Claim), state.Cluster))
+				"StatefulSet up", texts.SafeValue(current[at].Claim), state.Cluster))
 		}
 		for _, disk := range incomingVolumes(state) {
 			isAttached := func(v regions.RetainedVolumeRef) bool { return v.Claim == disk.Claim && v.Volume == disk.Volume }
 			if complete && !slices.ContainsFunc(current, isAttached) {
-				return pendingError("PVC " + regions.SafeValue(disk.Claim) + " in " + state.Cluster + " to be bound to its new volume")
+				return pendingError("PVC " + texts.SafeValue(disk.Claim) + " in " + state.Cluster + " to be bound to its new volume")
 			}
 		}
 	}
@@ -200,7 +201,7 @@ func (s acceptDatabaseIDStep) performStep(ctx context.Context) error {
 		case len(missing) > 0 || id == "":
 			return pendingError(cmp.Or(summarisePending(missing), "a ready replica to report the database ID"))
 		case id != wanted:
-			return stalePlanError("the replicas now report database ID " + regions.SafeValue(id))
+			return stalePlanError("the replicas now report database ID " + texts.SafeValue(id))
 		}
 		return s.updateRestoreRecords(ctx, seen, func(r *regions.StateConfigMap, _ regions.ClusterState) { r.Database.ClusterID = wanted })
 	})

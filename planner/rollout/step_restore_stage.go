@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -92,7 +93,7 @@ func (s stageVolumesStep) plannedWorkspaces(seen clusterSnapshot) ([]Workspace, 
 			if at < 0 {
 				return nil, hintedError{
 					fmt.Errorf("cannot read the volume of %s: PV %s has no retained PVC", staged.Replica,
-						regions.SafeValue(previous.Volume)),
+						texts.SafeValue(previous.Volume)),
 					"if a ResourceQuota denies the PVC, raise it and re-run the command. " + skipVolumeHint(staged.Replica),
 				}
 			}
@@ -325,9 +326,9 @@ func (s stageVolumesStep) chooseSurvivor(ctx context.Context, seen clusterSnapsh
 func unusableVolumeReason(report regions.VolumeReport, databaseID string) string {
 	switch {
 	case report.Problem != "":
-		return regions.SafeLine(report.Problem)
+		return texts.SafeLine(report.Problem)
 	case report.DatabaseID != databaseID:
-		return fmt.Sprintf("it has database ID %s, but the recorded ID is %q", regions.SafeValue(report.DatabaseID), databaseID)
+		return fmt.Sprintf("it has database ID %s, but the recorded ID is %q", texts.SafeValue(report.DatabaseID), databaseID)
 	case report.Corrupt:
 		return "it has a corruption alarm"
 	}

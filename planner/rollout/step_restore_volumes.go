@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -41,7 +42,7 @@ func (s stopReplicasStep) performStep(ctx context.Context) error {
 			return pendingError("pod " + pods[0].ID.String() + " to terminate")
 		}
 		if at := slices.IndexFunc(state.Nodes, func(n regions.NodeState) bool { return nodes[n.Name] && !n.Ready }); at >= 0 && fences {
-			return pendingError("node " + regions.SafeValue(state.Nodes[at].Name) + " to confirm that its replica has stopped")
+			return pendingError("node " + texts.SafeValue(state.Nodes[at].Name) + " to confirm that its replica has stopped")
 		}
 		return nil
 	})
@@ -157,10 +158,10 @@ func (s detachVolumesStep) deleteOutgoingPVCs(ctx context.Context, seen clusterS
 		if err := (pvRetention{s.stepBase, disks}).forEachVolume(ctx, "delete", s.run.Volumes.GiveUp); err != nil {
 			return err
 		}
-		return pendingError("PVC " + regions.SafeValue(disks[0].Claim) + " in " + state.Cluster + " to be deleted")
+		return pendingError("PVC " + texts.SafeValue(disks[0].Claim) + " in " + state.Cluster + " to be deleted")
 	}
 	if at := slices.IndexFunc(all, isTerminating); at >= 0 {
-		return pendingError("PVC " + regions.SafeValue(all[at].Claim) + " in " + state.Cluster + " to be deleted")
+		return pendingError("PVC " + texts.SafeValue(all[at].Claim) + " in " + state.Cluster + " to be deleted")
 	}
 	return nil
 }
@@ -197,19 +198,19 @@ func (s attachVolumesStep) performStep(ctx context.Context) error {
 }
 
 func (s attachVolumesStep) attachVolume(ctx context.Context, disk regions.RetainedVolumeRef) error {
-	pvc := regions.SafeValue(disk.Claim)
+	pvc := texts.SafeValue(disk.Claim)
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(), pollInterval: volumePollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			err := s.run.Attacher.Attach(ctx, s.step.Cluster, disk)
 			if errors.Is(err, ErrConflict) {
-				return []string{fmt.Sprintf("PVC %s in %s to be bound to PV %s", pvc, s.step.Cluster, regions.SafeValue(disk.Volume))}, nil
+				return []string{fmt.Sprintf("PVC %s in %s to be bound to PV %s", pvc, s.step.Cluster, texts.SafeValue(disk.Volume))}, nil
 			}
 			return pendingIfRetryable(err, s.step.Cluster)
 		},
 	})
 	if err != nil {
-		return fmt.Errorf("cannot attach PV %s as PVC %s in %s: %w", regions.SafeValue(disk.Volume), pvc, s.step.Cluster, err)
+		return fmt.Errorf("cannot attach PV %s as PVC %s in %s: %w", texts.SafeValue(disk.Volume), pvc, s.step.Cluster, err)
 	}
 	return s.journalWrite("PersistentVolumeClaim/"+pvc, "")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbconfig"
@@ -107,7 +108,7 @@ func (c checkImageStep) queryCurrent(ctx context.Context, hook *profiles.Hook) (
 						cause = pod.ID.String() + ": " + lastLine(result.Stderr+result.Failure)
 					case current != "" && current != value:
 						return nil, fmt.Errorf("the replicas report both %s and %s for upgrade.imageCheck.current. Run `quorate status`",
-							regions.SafeValue(current), regions.SafeValue(value))
+							texts.SafeValue(current), texts.SafeValue(value))
 					default:
 						current = value
 					}

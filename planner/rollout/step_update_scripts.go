@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/evidence"
@@ -84,7 +85,7 @@ func (s updateScriptsStep) updateNextCluster(ctx context.Context, remaining []st
 		}
 		retryUntil = cmp.Or(retryUntil, s.run.Now().Add(min(scriptsEvidenceTimeout, s.waitTimeout()/2)))
 		if len(u.unknown) > 0 {
-			unknown := regions.SafeLine(strings.Join(u.unknown, "; "))
+			unknown := texts.SafeLine(strings.Join(u.unknown, "; "))
 			if len(u.running) > 0 && s.run.Now().Before(retryUntil) {
 				return pendingError("the database's state before updating the scripts (" + unknown + ")")
 			}
@@ -155,7 +156,7 @@ func (s updateScriptsStep) prepareUpdate(ctx context.Context, seen clusterSnapsh
 }
 
 func pendingChecksumsError(id regions.ReplicaID, cause error) error {
-	return pendingError(id.String() + " to list its scripts (retrying after an error: " + regions.SafeLine(cause.Error()) + ")")
+	return pendingError(id.String() + " to list its scripts (retrying after an error: " + texts.SafeLine(cause.Error()) + ")")
 }
 
 func (s updateScriptsStep) write(ctx context.Context, u scriptsUpdate, verb string, files scripts.Files) error {
@@ -236,7 +237,7 @@ func (s updateScriptsStep) selfTest(ctx context.Context, id regions.ReplicaID) (
 	for range 2 {
 		result, err := s.databaseClient().runHook(ctx, id, hook)
 		if err != nil {
-			return pendingError(id.String() + " to test its scripts (retrying after an error: " + regions.SafeLine(err.Error()) + ")")
+			return pendingError(id.String() + " to test its scripts (retrying after an error: " + texts.SafeLine(err.Error()) + ")")
 		}
 		if result.Succeeded(hook) {
 			return nil
@@ -257,7 +258,7 @@ func (s updateScriptsStep) waitUntilHealthy(ctx context.Context, u scriptsUpdate
 			}
 			healthy, problem, _ := s.healthyReplicas(ctx, seen, u.cluster)
 			if worse := lists.Difference(u.previous.Healthy, healthy); len(worse) > 0 {
-				return []string{joinReplicaIDs(worse) + " to be as healthy as before (" + regions.SafeLine(problem) + ")"}, nil
+				return []string{joinReplicaIDs(worse) + " to be as healthy as before (" + texts.SafeLine(problem) + ")"}, nil
 			}
 			return nil, nil
 		},
@@ -282,7 +283,7 @@ func (s updateScriptsStep) restore(ctx context.Context, updates []scriptsUpdate,
 	failed := updates[len(updates)-1]
 	refusal := planner.Refusal{
 		Code: "scripts-failed", Cluster: failed.cluster, Step: s.step.ID,
-		Message: "the new scripts do not work in " + failed.cluster + ": " + regions.SafeLine(cause.Error()),
+		Message: "the new scripts do not work in " + failed.cluster + ": " + texts.SafeLine(cause.Error()),
 		Hint: "quorate did not write them, so it cannot restore the previous ones. Revert the commit that changed them, and wait for " +
 			"the sync",
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
 )
@@ -51,7 +52,7 @@ func (s webhookStep) waitUntilCalled(ctx context.Context) error {
 			}
 			reason := cmp.Or(server.Problem.AppendTo(server.NotReadyReason()), drains.DownReason(state.Webhook, s.run.Now()))
 			if len(s.run.plan.UnavailableClusters())+len(s.run.plan.Leavers) == 0 {
-				reason = cmp.Or(reason, regions.SafeLine(state.Webhook.Report.Problem))
+				reason = cmp.Or(reason, texts.SafeLine(state.Webhook.Report.Problem))
 			}
 			if reason == "" {
 				return nil, nil

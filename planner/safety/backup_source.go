@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -65,8 +66,8 @@ func (c BackupCandidates) exclusionReason(r regions.ReplicaReport) string {
 	case !c.isInActiveCluster(r):
 		return fmt.Sprintf("%s is in a cluster that was removed from the deployment", r.Replica)
 	case c.idConflict == nil && c.DatabaseID != "" && r.DatabaseID != c.DatabaseID:
-		return fmt.Sprintf("%s has database ID %s, but the recorded ID is %s", r.Replica, regions.SafeValue(r.DatabaseID),
-			regions.SafeValue(c.DatabaseID))
+		return fmt.Sprintf("%s has database ID %s, but the recorded ID is %s", r.Replica, texts.SafeValue(r.DatabaseID),
+			texts.SafeValue(c.DatabaseID))
 	}
 	return ""
 }
@@ -153,7 +154,7 @@ func newBackupSource(r regions.ReplicaReport) BackupSource {
 func noRespondingMemberError(summary string, reports []regions.ReplicaReport) error {
 	lines := []string{"cannot take a snapshot: " + summary}
 	for _, r := range reports {
-		problem := cmp.Or(regions.SafeLine(r.Problem), "no response")
+		problem := cmp.Or(texts.SafeLine(r.Problem), "no response")
 		if r.Learner {
 			problem = "a learner cannot provide a snapshot"
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -99,7 +100,7 @@ func CheckUnreviewedProfile(current *regions.Topology, plan *planner.Plan) error
 		return nil
 	}
 	return &Error{Err: fmt.Errorf("the rollback needs manual approval, because it would run the commands of profile %s",
-		regions.SafeValue(plan.Profile.Path)), Hint: hintReviewRollback}
+		texts.SafeValue(plan.Profile.Path)), Hint: hintReviewRollback}
 }
 
 // VotingClusters returns the clusters whose run histories count, which omits those of excluded regions.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -119,7 +120,7 @@ func ParseFailure(t *regions.Topology, name string) (Failure, error) {
 	case 0:
 		return Failure{}, fmt.Errorf("deployment %s has no region, zone, node or replica named %q (specify a replica as use1/bank-0, "+
 			"and its "+
-			"node as node:use1/bank-0): %s", t.Metadata.Name, name, regions.SuggestName(name, known))
+			"node as node:use1/bank-0): %s", t.Metadata.Name, name, texts.SuggestName(name, known))
 	}
 	all := lists.Map(found, Failure.String)
 	return Failure{}, fmt.Errorf("%q is ambiguous: specify %s", name, strings.Join(all, " or "))

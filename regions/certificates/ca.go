@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -112,7 +113,7 @@ func (a *CA) Certificate() []byte {
 
 // parsePrivateKey accepts PKCS #8, PKCS #1 and SEC 1. Its errors wrap no cause, which could quote the key.
 func parsePrivateKey(data []byte) (any, error) {
-	block, rest := pem.Decode(regions.ToUTF8(data))
+	block, rest := pem.Decode(texts.Decode(data))
 	for block != nil && !strings.HasSuffix(block.Type, "PRIVATE KEY") {
 		block, rest = pem.Decode(rest) // openssl writes EC parameters before the key
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -37,11 +38,11 @@ func (b *proposalBuilder) strongestSurvivalGoal(draft *regions.Topology) surviva
 	}
 	p.explanation = append(p.explanation, fmt.Sprintf("The database tolerates the loss of one %s in steady state%s. No stronger "+
 		"survival goal is "+
-		"possible with %s in %s and %s.", s.Failure, describeWhileUpdating(s.WhileUpdating), pluralize(replicas, "replica", "replicas"),
-		pluralize(len(b.regionNames()), "region", "regions"), pluralize(len(zones), "zone", "zones")))
+		"possible with %s in %s and %s.", s.Failure, describeWhileUpdating(s.WhileUpdating), texts.CountAs(replicas, "replica", "replicas"),
+		texts.CountAs(len(b.regionNames()), "region", "regions"), texts.CountAs(len(zones), "zone", "zones")))
 	if s.Failure == regions.FailureNone {
-		p.explanation[0] = fmt.Sprintf("With %s in %s, the database cannot tolerate the loss of a node.", pluralize(replicas, "replica",
-			"replicas"), pluralize(len(b.regionNames()), "region", "regions"))
+		p.explanation[0] = fmt.Sprintf("With %s in %s, the database cannot tolerate the loss of a node.", texts.CountAs(replicas, "replica",
+			"replicas"), texts.CountAs(len(b.regionNames()), "region", "regions"))
 	}
 	if hint := b.regionSurvivalHint(p); hint != "" {
 		p.explanation = append(p.explanation, hint)

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -137,7 +138,7 @@ func (b *proposalBuilder) addClusterComments() {
 }
 
 func describeNodes(f ProposedCluster) string {
-	text := pluralize(f.Nodes, "node", "nodes")
+	text := texts.CountAs(f.Nodes, "node", "nodes")
 	ranges := lists.FlatMap(f.facts.Nodes, func(n Node) []string { return n.PodCIDRs })
 	slices.Sort(ranges)
 	ranges = slices.Compact(ranges)
@@ -180,11 +181,4 @@ func toPrintableLine(text string) string {
 		return r
 	}
 	return strings.Join(strings.Fields(strings.Map(printable, text)), " ")
-}
-
-func pluralize(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // errUnsafeEdit means that the edit could not be verified to change only the intended numbers.
@@ -39,7 +39,7 @@ type yamlEditor struct {
 // Apply applies the changes to a topology file and preserves its encoding. An alias is replaced with a literal number. A value inside an
 // anchor that is used elsewhere is refused. A missing replicas key is inserted after the cluster's name. No-op changes are skipped.
 func Apply(data []byte, changes []Change) ([]byte, error) {
-	encoding := regions.DetectEncoding(data)
+	encoding := texts.DetectEncoding(data)
 	text := encoding.Decode(data)
 	if !bytes.Equal(encoding.Encode(text), data) {
 		return nil, fmt.Errorf("the file is not valid %s: save it as UTF-8", encoding)
@@ -57,7 +57,7 @@ func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
 		insertedCounts: map[*yaml.Node][]insertedCount{},
 	}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(regions.ToUTF8(data), &doc); err != nil || len(doc.Content) != 1 {
+	if err := yaml.Unmarshal(texts.Decode(data), &doc); err != nil || len(doc.Content) != 1 {
 		return nil, errors.Join(errUnsafeEdit, err)
 	}
 	e.root = doc.Content[0]
@@ -73,7 +73,7 @@ func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
 	}
 	out := e.applyReplacements()
 	var after yaml.Node
-	if err := yaml.Unmarshal(regions.ToUTF8(out), &after); err != nil || len(after.Content) != 1 || !e.hasOnlyIntendedChanges(e.root,
+	if err := yaml.Unmarshal(texts.Decode(out), &after); err != nil || len(after.Content) != 1 || !e.hasOnlyIntendedChanges(e.root,
 		after.Content[0]) {
 		return nil, errUnsafeEdit
 	}

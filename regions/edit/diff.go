@@ -3,7 +3,7 @@ package edit
 import (
 	"strings"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // Line is a line that differs between two versions of a file.
@@ -37,7 +37,7 @@ func Diff(before, after []byte) []Line {
 func isReplicasLine(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "replicas:") }
 
 func splitLines(data []byte) []string {
-	lines := strings.Split(strings.ReplaceAll(string(regions.ToUTF8(data)), "\r\n", "\n"), "\n")
+	lines := strings.Split(strings.ReplaceAll(string(texts.Decode(data)), "\r\n", "\n"), "\n")
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
 	}

@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
@@ -16,10 +17,10 @@ var errUnsafeMembershipEdit = errors.New("the file uses YAML syntax that quorate
 // SetDynamicMembership sets spec.membership to dynamic, and preserves all other bytes. The caller must parse the result.
 func SetDynamicMembership(data []byte) ([]byte, error) {
 	const key = "membership"
-	encoding := regions.DetectEncoding(data)
+	encoding := texts.DetectEncoding(data)
 	text := encoding.Decode(data)
 	var doc yaml.Node
-	if yaml.Unmarshal(regions.ToUTF8(text), &doc) != nil || len(doc.Content) != 1 || !bytes.Equal(encoding.Encode(text), data) {
+	if yaml.Unmarshal(texts.Decode(text), &doc) != nil || len(doc.Content) != 1 || !bytes.Equal(encoding.Encode(text), data) {
 		return nil, errUnsafeMembershipEdit
 	}
 	spec := yamlnode.Lookup(doc.Content[0], "spec")

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -79,7 +80,7 @@ func resolveTarget(t *regions.Topology, text string) ([]Change, error) {
 	}
 	clusters := clustersNamed(t, name)
 	if len(clusters) == 0 {
-		return nil, fmt.Errorf("%s: no region or cluster is named %q (%s)", text, name, regions.SuggestName(name, regionAndClusterNames(t)))
+		return nil, fmt.Errorf("%s: no region or cluster is named %q (%s)", text, name, texts.SuggestName(name, regionAndClusterNames(t)))
 	}
 	if clusters = withoutReadOnlyClusters(t, clusters, pool); len(clusters) == 0 {
 		return nil, fmt.Errorf("%s: %s has only read replicas. %s", text, name, readOnlyScaleHint(t, name, count))
@@ -154,7 +155,7 @@ func currentReplicaCount(t *regions.Topology, c regions.Cluster, pool string) (C
 	if len(c.Pools) == 0 {
 		if own := t.Metadata.Name; pool != "" && pool != own {
 			known := lists.Difference([]string{own, t.ReadPool()}, []string{""})
-			return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, regions.SuggestName(pool, known))
+			return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, texts.SuggestName(pool, known))
 		}
 		return change, nil
 	}
@@ -167,7 +168,7 @@ func currentReplicaCount(t *regions.Topology, c regions.Cluster, pool string) (C
 	case pool == "":
 		pool = names[0]
 	case !slices.Contains(names, pool):
-		return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, regions.SuggestName(pool, names))
+		return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, texts.SuggestName(pool, names))
 	}
 	change.Pool, change.Before = pool, c.Pools[pool]
 	return change, nil

@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -78,10 +79,10 @@ func withKubeconfigHint(err error, files []string) error {
 		if _, loadErr := parseKubeconfig(data); loadErr == nil {
 			continue
 		}
-		if found, ok := regions.DiagnoseText(regions.ToUTF8(data), 0); ok {
+		if found, ok := regions.DiagnoseText(texts.Decode(data), 0); ok {
 			return fmt.Errorf("%w; %s: %w", err, file, found)
 		}
-		if encoding := regions.DetectEncoding(data); encoding != (regions.Encoding{}) {
+		if encoding := texts.DetectEncoding(data); encoding != (texts.Encoding{}) {
 			return fmt.Errorf("%w; %s is encoded as %s: save it as UTF-8", err, file, encoding)
 		}
 	}

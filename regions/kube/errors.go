@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -22,9 +23,9 @@ type Unreachable struct {
 
 func (e *Unreachable) Error() string {
 	if httpStatusCode(e.Err) != 0 {
-		return "cluster " + e.Cluster + " is unavailable: " + regions.SafeLine(e.Reason())
+		return "cluster " + e.Cluster + " is unavailable: " + texts.SafeLine(e.Reason())
 	}
-	return "cluster " + e.Cluster + " is unreachable: " + regions.SafeLine(e.Reason())
+	return "cluster " + e.Cluster + " is unreachable: " + texts.SafeLine(e.Reason())
 }
 
 // Reason returns the message without the cluster's name. Text from the server, a webhook or a credential plugin is not sanitised.
@@ -43,7 +44,7 @@ type Forbidden struct {
 }
 
 func (e *Forbidden) Error() string {
-	return "cluster " + e.Cluster + " " + regions.SafeLine(e.Reason())
+	return "cluster " + e.Cluster + " " + texts.SafeLine(e.Reason())
 }
 
 // Reason returns the message without the cluster's name.
@@ -69,7 +70,7 @@ func WithoutClusterName(err error) error {
 
 // OneLineError is like WithoutClusterName, but also collapses the message to one line.
 func OneLineError(err error) error {
-	return reasonOnlyError{regions.SafeLine(WithoutClusterName(err).Error()), err}
+	return reasonOnlyError{texts.SafeLine(WithoutClusterName(err).Error()), err}
 }
 
 type reasonOnlyError struct {
@@ -89,7 +90,7 @@ type requestError struct {
 }
 
 func (e requestError) Error() string {
-	return "cluster " + e.cluster + ": " + regions.SafeLine(e.Reason())
+	return "cluster " + e.cluster + ": " + texts.SafeLine(e.Reason())
 }
 
 // Reason returns the message without the cluster's name.
@@ -108,7 +109,7 @@ type FieldConflictError struct {
 func (e *FieldConflictError) Error() string {
 	fields := make([]string, len(e.Fields))
 	for i, f := range e.Fields {
-		fields[i] = fmt.Sprintf("field manager %s owns %s", regions.SafeValue(f.Manager), regions.SafeValue(f.Field))
+		fields[i] = fmt.Sprintf("field manager %s owns %s", texts.SafeValue(f.Manager), texts.SafeValue(f.Field))
 	}
 	return fmt.Sprintf("cluster %s: cannot apply %s: %s", e.Cluster, e.Object, strings.Join(fields, ", "))
 }
@@ -126,7 +127,7 @@ type ObjectChangedError struct {
 }
 
 func (e *ObjectChangedError) Error() string {
-	return fmt.Sprintf("cluster %s: %s: %v: %s", e.Cluster, e.Object, ErrObjectChanged, regions.SafeLine(fmt.Sprint(e.Err)))
+	return fmt.Sprintf("cluster %s: %s: %v: %s", e.Cluster, e.Object, ErrObjectChanged, texts.SafeLine(fmt.Sprint(e.Err)))
 }
 
 func (e *ObjectChangedError) Unwrap() error { return e.Err }
@@ -150,10 +151,10 @@ func (e *LeaseHeldError) HeldBy() string { return e.Holder }
 func (e *LeaseHeldError) Error() string {
 	info := ""
 	if e.Info != "" {
-		info = " (" + regions.SafeValue(e.Info) + ")"
+		info = " (" + texts.SafeValue(e.Info) + ")"
 	}
 	return fmt.Sprintf("cluster %s: Lease %s is held by %s%s; it expires at %s unless renewed", e.Cluster, e.Lease,
-		regions.SafeValue(e.Holder), info, e.Expires.UTC().Format(time.RFC3339))
+		texts.SafeValue(e.Holder), info, e.Expires.UTC().Format(time.RFC3339))
 }
 
 // LeaseLost is the error for a Lease that another run has taken, or that was released or deleted.
@@ -168,7 +169,7 @@ func (e *LeaseLost) Error() string {
 		return fmt.Sprintf("cluster %s: lost Lease %s (the deployment lock): it was released or deleted", e.Cluster, e.Lease)
 	}
 	return fmt.Sprintf("cluster %s: lost Lease %s (the deployment lock): it is now held by %s", e.Cluster, e.Lease,
-		regions.SafeValue(e.Holder))
+		texts.SafeValue(e.Holder))
 }
 
 // ProtectedKindError reports that Delete refused an object because deleting its kind can destroy data.
@@ -192,5 +193,5 @@ type NotManagedError struct {
 func (e *NotManagedError) Error() string {
 	return fmt.Sprintf("cluster %s: %s was not deleted, because %s no longer manages it. Its field managers are now: %s. If the object "+
 		"is not needed, delete it manually and re-run the command", e.Cluster, e.Object, ManagerQuorate,
-		cmp.Or(regions.SafeLine(strings.Join(e.Managers, ", ")), "none"))
+		cmp.Or(texts.SafeLine(strings.Join(e.Managers, ", ")), "none"))
 }

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -126,7 +127,7 @@ func (h helperPodClient) ReadStagingPVC(ctx context.Context, scope Scope, staged
 
 // ReadPV returns a PersistentVolume.
 func (h helperPodClient) ReadPV(ctx context.Context, name string) (pv *corev1.PersistentVolume, err error) {
-	err = h.doRead(ctx, "get PersistentVolume/"+regions.SafeValue(name), func(ctx context.Context) (err error) {
+	err = h.doRead(ctx, "get PersistentVolume/"+texts.SafeValue(name), func(ctx context.Context) (err error) {
 		pv, err = h.clientset.CoreV1().PersistentVolumes().Get(ctx, name, metav1.GetOptions{})
 		return err
 	})

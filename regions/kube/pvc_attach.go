@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -45,7 +46,7 @@ func (k volumeRetainer) AttachVolume(ctx context.Context, scope Scope, disk regi
 			}
 		}
 		return fmt.Errorf("cluster %s: something in the cluster reverts changes to PersistentVolume/%s. Check for a controller or "+
-			"admission webhook that sets the reclaim policy, then re-run the command", k.name, regions.SafeValue(disk.Volume))
+			"admission webhook that sets the reclaim policy, then re-run the command", k.name, texts.SafeValue(disk.Volume))
 	})
 }
 
@@ -103,7 +104,7 @@ func (a attachment) origin() *retentionInfo {
 }
 
 func (k volumeRetainer) checkAttachable(a attachment) error {
-	volume, claim := "PersistentVolume/"+regions.SafeValue(a.recorded.Volume), regions.SafeValue(a.recorded.Claim)
+	volume, claim := "PersistentVolume/"+texts.SafeValue(a.recorded.Volume), texts.SafeValue(a.recorded.Claim)
 	const restoreAgain = "To continue with other volumes, run `quorate backup restore FILE`"
 	switch {
 	case a.pv == nil:

@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -42,7 +43,7 @@ func (k volumeRetainer) DiscardVolume(ctx context.Context, scope Scope, disk reg
 	}
 	blocking, err := helperPodClient(k).deleteHelperPodsUsing(ctx, scope, disk.Claim)
 	if blocking != "" {
-		remains.Awaited += "; delete helper pod " + regions.SafeValue(blocking) + ", which quorate has no permission to delete"
+		remains.Awaited += "; delete helper pod " + texts.SafeValue(blocking) + ", which quorate has no permission to delete"
 	}
 	return remains, err
 }
@@ -87,15 +88,15 @@ func (d liveVolume) isBoundTo(other *corev1.PersistentVolumeClaim, retention *re
 
 // deletionStatus describes what remains of the PVC and PV. denied means that reading or patching the PV is forbidden.
 func (d liveVolume) deletionStatus(denied bool) regions.DeletionRemnants {
-	volume := "PV " + regions.SafeValue(d.recorded.Volume)
+	volume := "PV " + texts.SafeValue(d.recorded.Volume)
 	switch {
 	case d.pvc != nil:
-		return regions.DeletionRemnants{Awaited: "PVC " + regions.SafeValue(d.recorded.Claim) + " to be deleted, which happens once no " +
+		return regions.DeletionRemnants{Awaited: "PVC " + texts.SafeValue(d.recorded.Claim) + " to be deleted, which happens once no " +
 			"pod uses it" +
 			regions.FinalizersSuffix(d.pvc.Finalizers)}
 	case d.retainingPVC != "":
 		return regions.DeletionRemnants{Retained: true, Stays: volume + " was not deleted, because it belongs to retained PVC " +
-			regions.SafeValue(d.retainingPVC)}
+			texts.SafeValue(d.retainingPVC)}
 	case denied && d.pv == nil:
 		return regions.DeletionRemnants{Stays: "no permission to read " + volume + ", so its deletion could not be verified"}
 	case !d.isClaimedByRecordedPVC():
@@ -105,7 +106,7 @@ func (d liveVolume) deletionStatus(denied bool) regions.DeletionRemnants {
 			describeBackingDisk(d.pv) +
 			" were not deleted. Delete both manually"}
 	case d.pv.Status.Message != "":
-		return regions.DeletionRemnants{Awaited: volume + " to be deleted (" + regions.SafeValue(d.pv.Status.Message) + ")"}
+		return regions.DeletionRemnants{Awaited: volume + " to be deleted (" + texts.SafeValue(d.pv.Status.Message) + ")"}
 	}
 	return regions.DeletionRemnants{Awaited: volume + " to be deleted by its provisioner" + regions.FinalizersSuffix(d.pv.Finalizers)}
 }
@@ -114,13 +115,13 @@ func (d liveVolume) deletionStatus(denied bool) regions.DeletionRemnants {
 func describeBackingDisk(volume *corev1.PersistentVolume) string {
 	switch source := volume.Spec.PersistentVolumeSource; {
 	case source.CSI != nil:
-		return "disk " + regions.SafeValue(source.CSI.VolumeHandle) + " of " + regions.SafeValue(source.CSI.Driver)
+		return "disk " + texts.SafeValue(source.CSI.VolumeHandle) + " of " + texts.SafeValue(source.CSI.Driver)
 	case source.Local != nil:
-		return regions.SafeValue(source.Local.Path) + " on its node"
+		return texts.SafeValue(source.Local.Path) + " on its node"
 	case source.HostPath != nil:
-		return regions.SafeValue(source.HostPath.Path) + " on its node"
+		return texts.SafeValue(source.HostPath.Path) + " on its node"
 	case source.NFS != nil:
-		return regions.SafeValue(source.NFS.Server + ":" + source.NFS.Path)
+		return texts.SafeValue(source.NFS.Server + ":" + source.NFS.Path)
 	}
 	return "its backing disk (see the PV's spec)"
 }

@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -166,8 +167,8 @@ func (k volumeRetainer) readLiveVolume(ctx context.Context, scope Scope, disk re
 
 func (k volumeRetainer) foreignPVCError(scope Scope, disk regions.RetainedVolumeRef) error {
 	return fmt.Errorf("cluster %s: the state ConfigMap lists PVC %s for replica %s, but the PVC does not belong to that replica. The "+
-		"PVC was not changed. Remove the PVC's entry from ConfigMap/%s/%s", k.name, regions.SafeValue(disk.Claim),
-		regions.SafeValue(disk.Replica.String()), scope.Namespace, regions.StateConfigMapName(scope.Deployment))
+		"PVC was not changed. Remove the PVC's entry from ConfigMap/%s/%s", k.name, texts.SafeValue(disk.Claim),
+		texts.SafeValue(disk.Replica.String()), scope.Namespace, regions.StateConfigMapName(scope.Deployment))
 }
 
 func (k volumeRetainer) preconditionError(d liveVolume, reason string) error {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -55,7 +56,7 @@ func (k kubeletClient) getStatsSummary(ctx context.Context, node string, into *k
 	defer cancel()
 	proxyRequest := k.clientset.CoreV1().RESTClient().Get().Resource("nodes").Name(node).SubResource("proxy").Suffix("stats", "summary")
 	if err := proxyRequest.Error(); err != nil {
-		return fmt.Errorf("cannot query the kubelet on node %s: %w", regions.SafeValue(node), err)
+		return fmt.Errorf("cannot query the kubelet on node %s: %w", texts.SafeValue(node), err)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, proxyRequest.URL().String(), http.NoBody)
 	if err != nil {

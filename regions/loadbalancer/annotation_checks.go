@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -28,7 +29,7 @@ func (f Finding) IsSameProblem(other Finding) bool {
 }
 
 // String returns the annotation and the message.
-func (f Finding) String() string { return regions.SafeLine("annotation " + f.Key + " " + f.Message) }
+func (f Finding) String() string { return texts.SafeLine("annotation " + f.Key + " " + f.Message) }
 
 // Desired returns the Services that a topology specifies, with only their replicas and settings.
 func Desired(t *regions.Topology) []regions.LoadBalancerState {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -47,7 +48,7 @@ func MissingAddressReason(id regions.ReplicaID, lb *regions.LoadBalancerState) s
 		return fmt.Sprintf("Service %s does not exist. Run `quorate apply` to create it", name)
 	case lb.ResolveError != "" && len(lb.IPs) == 0:
 		return fmt.Sprintf("the host name of Service %s does not resolve (%s). Check that this machine can resolve it", name,
-			regions.SafeLine(lb.ResolveError))
+			texts.SafeLine(lb.ResolveError))
 	case len(lb.IPs) == 0:
 		return fmt.Sprintf("Service %s has no load balancer address yet. Check its events with `kubectl describe service %[1]s`", name)
 	}

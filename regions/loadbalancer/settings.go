@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -144,9 +145,9 @@ func Problem(lb *regions.LoadBalancerState) string {
 	case lb.Terminating:
 		return "is being deleted"
 	case len(lb.IPs) == 0 && lb.ResolveError != "":
-		return "has a host name that does not resolve on this machine (" + regions.SafeLine(lb.ResolveError) + ")"
+		return "has a host name that does not resolve on this machine (" + texts.SafeLine(lb.ResolveError) + ")"
 	case len(lb.IPs) == 0 && lb.Warning != "":
-		return "has no address (last warning event: " + regions.SafeLine(lb.Warning) + ")"
+		return "has no address (last warning event: " + texts.SafeLine(lb.Warning) + ")"
 	case len(lb.IPs) == 0:
 		return "has no address"
 	case !lb.SelectsPod:

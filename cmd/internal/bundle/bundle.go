@@ -22,6 +22,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podlogs"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -175,7 +176,7 @@ func (a *archive) add(name, text string) {
 			return strings.TrimSpace(a.encode(a.mask(value)))
 		})
 	}
-	if text = regions.SafeText(text); a.err == nil {
+	if text = texts.SafeText(text); a.err == nil {
 		a.err = a.tar.WriteHeader(&tar.Header{Name: path.Join(a.root, name), Mode: 0o600, Size: int64(len(text)), ModTime: a.time})
 	}
 	if a.err == nil {

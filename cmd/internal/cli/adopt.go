@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/adopt"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // defaultAdoptedManagers returns the field managers whose fields adopt always takes over: Helm, server-side `kubectl apply`, and the other
@@ -100,7 +100,7 @@ func (a adoptCmd) adopt(ctx context.Context, o adoptOptions) error {
 	a.session.File = file
 	fmt.Fprintf(a.err, "generated %s and %s from the running database\n", file, filepath.Join(o.dir, "base"))
 	for _, note := range result.Notes {
-		fmt.Fprintln(a.err, "note: "+regions.SafeLine(note))
+		fmt.Fprintln(a.err, "note: "+texts.SafeLine(note))
 	}
 	if len(o.into) > 0 && len(o.options.Authorities) > 0 {
 		fmt.Fprintf(a.err, "start the DNS server before adopting the database: quorate dns serve -f %s --listen %s\n",

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/gitsync"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -60,7 +61,7 @@ func (w plannerFlags) validateSyncedManagers() error {
 	for _, manager := range w.ForceManagers {
 		if tool := regions.GitOpsToolFromManager(manager); tool != "" && w.ExpectsSync {
 			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--force-manager %s would take fields from %s, which applies the "+
-				"overlays", regions.SafeValue(manager), tool)), "remove --force-manager "+regions.SafeValue(manager))
+				"overlays", texts.SafeValue(manager), tool)), "remove --force-manager "+texts.SafeValue(manager))
 		}
 	}
 	return nil

@@ -14,9 +14,9 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/archive"
-	"quorate.dev/quorate/regions"
 )
 
 // This file has the forms of the backup commands that use spec.archive instead of a file.
@@ -64,7 +64,7 @@ func (f *sourceFlags) rejectSplitTime(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	return failure.WithHint(failure.InvalidInput(errors.New("--time: the shell has split the time at its spaces")),
-		"quote it: --time "+planner.ShellQuote(regions.SafeLine(whole)))
+		"quote it: --time "+planner.ShellQuote(texts.SafeLine(whole)))
 }
 
 var timeWordsPattern = regexp.MustCompile(`(^| )\d\d?:\d\d|^([A-Z]{1,5}|\+[\d:]+)$`)

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/uploader"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -157,7 +158,7 @@ func (c *backupScheduleCmd) completeOptions(t *regions.Topology) error {
 	}
 	for _, name := range lists.Difference(c.clusters, regions.ClusterNames(t)) {
 		problems = multierror.Append(problems, fmt.Errorf("--cluster %q is not in the topology: %s", name,
-			regions.SuggestName(name, regions.ClusterNames(t))))
+			texts.SuggestName(name, regions.ClusterNames(t))))
 	}
 	if err := problems.ErrorOrNil(); err != nil {
 		return failure.InvalidInput(err)
@@ -174,7 +175,7 @@ func (c *backupScheduleCmd) completeOptions(t *regions.Topology) error {
 
 func (a *app) readUploader(ctx context.Context, file, kubeconfigSecret string, what uploader.Content) (spec uploader.Spec, err error) {
 	data, err := session.ReadFile(ctx, file, a.session.AlsoRead...)
-	if data = regions.ToUTF8(data); err == nil {
+	if data = texts.Decode(data); err == nil {
 		if spec, err = uploader.Parse(data, kubeconfigSecret, what); err == nil {
 			warnInvisibleCharacter(a.err, file, data)
 			return spec, nil
@@ -190,7 +191,7 @@ func (a *app) readUploader(ctx context.Context, file, kubeconfigSecret string, w
 // applyCommands returns the comment lines that install one cluster's schedule.
 func (c *backupScheduleCmd) applyCommands(t *regions.Topology, name string) string {
 	cluster, _ := t.ClusterByName(name)
-	kubectl := "#   kubectl --context " + regions.SafeLine(planner.ShellQuote(cluster.Context))
+	kubectl := "#   kubectl --context " + texts.SafeLine(planner.ShellQuote(cluster.Context))
 	return fmt.Sprintf("%s apply -f backup.yaml -l %s=%s\n", kubectl, backupClusterLabel, name) +
 		fmt.Sprintf("%s -n %s create secret generic %s --from-file=config=PATH_TO_KUBECONFIG\n", kubectl, c.namespace, c.name)
 }

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/jobfiles"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 )
@@ -62,7 +63,7 @@ func (run *scheduledCommand) addTSIGKeys(t *regions.Topology, s cronJobOptions) 
 		}
 		if file != "" && s.imageTopology == "" {
 			return failure.WithHint(failure.InvalidInput(fmt.Errorf("the Job needs the TSIG key in %s (rfc2136.%sFile) to publish DNS "+
-				"records, but a secret cannot be stored in its ConfigMap", regions.SafeValue(file), field)),
+				"records, but a secret cannot be stored in its ConfigMap", texts.SafeValue(file), field)),
 				fmt.Sprintf("in the topology, replace %[1]sFile with `%[1]sEnv: VARIABLE`, and set %[1]sName. The Job then reads the "+
 					"key from a Secret", field))
 		}
@@ -82,7 +83,7 @@ func (a *app) placeScheduledPod(run *scheduledCommand, d *session.Deployment, cl
 		run.placement = corev1.PodSpec{ImagePullSecrets: run.placement.ImagePullSecrets}
 	case len(dropped) > 0 && len(clusters) > 1:
 		fmt.Fprintf(a.err, "note: the Job's nodeSelector omits %s, which differs between the clusters. To use one cluster's, pass "+
-			"--cluster\n", regions.SafeValue(strings.Join(dropped, ", ")))
+			"--cluster\n", texts.SafeValue(strings.Join(dropped, ", ")))
 	}
 }
 
@@ -110,7 +111,7 @@ func (a *app) checkProgramInImage(what string, argv []string, dir string, s cron
 	})
 	if at >= 0 && s.imageTopology == "" {
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s uses the local file %s, which the Job will not have", what,
-			regions.SafeValue(argv[at]))), "add the file to the image in --image, and use its absolute path there")
+			texts.SafeValue(argv[at]))), "add the file to the image in --image, and use its absolute path there")
 	}
 	a.noteProgramInImage("the Job runs "+what, argv[0])
 	return nil
@@ -118,5 +119,5 @@ func (a *app) checkProgramInImage(what string, argv []string, dir string, s cron
 
 func (a *app) noteProgramInImage(reason, program string) {
 	fmt.Fprintf(a.err, "note: %s, so the image in --image must contain %s. quorate's own image has no other programs\n", reason,
-		regions.SafeValue(program))
+		texts.SafeValue(program))
 }

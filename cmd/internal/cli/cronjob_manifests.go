@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -148,7 +149,7 @@ func (a *app) printCronJobManifests(run scheduledCommand, s cronJobOptions, head
 
 // describePullSecrets returns a comment line, or "" if the pod has no pull Secrets.
 func describePullSecrets(run scheduledCommand, namespace string) string {
-	names := lists.Map(run.placement.ImagePullSecrets, func(s corev1.LocalObjectReference) string { return regions.SafeValue(s.Name) })
+	names := lists.Map(run.placement.ImagePullSecrets, func(s corev1.LocalObjectReference) string { return texts.SafeValue(s.Name) })
 	if len(names) == 0 {
 		return ""
 	}

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/dns/stub"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // printEditedFile prints the --corefile or --values file with one cluster's stub domain entry added or removed.
@@ -105,8 +105,8 @@ func readFlagFileAsUTF8(ctx context.Context, flag, path string) (text string, no
 	if err != nil {
 		return "", nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("--%s: %w", flag, err)), "pass a readable file to --"+flag)
 	}
-	encoding := regions.DetectEncoding(data)
-	if encoding == (regions.Encoding{}) {
+	encoding := texts.DetectEncoding(data)
+	if encoding == (texts.Encoding{}) {
 		return string(data), nil, nil
 	}
 	text = strings.TrimPrefix(string(encoding.Decode(data)), "\ufeff")

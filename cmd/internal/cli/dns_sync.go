@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/dns/sync"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -112,7 +113,7 @@ func (a dnsSyncCmd) printStartupMessages(observed []planner.Observation, elector
 	for _, o := range observed {
 		if o.Unreachable != "" {
 			fmt.Fprintf(a.err, "cluster %s is unreachable; its DNS records are left unchanged until it recovers: %s\n", o.Cluster,
-				regions.SafeLine(o.Unreachable))
+				texts.SafeLine(o.Unreachable))
 		}
 	}
 	if elector == nil {
@@ -172,7 +173,7 @@ func describeElectionEvent(event sync.ElectionEvent, leaseCluster, lease, leader
 	case sync.EventStoppedLeading:
 		return "no longer the leader: stopped writing DNS records"
 	case sync.EventStandby:
-		return "standing by: " + regions.SafeValue(leader) + " is the leader and holds " + lease
+		return "standing by: " + texts.SafeValue(leader) + " is the leader and holds " + lease
 	case sync.EventLeaseClusterUnreachable:
 		return "cluster " + leaseCluster + " is unreachable, and it holds the leader election Lease. Until the cluster recovers, this " +
 			"process " +

@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
@@ -32,7 +33,7 @@ func resolveDrillArg(cmd *cobra.Command, argument string) (string, error) {
 		return "", failure.WithHint(fmt.Errorf("%q is neither a drill type (%s) nor a readable file", argument,
 			strings.Join(drillTypeNames(), ", ")), "see `quorate drill run --help`")
 	}
-	data = regions.ToUTF8(data)
+	data = texts.Decode(data)
 	if err := yamlnode.Check(data); err != nil {
 		return "", fmt.Errorf("%s: %w", argument, err)
 	}
@@ -58,7 +59,7 @@ func decodeDrillFields(data []byte) (fields map[string]yaml.Node, err error) {
 	invalid, isInvalid := errors.AsType[*yaml.TypeError](err)
 	switch {
 	case isInvalid && strings.Contains(invalid.Errors[0], "already defined"):
-		return nil, failure.WithHint(errors.New(regions.SafeLine(invalid.Errors[0])),
+		return nil, failure.WithHint(errors.New(texts.SafeLine(invalid.Errors[0])),
 			"give each field once. A query can have several statements, and a repeatable field takes a list")
 	case isInvalid:
 		return nil, errors.New("not a drill file: expected a YAML mapping with fields such as `drill: region-loss`")
@@ -94,7 +95,7 @@ func parseDrillFile(data []byte, flags *pflag.FlagSet) (string, error) {
 		case key == flagSkipBackupCheck:
 			err = fmt.Errorf("a drill file cannot waive the backup check: pass --%s on the command line instead", key)
 		case !slices.Contains(known, key):
-			err = fmt.Errorf("unknown field %q: %s", key, regions.SuggestName(key, known))
+			err = fmt.Errorf("unknown field %q: %s", key, texts.SuggestName(key, known))
 		case key == "drill":
 			name = value.Value
 		case !flags.Changed(flagForDrillField(key)):

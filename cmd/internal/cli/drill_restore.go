@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/drill/restoredrill"
@@ -98,7 +99,7 @@ func (o *drillOptions) completeRestore(flags *pflag.FlagSet, now time.Time) (pro
 // requireRestoreDrillSupport also suits a schedule, which contacts no cluster.
 func requireRestoreDrillSupport(t *regions.Topology, cluster string) error {
 	if names := regions.ClusterNames(t); cluster != "" && !slices.Contains(names, cluster) {
-		return failure.InvalidInput(fmt.Errorf("--restore-in %q is not in the topology: %s", cluster, regions.SuggestName(cluster, names)))
+		return failure.InvalidInput(fmt.Errorf("--restore-in %q is not in the topology: %s", cluster, texts.SuggestName(cluster, names)))
 	}
 	if t.Spec.Archive != nil {
 		return nil

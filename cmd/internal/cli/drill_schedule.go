@@ -21,6 +21,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/uploader"
 	"quorate.dev/quorate/internal/redact"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -168,7 +169,7 @@ func (a drillCmd) checkScheduledDrill(declared session.TopologyFile, o drillOpti
 			}
 		} else if address, err := url.Parse(probe); err == nil && address.User != nil {
 			return failure.WithHint(failure.InvalidInput(fmt.Errorf("cannot store the probe of %s in the Job's ConfigMap, because its URL "+
-				"contains credentials", regions.SafeValue(address.Host))), "probe an address that needs no credentials")
+				"contains credentials", texts.SafeValue(address.Host))), "probe an address that needs no credentials")
 		}
 	}
 	rollout := declared.Topology.Spec.Rollout

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
@@ -68,5 +69,5 @@ func findDrillTarget(t *regions.Topology, name, target string) (simulator.Failur
 		return simulator.Failure{}, fmt.Errorf("drill type \"%s\" requires a target. Set --lose to one of: %s", name,
 			strings.Join(known, ", "))
 	}
-	return simulator.Failure{}, fmt.Errorf("--lose %s: no such %s in the topology (%s)", target, scope, regions.SuggestName(target, known))
+	return simulator.Failure{}, fmt.Errorf("--lose %s: no such %s in the topology (%s)", target, scope, texts.SuggestName(target, known))
 }

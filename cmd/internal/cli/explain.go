@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 func explainCommand(a *app) *cobra.Command {
@@ -39,7 +39,7 @@ func printExplanation(a *app, query string) error {
 	case len(found) == 0:
 		hint := "copy the code from the message, or run `quorate explain spec` to list the topology's fields"
 		names := lists.Map(all.Names(), func(name string) string { return strings.TrimPrefix(name, "spec.") })
-		if near := regions.ClosestName(strings.TrimPrefix(query, "spec."), names); near != "" {
+		if near := texts.ClosestName(strings.TrimPrefix(query, "spec."), names); near != "" {
 			hint = "did you mean `quorate explain " + near + "`?"
 		}
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%.80q is not a known code or topology field", query)), hint)

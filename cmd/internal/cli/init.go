@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/discover"
 )
@@ -145,7 +146,7 @@ func (f initOptions) checkReplicaContexts(contexts []string) error {
 	for _, name := range slices.Sorted(maps.Keys(f.ContextReplicas)) {
 		if !slices.Contains(contexts, name) {
 			return failure.InvalidInput(fmt.Errorf("--replicas: unknown context %q (%s). Pass the flag once for each context", name,
-				regions.SafeLine(regions.SuggestName(name, contexts))))
+				texts.SafeLine(texts.SuggestName(name, contexts))))
 		}
 	}
 	return nil
@@ -253,7 +254,7 @@ func (f initOptions) readProfile() (profiles.Profile, error) {
 		return facts, failure.InvalidInput(fmt.Errorf("%s: %w", flag, problems))
 	case facts.Name == "":
 		return facts, failure.InvalidInput(fmt.Errorf("%s: unknown built-in profile %q (%s)", flag, f.Profile,
-			regions.SuggestName(f.Profile, profiles.Names())))
+			texts.SuggestName(f.Profile, profiles.Names())))
 	case f.Issuer != "" && len(facts.Certificates.Issued) == 0:
 		return facts, failure.InvalidInput(fmt.Errorf("--issuer is not supported with %s %s, because that profile does not "+
 			"configure TLS certificates for the replicas", flag, f.Profile))

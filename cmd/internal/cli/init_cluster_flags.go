@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // initClusterFlags holds the flags of the form CONTEXT=VALUE that replace what init discovers.
@@ -28,7 +28,7 @@ func (f *initOptions) parseClusterFlags(contexts []string) error {
 				errs = append(errs, fmt.Errorf("%s: expected CONTEXT=%s. Pass the flag once for each context", flag, form))
 			case !slices.Contains(contexts, value[:at]):
 				errs = append(errs, fmt.Errorf("%s: unknown context %q (%s). Pass the flag once for each context", flag, value[:at],
-					regions.SafeLine(regions.SuggestName(value[:at], contexts))))
+					texts.SafeLine(texts.SuggestName(value[:at], contexts))))
 			default:
 				out[value[:at]] = append(out[value[:at]], strings.Split(value[at+1:], ",")...)
 			}

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/discover"
 )
@@ -52,7 +53,7 @@ func (a initCmd) generateExample(ctx context.Context, f initOptions, profile pro
 // was passed.
 func (a initCmd) ensureExampleBase(f initOptions, named bool) error {
 	dir := filepath.Join(filepath.Dir(f.output), f.Base)
-	shown, manifests := regions.SafeValue(dir), profiles.ExampleManifests(f.Profile, f.Name)
+	shown, manifests := texts.SafeValue(dir), profiles.ExampleManifests(f.Profile, f.Name)
 	entries, err := os.ReadDir(dir)
 	hasOwnManifests := slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		if strings.HasPrefix(e.Name(), ".") {
@@ -70,7 +71,7 @@ func (a initCmd) ensureExampleBase(f initOptions, named bool) error {
 		fmt.Fprintf(a.err, "note: the example uses the existing manifests in directory %s\n", shown)
 	case len(manifests) == 0:
 		return failure.InvalidInput(fmt.Errorf("profile %s has no manifests, and directory %s is missing or empty. Pass your kustomize "+
-			"directory with --base, relative to the topology file", regions.SafeValue(f.Profile), shown))
+			"directory with --base, relative to the topology file", texts.SafeValue(f.Profile), shown))
 	case f.output == "-":
 		fmt.Fprintf(a.err, "note: the example needs manifests in directory %s. To write placeholders, omit \"--output-file -\"\n", shown)
 	default:
@@ -91,7 +92,7 @@ func (a initCmd) writeExampleManifests(dir string, manifests map[string][]byte) 
 			}
 		}
 	}
-	fmt.Fprintf(a.err, "note: wrote placeholder manifests to directory %s; adapt them to your database\n", regions.SafeValue(dir))
+	fmt.Fprintf(a.err, "note: wrote placeholder manifests to directory %s; adapt them to your database\n", texts.SafeValue(dir))
 	return nil
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // promptForProfile offers the database that the image is named after. Without a terminal, it returns an error.
@@ -30,7 +30,7 @@ func (a initCmd) promptForProfile(ctx context.Context, f *initOptions) error {
 func (f initOptions) describeInvalidProfile(name string) string {
 	f.Profile = name
 	if _, err := f.readProfile(); name != "" && err != nil {
-		return regions.SafeLine(strings.TrimPrefix(err.Error(), "--profile: "))
+		return texts.SafeLine(strings.TrimPrefix(err.Error(), "--profile: "))
 	}
 	return ""
 }

@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/discover"
 )
@@ -116,7 +117,7 @@ func normalizeRegistry(text string) string {
 func describeInvalidRegistry(registry string) string {
 	if _, err := reference.ParseNormalizedNamed(registry + "/quorate:v1"); err != nil {
 		return fmt.Sprintf("invalid registry %s: expected a lower-case host and path, such as registry.example.com/team",
-			regions.SafeValue(registry))
+			texts.SafeValue(registry))
 	}
 	return ""
 }

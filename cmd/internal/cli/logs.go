@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/redact"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 type logsCmd struct {
@@ -91,7 +91,7 @@ func (c *logsCmd) printLogs(ctx context.Context, target string) error {
 	}
 	reader := podlogs.Reader{
 		Options: c.options, PollInterval: 2 * time.Second, Print: c.printLine,
-		Warn: func(err error) { fmt.Fprintln(c.err, "warning: "+regions.SafeLine(redact.URLPasswords(err.Error()))) },
+		Warn: func(err error) { fmt.Fprintln(c.err, "warning: "+texts.SafeLine(redact.URLPasswords(err.Error()))) },
 	}
 	if reader.Sources, err = c.selectSources(w, target); err != nil {
 		return err
@@ -140,6 +140,6 @@ func (c *logsCmd) printLine(line podlogs.Line) error {
 		}
 		text = string(encoded)
 	}
-	_, err := fmt.Fprintln(c.strictOut, regions.SafeText(text))
+	_, err := fmt.Fprintln(c.strictOut, texts.SafeText(text))
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -40,7 +41,7 @@ func passwordCommand(a *app) *cobra.Command {
 // undeclaredRoleHint names a similar role first, because adding a misspelt one would create it and leave the old password valid.
 func undeclaredRoleHint(role string, declared []regions.DeclaredRole) string {
 	names := lists.Map(declared, func(r regions.DeclaredRole) string { return r.Name })
-	if similar := regions.ClosestName(role, names); similar != "" {
+	if similar := texts.ClosestName(role, names); similar != "" {
 		return "names are case-sensitive. Did you mean `quorate password rotate " + planner.ShellQuote(similar) + "`?"
 	}
 	if len(names) > 0 {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // rolloutControlCmd implements `quorate pause`, `quorate resume` and `quorate approve`.
@@ -96,7 +96,7 @@ func (a rolloutControlCmd) approveRegions(ctx context.Context, names []string) e
 	if len(clusters) == 0 {
 		return err
 	}
-	text := fmt.Sprintf("Run %s is approved to proceed in %s.", regions.SafeValue(run), strings.Join(names, ", "))
+	text := fmt.Sprintf("Run %s is approved to proceed in %s.", texts.SafeValue(run), strings.Join(names, ", "))
 	if a.session.DryRun {
 		text = describeDryRun(clusters, text)
 	}

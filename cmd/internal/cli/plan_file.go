@@ -9,8 +9,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/atomicfile"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // maxPlanFileSize is far more than a plan for a thousand clusters needs.
@@ -24,7 +24,7 @@ func readSavedPlan(file string) (*planner.SavedPlan, error) {
 	if err != nil {
 		return nil, failure.InvalidInput(err)
 	}
-	saved, err := planner.DecodeSaved(regions.ToUTF8(data))
+	saved, err := planner.DecodeSaved(texts.Decode(data))
 	if err != nil {
 		return nil, failure.InvalidInput(fmt.Errorf("%s: %w", file, err))
 	}

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/edit"
@@ -104,9 +105,9 @@ func (r *recoveryRun) planRecovery(ctx context.Context, file session.TopologyFil
 		p.clusters.IsMaintenance = true
 	}
 	if info, err := os.Stat(r.snapshot.Path); err == nil {
-		name, modified := regions.SafeValue(r.snapshot.Path), info.ModTime()
+		name, modified := texts.SafeValue(r.snapshot.Path), info.ModTime()
 		if r.snapshot.Entry != "" {
-			name, modified = regions.SafeValue(r.snapshot.Entry)+" in "+name, r.snapshot.EntryModified
+			name, modified = texts.SafeValue(r.snapshot.Entry)+" in "+name, r.snapshot.EntryModified
 		}
 		p.plan.Notes = slices.Concat([]string{fmt.Sprintf("the snapshot is %s (%d bytes, modified %s, %s)", name, r.snapshot.Size,
 			modified.UTC().Format(time.RFC3339), r.request.Snapshot)}, r.snapshot.Warnings(), p.plan.Notes)

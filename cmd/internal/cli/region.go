@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -85,7 +86,7 @@ func checkRegionExists(ctx context.Context, a *app, name string) error {
 	}
 	known := lists.Map(declared.Topology.Spec.Regions, func(r regions.Region) string { return r.Name })
 	if !slices.Contains(known, name) {
-		return failure.InvalidInput(fmt.Errorf("region %q not found in the topology (%s)", name, regions.SuggestName(name, known)))
+		return failure.InvalidInput(fmt.Errorf("region %q not found in the topology (%s)", name, texts.SuggestName(name, known)))
 	}
 	return nil
 }

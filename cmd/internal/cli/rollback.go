@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/planner/safety"
@@ -77,7 +78,7 @@ func (a rollbackCmd) rollback(ctx context.Context, run string, approval approval
 func (a *app) buildRollbackPlan(ctx context.Context, w *session.Clusters, observed []planner.Observation,
 	target regions.RollbackTarget,
 ) preparedPlan {
-	fmt.Fprintf(a.err, "rolling back to the topology of run %s (started %s)\n", regions.SafeValue(target.To.ID),
+	fmt.Fprintf(a.err, "rolling back to the topology of run %s (started %s)\n", texts.SafeValue(target.To.ID),
 		target.To.Started.UTC().Format(time.RFC3339))
 	plan := w.BuildPlan(ctx, observed, planner.Build)
 	for _, cluster := range w.SkippedClusters {
@@ -99,7 +100,7 @@ func (a *app) buildRollbackPlan(ctx context.Context, w *session.Clusters, observ
 // confirmUnverifiedRun prompts before a rollback to a run that too few clusters have recorded. Anyone with write access to one namespace
 // could forge a run in its state ConfigMap.
 func (a *app) confirmUnverifiedRun(ctx context.Context, target regions.RollbackTarget, approved bool) error {
-	run := regions.SafeValue(target.To.ID)
+	run := texts.SafeValue(target.To.ID)
 	if approved || !a.inTerminal {
 		return failure.WithHint(failure.UnsafePlan(fmt.Errorf("cannot verify that the recorded run %s is authentic: %s", run,
 			target.Doubt)),
@@ -107,7 +108,7 @@ func (a *app) confirmUnverifiedRun(ctx context.Context, target regions.RollbackT
 				"--to "+run+"` in a terminal, without --auto-approve")
 	}
 	fmt.Fprintf(a.err, "Cannot verify run %s (started %s by %s): %s. Review its topology with `quorate history %s --topology`.\n", run,
-		target.To.Started.UTC().Format(time.RFC3339), regions.SafeValue(target.To.Who), target.Doubt, run)
+		target.To.Started.UTC().Format(time.RFC3339), texts.SafeValue(target.To.Who), target.Doubt, run)
 	err := a.confirmAnswer(ctx, "To roll back to this run anyway, type its ID: ", target.To.ID)
 	if errors.Is(err, errNotApproved) {
 		return failure.WithHint(err, "to roll back to another run, pass its ID from `quorate history` to --to")
@@ -173,7 +174,7 @@ func (a *app) addRollbackHint(ctx context.Context, w *session.Clusters, runErr e
 // addRollbackNote adds the same suggestion to a new plan.
 func (a *app) addRollbackNote(ctx context.Context, w *session.Clusters, observed []planner.Observation, plan *planner.Plan) {
 	if out := a.session.SuggestRollback(ctx, w, observed); out != nil {
-		plan.Notes = append(plan.Notes, "run "+regions.SafeValue(out.Failed)+" failed; to revert its changes, run `quorate rollback`")
+		plan.Notes = append(plan.Notes, "run "+texts.SafeValue(out.Failed)+" failed; to revert its changes, run `quorate rollback`")
 	}
 }
 
@@ -216,7 +217,7 @@ func (a *app) observeAndPlanRollback(ctx context.Context, w *session.Clusters, t
 // instead.
 func (a *app) resumeRollback(ctx context.Context, w *session.Clusters, to regions.RollbackTarget, o approvalOptions) (preparedPlan, error) {
 	fmt.Fprintf(a.err, "run %s started rolling back this change but did not finish: resuming the rollback\n",
-		regions.SafeValue(to.To.ID))
+		texts.SafeValue(to.To.ID))
 	if o.dryRun {
 		return a.observeAndPlanRollback(ctx, w, to)
 	}

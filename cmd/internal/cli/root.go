@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
@@ -170,7 +171,7 @@ func (a *app) readSettingsFile(known *pflag.FlagSet) error {
 		}
 		return invalid(err, fixHint)
 	}
-	data = regions.ToUTF8(data)
+	data = texts.Decode(data)
 	if err := yamlnode.Check(data); err != nil {
 		return invalid(err, fixHint)
 	}

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -121,7 +122,7 @@ func (o sqlOptions) validateTarget(w *session.Clusters) (regions.ReplicaID, erro
 	case o.cluster != "":
 		return none, failure.InvalidInput(errors.New("--replica already includes the cluster: remove --cluster"))
 	case !slices.Contains(names, o.replica):
-		return none, failure.WithHint(failure.InvalidInput(fmt.Errorf("--replica %s: replica not found in %s", regions.SafeValue(o.replica),
+		return none, failure.WithHint(failure.InvalidInput(fmt.Errorf("--replica %s: replica not found in %s", texts.SafeValue(o.replica),
 			w.File)), "specify the replica as CLUSTER/POD, as shown by `quorate status`")
 	}
 	return regions.ParseReplicaID(o.replica)
@@ -170,7 +171,7 @@ func kubectlExecHint(w *session.Clusters, cluster string) string {
 		if container != "" {
 			container = " --container " + container
 		}
-		return fmt.Sprintf("kubectl --context %s --namespace %s exec --stdin --tty %s%s -- CLIENT", regions.SafeValue(c.Context),
+		return fmt.Sprintf("kubectl --context %s --namespace %s exec --stdin --tty %s%s -- CLIENT", texts.SafeValue(c.Context),
 			c.Namespace,
 			r.ID.Pod(), container)
 	}

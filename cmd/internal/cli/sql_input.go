@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -56,7 +56,7 @@ func (a sqlCmd) runWithInput(ctx context.Context, w *session.Clusters, target se
 // inputName returns the path of the file that standard input is redirected from, where the system reveals it.
 func (a sqlCmd) inputName() string {
 	if path, err := os.Readlink("/dev/fd/0"); err == nil && a.in == os.Stdin && strings.HasPrefix(path, "/") {
-		return regions.SafeLine(planner.ShellQuote(path))
+		return texts.SafeLine(planner.ShellQuote(path))
 	}
 	return "FILE"
 }
@@ -70,5 +70,5 @@ func (a sqlCmd) repeatArguments(args []string) (text string) {
 	if len(args) > 0 {
 		text += " -- " + strings.Join(lists.Map(args, planner.ShellQuote), " ")
 	}
-	return regions.SafeLine(text)
+	return texts.SafeLine(text)
 }

@@ -10,8 +10,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/suggest"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // completeSuggestions makes the commands in all further messages act on the deployment of this one. A value from the settings file needs
@@ -29,7 +29,7 @@ func (a *app) completeSuggestions(cmd *cobra.Command) {
 		isGiven := cmd.Flags().Changed(name) || a.env("QUORATE_"+strings.ToUpper(name)) != "" || name == "file" && a.hasTopologyArg
 		needsFlag := value != defaultTopologyFile || a.settings.InConfig(name) || a.env("QUORATE_FILE") != ""
 		if isGiven && needsFlag && a.isPrintablePath(value) {
-			quoted := regions.SafeLine(planner.ShellQuote(expandHomeDir(value, a.env)))
+			quoted := texts.SafeLine(planner.ShellQuote(expandHomeDir(value, a.env)))
 			c.Flags = append(c.Flags, suggest.Flag{Names: names, Value: quoted})
 		}
 	}

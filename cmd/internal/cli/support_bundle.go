@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/atomicfile"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 type supportBundleCmd struct {
@@ -109,7 +109,7 @@ func (c *supportBundleCmd) prepareBundle(ctx context.Context) (*bundle.Bundle, e
 func (c *supportBundleCmd) printSummary(file string, m bundle.Manifest) error {
 	if len(m.Problems) > 0 {
 		fmt.Fprintf(c.err, "warning: the archive is incomplete, and its bundle.json lists all causes. The first: %s\n",
-			regions.SafeLine(m.Problems[0]))
+			texts.SafeLine(m.Problems[0]))
 	}
 	if m.Logs {
 		fmt.Fprintln(c.err, "warning: logs can contain data from the database, and secrets. Review them before you "+

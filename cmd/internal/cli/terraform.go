@@ -19,8 +19,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/terraform"
 	"quorate.dev/quorate/internal/redact"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 type terraformCmd struct{ *app }
@@ -163,13 +163,13 @@ func readTerraformQuery(in io.Reader) (map[string]string, error) {
 		return nil, fmt.Errorf("larger than %d bytes", maxTerraformQuerySize)
 	}
 	query := map[string]string{}
-	if err := json.Unmarshal(regions.ToUTF8(text), &query); err != nil {
+	if err := json.Unmarshal(texts.Decode(text), &query); err != nil {
 		return nil, explainQueryDecodeError(err, text)
 	}
 	known := []string{"allow_missing", "ca_bundle", "kubeconfig", "offline", "topology"}
 	for _, key := range slices.Sorted(maps.Keys(query)) {
 		if !slices.Contains(known, key) {
-			return nil, fmt.Errorf("unknown key %q: %s", redact.Hide(key, key), regions.SuggestName(key, known))
+			return nil, fmt.Errorf("unknown key %q: %s", redact.Hide(key, key), texts.SuggestName(key, known))
 		}
 	}
 	for _, key := range []string{"allow_missing", "ca_bundle", "offline"} {

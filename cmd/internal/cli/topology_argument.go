@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // useTopologyArg treats the command's optional argument as the value of -f.
@@ -41,7 +41,7 @@ func isTopologyFile(file string) bool {
 	if err != nil {
 		return false
 	}
-	data = regions.ToUTF8(data)
+	data = texts.Decode(data)
 	var head struct {
 		Kind string `yaml:"kind"`
 	}

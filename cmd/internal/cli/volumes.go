@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -149,7 +150,7 @@ func (a volumesCmd) completeRetainedPVCs(cmd *cobra.Command, given []string, pre
 			alreadyGiven := slices.Contains(given, pvc.Name()) || slices.Contains(given, pvc.Claim)
 			valid := len(validation.IsDNS1123Subdomain(pvc.Claim)) == 0 // recorded names are untrusted
 			if valid && !alreadyGiven && strings.HasPrefix(name, prefix) {
-				out = append(out, cobra.CompletionWithDesc(name, "retained from "+regions.SafeValue(pvc.Replica.String())))
+				out = append(out, cobra.CompletionWithDesc(name, "retained from "+texts.SafeValue(pvc.Replica.String())))
 			}
 		}
 	}

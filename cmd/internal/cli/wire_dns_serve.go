@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -221,6 +222,6 @@ func printUnreachableClusters(to io.Writer, observed []planner.Observation, stat
 		if at := restored[o.Cluster]; !at.IsZero() {
 			effect = "until it recovers, its last known DNS records from " + at.UTC().Format(time.RFC3339) + " are served"
 		}
-		fmt.Fprintf(to, "cluster %s is unreachable; %s: %s\n", o.Cluster, effect, regions.SafeLine(o.Unreachable))
+		fmt.Fprintf(to, "cluster %s is unreachable; %s: %s\n", o.Cluster, effect, texts.SafeLine(o.Unreachable))
 	}
 }

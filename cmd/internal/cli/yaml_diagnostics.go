@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -23,6 +24,6 @@ func explainYAMLError(err error, text []byte) error {
 // path or a region, where the error would show a name that looks correct.
 func warnInvisibleCharacter(w io.Writer, file string, text []byte) {
 	if found, ok := regions.DiagnoseText(text, 0); ok {
-		fmt.Fprintf(w, "warning: %s: %s\n", regions.SafeValue(file), found.Hint)
+		fmt.Fprintf(w, "warning: %s: %s\n", texts.SafeValue(file), found.Hint)
 	}
 }

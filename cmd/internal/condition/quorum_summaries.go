@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -114,8 +115,8 @@ func describeRepairedQuorum(f Facts) (summary, next string) {
 
 func describeUnrecordedDatabaseID(f Facts) (summary, next string) {
 	q := f.Quorum
-	return "the replicas report database ID " + regions.SafeValue(q.UnrecordedID) + ", but the state ConfigMaps record " +
-			regions.SafeValue(q.RecordedID),
+	return "the replicas report database ID " + texts.SafeValue(q.UnrecordedID) + ", but the state ConfigMaps record " +
+			texts.SafeValue(q.RecordedID),
 		quorum.AcceptDatabaseIDHint(q.UnrecordedID) + ". Otherwise, the replicas have bootstrapped a new database; see " + quorum.Guide
 }
 

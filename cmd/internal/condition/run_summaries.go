@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // operationNouns names each operation. {about} is a placeholder for its target.
@@ -33,9 +33,9 @@ func (r RunProgress) formatTitle() string {
 	switch {
 	case r.Target == "":
 	case r.Operation == RunningDrill:
-		about = ` "` + regions.SafeValue(r.Target) + `"`
+		about = ` "` + texts.SafeValue(r.Target) + `"`
 	default:
-		about = " of " + regions.SafeValue(r.Target)
+		about = " of " + texts.SafeValue(r.Target)
 	}
 	return strings.Replace(cmp.Or(operationNouns()[r.Operation], operationNouns()[Applying]), "{about}", about, 1)
 }
@@ -52,7 +52,7 @@ func describeActiveRun(f Facts) (summary, next string) {
 	r := *f.ActiveRun
 	text := r.formatTitle() + " in progress"
 	if r.StartedBy != "" {
-		text += " (started by " + regions.SafeValue(r.StartedBy) + ")"
+		text += " (started by " + texts.SafeValue(r.StartedBy) + ")"
 	}
 	text += r.formatProgress("; ")
 	if r.MembershipProgress != "" {

@@ -3,6 +3,7 @@ package condition
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -182,9 +183,9 @@ func Outage(f Facts) Code {
 func Describe(f Facts) (summary, next string) {
 	text, next := f.firstMatchingState().describe(f)
 	if next != "" {
-		next = regions.SafeLine("Next: " + next + ".")
+		next = texts.SafeLine("Next: " + next + ".")
 	}
-	return regions.SafeLine(StatusLabel(Classify(f)) + ": " + text + "."), next
+	return texts.SafeLine(StatusLabel(Classify(f)) + ": " + text + "."), next
 }
 
 func (f Facts) firstMatchingState() stateRule {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
 )
@@ -207,7 +208,7 @@ func formatReplicaProblem(replicas []DownReplica, problem string, now time.Time)
 		text = joinNamesWithVerb(names, "has", "have") + " been " + problem + " since " + FormatTime(first, now)
 	}
 	if why := replicas[0].Reason; len(replicas) == 1 && why != "" {
-		text += " (" + regions.SafeValue(why) + ")"
+		text += " (" + texts.SafeValue(why) + ")"
 	}
 	return text
 }

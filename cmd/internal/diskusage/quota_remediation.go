@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
@@ -53,7 +54,7 @@ func (r *Report) addRemediation(commands profiles.QuotaRecoveryAdvice, all []reg
 	}
 	const client = "quorate client -- "
 	for _, id := range oversized {
-		r.Remediation.Defragment = append(r.Remediation.Defragment, "quorate client --replica "+regions.SafeValue(id.String())+" -- "+
+		r.Remediation.Defragment = append(r.Remediation.Defragment, "quorate client --replica "+texts.SafeValue(id.String())+" -- "+
 			commands.Defragment)
 	}
 	if r.Alarm == "" {

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/query"
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -53,7 +54,7 @@ func (in *inClusterClient) checkNewName(ctx context.Context, cluster, zone strin
 	defer cancel()
 	spec, _ := in.topology.ClusterByName(cluster)
 	restart := fmt.Sprintf("Restart the DNS server with `kubectl --context %s -n %s rollout restart deployment %s`. If Argo CD or Flux "+
-		"manages it, sync the current overlays first", regions.SafeValue(spec.Context), spec.Namespace,
+		"manages it, sync the current overlays first", texts.SafeValue(spec.Context), spec.Namespace,
 		regions.DNSServerName(in.topology.Metadata.Name))
 	_, err := in.queryEachPod(ctx, cluster, func(stream net.Conn, label string) (ServerAnswer, error) {
 		lookup := func(name string) (query.Answer, error) { return query.LookupAddressesOver(ctx, stream, name) }

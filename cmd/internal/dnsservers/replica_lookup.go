@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/dns/matrix"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -87,7 +88,7 @@ func interpretGetentResult(result rollout.ExecResult, err error) ([]string, erro
 		return nil, nil
 	default:
 		return nil, fmt.Errorf("%w: getent exited with code %d: %s", matrix.ErrQueryFailed, result.ExitCode,
-			regions.SafeLine(strings.TrimSpace(result.Stderr)))
+			texts.SafeLine(strings.TrimSpace(result.Stderr)))
 	}
 }
 

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/extcommand"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/planner/drill"
-	"quorate.dev/quorate/regions"
 )
 
 // EndpointProbe runs a profile's endpoints.probe in one replica, which connects through the Service of its cluster.
@@ -75,7 +75,7 @@ func (p EndpointProbe) Run(ctx context.Context, onAttempt func(failure string)) 
 		if all = append(all, attempts...); ctx.Err() != nil {
 			break
 		}
-		if report.Error = regions.SafeLine(err.Error()); p.ProbesDeletedPod {
+		if report.Error = texts.SafeLine(err.Error()); p.ProbesDeletedPod {
 			all = append(all, attempt{time.Now(), time.Now(), time.Now(), report.Error})
 		}
 		timers.Sleep(ctx, endpoints.ProbeInterval)
@@ -111,7 +111,7 @@ func (p EndpointProbe) stream(ctx context.Context, onAttempt func(string)) ([]at
 			if line.Echo != "" {
 				clock.addEcho(line)
 			} else if line.Ended > 0 && len(clock.best) > 0 {
-				line.Error = regions.SafeLine(line.Error)
+				line.Error = texts.SafeLine(line.Error)
 				lines = append(lines, line)
 				onAttempt(line.Error)
 			}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/regions"
 )
@@ -170,7 +171,7 @@ func releaseAndSleep(ctx context.Context, d Deployment, lag []ClusterLag, interv
 func Describe(lag []ClusterLag) []string {
 	return lists.Map(lag, func(c ClusterLag) string {
 		if c.Unreachable != "" {
-			return c.Cluster + " is unreachable: " + regions.SafeLine(c.Unreachable)
+			return c.Cluster + " is unreachable: " + texts.SafeLine(c.Unreachable)
 		}
 		controller := c.Controller
 		if controller == "" {
@@ -181,7 +182,7 @@ func Describe(lag []ClusterLag) []string {
 }
 
 func describeObject(o ObjectLag) string {
-	name, fields := regions.SafeValue(o.Object.Kind+" "+o.Object.Name), joinFirst(lists.Map(o.Fields, regions.SafeValue), ", ")
+	name, fields := texts.SafeValue(o.Object.Kind+" "+o.Object.Name), joinFirst(lists.Map(o.Fields, texts.SafeValue), ", ")
 	switch o.Reason {
 	case ReasonMissing:
 		return name + " is missing"

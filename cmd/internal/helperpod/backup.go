@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -170,7 +171,7 @@ func (b Backup) start(ctx context.Context, pod *Pod, replica *corev1.Pod) error 
 		if len(others) == 0 || !exceedsQuota(err) {
 			return "", err
 		}
-		return waiting("helper pod " + regions.SafeValue(others[0]) + " of another backup to exit, because of a ResourceQuota"), nil
+		return waiting("helper pod " + texts.SafeValue(others[0]) + " of another backup to exit, because of a ResourceQuota"), nil
 	})
 	if err != nil {
 		return err

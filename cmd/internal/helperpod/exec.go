@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/podtools"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -66,7 +66,7 @@ func (e *CommandError) Reason() string {
 	}
 	line = cmp.Or(e.usageError(), line)
 	const shown = 400
-	return regions.SafeLine(strings.ToValidUTF8(line[:min(len(line), shown)], ""))
+	return texts.SafeLine(strings.ToValidUTF8(line[:min(len(line), shown)], ""))
 }
 
 func (e *CommandError) isOutOfSpace() bool {

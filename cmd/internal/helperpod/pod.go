@@ -12,7 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -130,7 +130,7 @@ func (p *Pod) Delete(ctx context.Context) error {
 		if err != nil || live == nil {
 			return "", err
 		}
-		return fmt.Sprintf("%s to terminate. Check its node %s, then re-run the command", p, regions.SafeValue(live.Spec.NodeName)),
+		return fmt.Sprintf("%s to terminate. Check its node %s, then re-run the command", p, texts.SafeValue(live.Spec.NodeName)),
 			p.client.DeleteHelperPod(ctx, live)
 	})
 }
@@ -210,7 +210,7 @@ func (p *Pod) startFailure(live *corev1.Pod) error {
 			return fmt.Errorf("%s cannot start (%s). %s", p, describe(w.Reason, w.Message), hint)
 		}
 		if t := s.State.Terminated; t != nil && (t.ExitCode != 0 || s.Name == containerName) {
-			return fmt.Errorf("container %s of %s exited (%s). %s", regions.SafeValue(s.Name), p, describe(t.Reason, t.Message), hint)
+			return fmt.Errorf("container %s of %s exited (%s). %s", texts.SafeValue(s.Name), p, describe(t.Reason, t.Message), hint)
 		}
 	}
 	if live.Status.Phase == corev1.PodFailed || live.Status.Phase == corev1.PodSucceeded {
@@ -235,7 +235,7 @@ func (p *Pod) fatalWaitingReasons(live *corev1.Pod) []string {
 
 // describePending adds the Events of the pod and its PVCs to pendingReason.
 func (p *Pod) describePending(ctx context.Context, live *corev1.Pod) string {
-	return strings.Trim(pendingReason(live)+"; "+regions.SafeLine(p.client.DescribePendingEvents(ctx, live)), "; ")
+	return strings.Trim(pendingReason(live)+"; "+texts.SafeLine(p.client.DescribePendingEvents(ctx, live)), "; ")
 }
 
 func pendingReason(live *corev1.Pod) string {
@@ -254,5 +254,5 @@ func pendingReason(live *corev1.Pod) string {
 
 func describe(reason, message string) string {
 	message, _ = cutExitMarker(message)
-	return regions.SafeLine(strings.Trim(reason+": "+strings.TrimSpace(message), ": "))
+	return texts.SafeLine(strings.Trim(reason+": "+strings.TrimSpace(message), ": "))
 }

@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -61,7 +62,7 @@ func (s Snapshots) capture(pattern, output string) (string, error) {
 		return m[1], nil
 	}
 	return "", fmt.Errorf("the output of a command in %s does not match the pattern %s: %q. Check that the image has a supported database "+
-		"version", s.Pod, pattern, regions.SafeValue(output))
+		"version", s.Pod, pattern, texts.SafeValue(output))
 }
 
 func (s Snapshots) captureNumber(pattern, output string) (int64, error) {

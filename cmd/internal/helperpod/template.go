@@ -23,6 +23,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/cmd/internal/podtools"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -73,7 +74,7 @@ func newTemplate(t *regions.Topology, objects []map[string]any, replica regions.
 		return o["kind"] == "StatefulSet" && metadata["name"] == replica.Pool
 	})
 	if at < 0 {
-		return nil, fmt.Errorf("cluster %s: the topology has no StatefulSet %s", replica.Cluster, regions.SafeValue(replica.Pool))
+		return nil, fmt.Errorf("cluster %s: the topology has no StatefulSet %s", replica.Cluster, texts.SafeValue(replica.Pool))
 	}
 	cluster, _ := t.ClusterByName(replica.Cluster)
 	workload := manifest.NewWorkload(t, cluster, objects[at], objects)

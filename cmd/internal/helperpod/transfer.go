@@ -14,8 +14,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/timers"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -32,13 +32,13 @@ type File struct {
 }
 
 func (f File) String() string {
-	return fmt.Sprintf("%d bytes with digest %s", f.Size, regions.SafeValue(f.Digest))
+	return fmt.Sprintf("%d bytes with digest %s", f.Size, texts.SafeValue(f.Digest))
 }
 
 func parseFile(output string) (File, error) {
 	var f File
 	if _, err := fmt.Sscanf(output, "%d %s", &f.Size, &f.Digest); err != nil {
-		return f, fmt.Errorf("cannot parse the file digest %q: %w", regions.SafeValue(output), err)
+		return f, fmt.Errorf("cannot parse the file digest %q: %w", texts.SafeValue(output), err)
 	}
 	return f, nil
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -94,7 +95,7 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return regions.SafeLine(fmt.Sprintf("the data has version %s, and the image's version %s cannot run it (%s). Set spec.image to a "+
+	return texts.SafeLine(fmt.Sprintf("the data has version %s, and the image's version %s cannot run it (%s). Set spec.image to a "+
 		"%[1]s release, then re-run the command", e.Data, e.Image, e.reason))
 }
 

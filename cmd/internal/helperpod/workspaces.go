@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/podtools"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -268,7 +269,7 @@ func (ws *Workspaces) writableSnapshots(ctx context.Context, w rollout.Workspace
 	if failed, ran := errors.AsType[*CommandError](err); ran && failed.ExitCode == podtools.ExitNotEmpty {
 		cluster, claim := w.Staged.Replica.Cluster, w.Staged.RetainedPVCName()
 		return s, fmt.Errorf("cluster %s: staging PVC %s was bound to PV %s: %w. Its data was not changed. Set the PV's reclaim policy to "+
-			"Retain, run `quorate volumes delete %s/%s`, then re-run the command", cluster, claim, regions.SafeValue(pvc.Volume),
+			"Retain, run `quorate volumes delete %s/%s`, then re-run the command", cluster, claim, texts.SafeValue(pvc.Volume),
 			ErrVolumeInUse, cluster, claim)
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
 )
@@ -23,7 +24,7 @@ func withoutComments(parsed session.TopologyFile) []byte {
 			return []byte(text)
 		}
 	}
-	return regions.ToUTF8(parsed.Data)
+	return texts.Decode(parsed.Data)
 }
 
 // isSameSpec compares without reading a profile directory.
@@ -59,7 +60,7 @@ func stripComments(files map[string][]byte, d *session.Deployment) {
 
 // yamlWithoutComments returns data unchanged if it has no comments, or if re-encoding would change a value.
 func yamlWithoutComments(data []byte) []byte {
-	documents, values := decodeDocuments(regions.ToUTF8(data))
+	documents, values := decodeDocuments(texts.Decode(data))
 	var out bytes.Buffer
 	encoder, hadComments := yaml.NewEncoder(&out), false
 	for _, document := range documents {

@@ -9,8 +9,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
-	"quorate.dev/quorate/regions"
 )
 
 // The directories to which a rendering copies the user's files.
@@ -88,7 +88,7 @@ func (w *referenceWalker) follow(dir string, n *yaml.Node) {
 
 // walkYAML visits the values of all documents up to the first syntax error, including those of YAML that is embedded in a string.
 func walkYAML(data []byte, visit func(*yaml.Node)) {
-	documents, _ := yamlnode.Documents(regions.ToUTF8(data))
+	documents, _ := yamlnode.Documents(texts.Decode(data))
 	for _, document := range documents {
 		if root := yamlnode.Root(document); root.Kind != yaml.ScalarNode {
 			walkNode(root, visit)

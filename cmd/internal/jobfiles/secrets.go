@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -37,7 +38,7 @@ func rejectSecrets(files map[string][]byte, d *session.Deployment) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if secret := describeSecret(files[name]); secret != "" {
-			return refuse(regions.SafeValue(name) + " contains " + secret)
+			return refuse(texts.SafeValue(name) + " contains " + secret)
 		}
 	}
 	for _, cluster := range d.ClusterNames() {
@@ -45,7 +46,7 @@ func rejectSecrets(files map[string][]byte, d *session.Deployment) error {
 			data, _ := object["data"].(map[string]any)
 			text, _ := object["stringData"].(map[string]any)
 			if regions.IsKind(object, "Secret") && len(data)+len(text) > 0 {
-				return refuse("they contain the data of Secret " + regions.SafeValue(planner.RefOf(object).Name))
+				return refuse("they contain the data of Secret " + texts.SafeValue(planner.RefOf(object).Name))
 			}
 		}
 	}
@@ -54,7 +55,7 @@ func rejectSecrets(files map[string][]byte, d *session.Deployment) error {
 
 // describeSecret names the kind of secret in a file, or returns "".
 func describeSecret(data []byte) (secret string) {
-	if privateKeyPattern.Match(regions.ToUTF8(data)) {
+	if privateKeyPattern.Match(texts.Decode(data)) {
 		return "a private key"
 	}
 	walkYAML(data, func(n *yaml.Node) {
@@ -62,7 +63,7 @@ func describeSecret(data []byte) (secret string) {
 		switch kind, name, value := valueOf(n, "kind").Value, valueOf(n, "name").Value, valueOf(n, "value").Value; {
 		case secretVariablePattern.MatchString(name) && !notSecretPattern.MatchString(value),
 			name != "" && PasswordPattern.MatchString(value):
-			secret = "a literal value for the environment variable " + regions.SafeValue(name) + ", instead of a secretKeyRef"
+			secret = "a literal value for the environment variable " + texts.SafeValue(name) + ", instead of a secretKeyRef"
 		case kind == "Secret" && (has("data") || has("stringData")):
 			secret = "the data of a Secret"
 		case kind == "SecretGenerator" || has("secretGenerator"):

@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 )
@@ -122,7 +123,7 @@ func (e *Exporter) logNewFindings(ctx context.Context, s *view.Status, check saf
 	}
 	for _, c := range s.Clusters {
 		if !c.Reachable {
-			warn("cluster "+c.Name, "cluster is unreachable", "cluster", c.Name, "err", regions.SafeLine(c.Error))
+			warn("cluster "+c.Name, "cluster is unreachable", "cluster", c.Name, "err", texts.SafeLine(c.Error))
 		}
 	}
 	if check.Result != safety.GoalMet {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -31,7 +32,7 @@ type apiServer struct {
 // loopback addresses work, because simulated pods are local processes.
 func APIServerProblem(client *kube.Cluster, c regions.Cluster, sandbox bool) string {
 	if _, err := findAPIServer(client, c, sandbox); err != nil {
-		return regions.SafeLine(strings.TrimPrefix(err.Error(), "cluster "+c.Name+": "))
+		return texts.SafeLine(strings.TrimPrefix(err.Error(), "cluster "+c.Name+": "))
 	}
 	return ""
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -31,7 +32,7 @@ var (
 func (n Checker) CheckHairpin(ctx context.Context, cluster string, lb regions.LoadBalancerState, ports []int) (err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("cluster %s: hairpin check of Service %s: %w", cluster, regions.SafeValue(lb.Name), err)
+			err = fmt.Errorf("cluster %s: hairpin check of Service %s: %w", cluster, texts.SafeValue(lb.Name), err)
 		}
 	}()
 	if err := n.validateHairpinTarget(lb, ports); err != nil {
@@ -52,7 +53,7 @@ func (n Checker) CheckHairpin(ctx context.Context, cluster string, lb regions.Lo
 	job.Labels = map[string]string{loadbalancer.PendingLabel: lb.Replica.Pod()}
 	pod, problem := p.startProbePod(ctx, cluster, job)
 	if problem != nil {
-		return fmt.Errorf("%s; %s", regions.SafeLine(problem.Problem), problem.Mend)
+		return fmt.Errorf("%s; %s", texts.SafeLine(problem.Problem), problem.Mend)
 	}
 	return p.waitForHairpin(ctx, pod, joinHostsAndPorts(lb.IPs, job.Ports))
 }
@@ -62,7 +63,7 @@ func (n Checker) validateHairpinTarget(lb regions.LoadBalancerState, ports []int
 	case n.Topology.HelperImage() == "":
 		return errors.New("spec.helperImage is not set. Set it to an image of this quorate version that all clusters can pull")
 	case rejection != "":
-		return errors.New(regions.SafeLine(rejection) + ". Configure an internal load balancer in network.loadBalancer")
+		return errors.New(texts.SafeLine(rejection) + ". Configure an internal load balancer in network.loadBalancer")
 	case lb.SelectsPod:
 		return errors.New("the Service already selects its replica, so it cannot route to a probe pod. To check hairpinning, run " +
 			"`quorate preflight --probe-image IMAGE`")
@@ -104,7 +105,7 @@ func (p *networkProber) waitForHairpin(ctx context.Context, pod *probePod, targe
 	case failure == "":
 		return fmt.Errorf("could not run the check in pod %s: %w. Re-run the command", pod.state.Pod, cmp.Or(execErr, err))
 	}
-	return fmt.Errorf("%w: %s; %s", ErrNoHairpin, regions.SafeLine(failure), preflight.HairpinHint)
+	return fmt.Errorf("%w: %s; %s", ErrNoHairpin, texts.SafeLine(failure), preflight.HairpinHint)
 }
 
 // preferUnprivileged omits the ports below 1024, unless there are no others.

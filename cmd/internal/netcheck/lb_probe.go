@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -28,7 +29,7 @@ func (p *networkProber) exposeThroughLoadBalancer(ctx context.Context, pod *prob
 	const permissionsHint = "check the namespace's ResourceQuotas and admission policies. To see the required permissions, run `quorate " +
 		"rbac --mode probe`"
 	problem := func(code, message, hint string) *preflight.ProbeReport {
-		return &preflight.ProbeReport{Problem: regions.SafeLine(message), ProblemCode: code, Mend: hint}
+		return &preflight.ProbeReport{Problem: texts.SafeLine(message), ProblemCode: code, Mend: hint}
 	}
 	cluster := p.Clusters[pod.cluster]
 	template, err := probeServiceTemplate(p.Topology, pod.cluster, pod.job)

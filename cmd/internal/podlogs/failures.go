@@ -17,7 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/redact"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 const (
@@ -194,7 +194,7 @@ func (f Failure) Lines() []string {
 	if f.LogsCommand != "" {
 		lines = append(lines, "    Logs: `"+f.LogsCommand+"`")
 	}
-	return lists.Map(lines, regions.SafeLine)
+	return lists.Map(lines, texts.SafeLine)
 }
 
 // WriteTails prints the last log lines of each failure. It does nothing if terminal is nil.
@@ -206,21 +206,21 @@ func WriteTails(ctx context.Context, terminal io.Writer, failures []Failure) {
 			continue
 		}
 		if f.fullEvent != f.Event {
-			fmt.Fprintln(terminal, "\n"+regions.SafeLine("Event of "+f.Pod+": "+f.fullEvent))
+			fmt.Fprintln(terminal, "\n"+texts.SafeLine("Event of "+f.Pod+": "+f.fullEvent))
 		}
-		fmt.Fprintf(terminal, "\nLast log lines of %s, container %s:\n", regions.SafeValue(f.Pod), regions.SafeValue(f.Container))
+		fmt.Fprintf(terminal, "\nLast log lines of %s, container %s:\n", texts.SafeValue(f.Pod), texts.SafeValue(f.Container))
 		options := corev1.PodLogOptions{Container: f.Container, Previous: f.previous, TailLines: new(int64(tailLines))}
 		err := f.source.ReadLines(ctx, path.Base(f.Pod), options, func(line string) bool {
 			if strings.TrimSpace(line) == "" {
 				return true
 			}
-			fmt.Fprintln(terminal, "  | "+regions.SafeLine(strings.ReplaceAll(redact.URLPasswords(line), "\t", "  ")))
+			fmt.Fprintln(terminal, "  | "+texts.SafeLine(strings.ReplaceAll(redact.URLPasswords(line), "\t", "  ")))
 			return true
 		})
 		if apierrors.IsForbidden(err) {
 			fmt.Fprintln(terminal, "  not shown without the permission to get pods/log (see `quorate rbac --mode logs`)")
 		} else if err != nil {
-			fmt.Fprintln(terminal, "  "+regions.SafeLine(redact.URLPasswords(err.Error())))
+			fmt.Fprintln(terminal, "  "+texts.SafeLine(redact.URLPasswords(err.Error())))
 		}
 	}
 }

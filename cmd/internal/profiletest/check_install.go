@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
@@ -133,7 +134,7 @@ func (c *checker) checkDatabaseID(ctx context.Context) (string, error) {
 			case err != nil || id == "":
 				return errNoValue
 			case first != "" && id != first:
-				return fmt.Errorf("the replicas report different database IDs: %s and %s", regions.SafeValue(first), regions.SafeValue(id))
+				return fmt.Errorf("the replicas report different database IDs: %s and %s", texts.SafeValue(first), texts.SafeValue(id))
 			}
 			first = id
 			return nil
@@ -142,7 +143,7 @@ func (c *checker) checkDatabaseID(ctx context.Context) (string, error) {
 			return "", err
 		}
 	}
-	return "all replicas report " + regions.SafeValue(first), nil
+	return "all replicas report " + texts.SafeValue(first), nil
 }
 
 var errNoValue = errors.New(`the command's "value" or "valueField" matches nothing in its output`)

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -39,8 +40,8 @@ func (c *checker) checkMemberList(ctx context.Context) (string, error) {
 	verify := func(members regions.DatabaseMembers) error {
 		for _, m := range members {
 			if !c.isOwnMember(m) {
-				return fmt.Errorf("member %s has the address %s, which matches no replica of the test", regions.SafeValue(m.ID),
-					regions.SafeValue(m.Address))
+				return fmt.Errorf("member %s has the address %s, which matches no replica of the test", texts.SafeValue(m.ID),
+					texts.SafeValue(m.Address))
 			}
 		}
 		for _, pod := range c.voters() {
@@ -78,7 +79,7 @@ func (c *checker) requireOwnMembers(ctx context.Context) error {
 	}
 	verify := func(members regions.DatabaseMembers) error {
 		if at := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return !c.isOwnMember(m) }); at >= 0 {
-			return fmt.Errorf("%w: %s", errForeignMember, regions.SafeValue(members[at].Address))
+			return fmt.Errorf("%w: %s", errForeignMember, texts.SafeValue(members[at].Address))
 		}
 		return nil
 	}

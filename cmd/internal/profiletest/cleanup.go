@@ -8,9 +8,9 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/timers"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -72,7 +72,7 @@ func deleteNamespace(ctx context.Context, s *session.Session, cluster string, cl
 		case err == nil && remaining == "":
 			for _, volume := range n.RemainingVolumes {
 				fmt.Fprintf(s.Narration, "warning: PV %s in %s was not provisioned for this test, so it was retained. Check its content "+
-					"before you reuse or delete it\n", regions.SafeValue(volume), cluster)
+					"before you reuse or delete it\n", texts.SafeValue(volume), cluster)
 			}
 			return nil
 		case err != nil:

@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -60,7 +61,7 @@ func isolate(spec scratchSpec, built []object) *isolation {
 }
 
 func (i *isolation) refuse(code, hint, format string, args ...any) {
-	refusal := planner.Refusal{Code: code, Message: regions.SafeLine(fmt.Sprintf(format, args...)), Hint: regions.SafeLine(hint)}
+	refusal := planner.Refusal{Code: code, Message: texts.SafeLine(fmt.Sprintf(format, args...)), Hint: texts.SafeLine(hint)}
 	if !slices.Contains(i.refusals, refusal) {
 		i.refusals = append(i.refusals, refusal)
 	}
@@ -234,7 +235,7 @@ func (i *isolation) defines(kind, name string) bool {
 
 func describeObject(o object) string {
 	ref := planner.RefOf(o)
-	return regions.SafeLine(ref.Kind + " " + ref.Name)
+	return texts.SafeLine(ref.Kind + " " + ref.Name)
 }
 
 // child returns the object at a path, or nil.

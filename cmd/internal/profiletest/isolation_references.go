@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -61,7 +62,7 @@ func (i *isolation) checkReference(owner object, ref reference) {
 	switch {
 	case managed, i.defines(ref.kind, ref.name), ref.kind == "Secret" && slices.Contains(i.spec.options.CopySecrets, ref.name):
 	case ref.pullSecret:
-		i.notes = append(i.notes, regions.SafeLine("the image pull Secret "+ref.name+" is not copied; if the images need it, pass "+
+		i.notes = append(i.notes, texts.SafeLine("the image pull Secret "+ref.name+" is not copied; if the images need it, pass "+
 			"--copy-secret "+ref.name))
 	case ref.optional:
 	case ref.kind == "Secret":

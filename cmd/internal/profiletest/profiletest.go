@@ -26,6 +26,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/regions"
@@ -87,7 +88,7 @@ func Prepare(ctx context.Context, s *session.Session, options Options) (*Test, e
 	}
 	if _, unused := t.isolated.secretsToCopy(); len(unused) > 0 {
 		return nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("--copy-secret %s: the scratch deployment does not use this Secret",
-			regions.SafeValue(unused[0]))), "remove the flag, or correct the name")
+			texts.SafeValue(unused[0]))), "remove the flag, or correct the name")
 	}
 	t.Report = Report{
 		FormatVersion: planner.FormatVersion, Deployment: production.Topology.Metadata.Name, Profile: production.Topology.Spec.Profile,

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -111,7 +112,7 @@ func (r *waitReporter) Event(e rollout.Event) {
 	const interval = 10 * time.Second
 	if r.printed = cmp.Or(r.printed, e.Time); e.Type == rollout.EventStepWait && e.Time.Sub(r.printed) >= interval {
 		r.printed = e.Time
-		fmt.Fprintf(r.out, "  step %d/%d: %s\n", e.Number, e.Total, regions.SafeLine(e.Message))
+		fmt.Fprintf(r.out, "  step %d/%d: %s\n", e.Number, e.Total, texts.SafeLine(e.Message))
 	}
 }
 

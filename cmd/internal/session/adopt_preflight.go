@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/netcheck"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/adopt"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/preflight"
@@ -91,7 +92,7 @@ func (s *Session) ProbeClusterConnectivity(ctx context.Context, clusters []adopt
 func ForbiddenProbeError(sites []preflight.TargetCluster) error {
 	for _, site := range sites {
 		if p := site.Probe; p != nil && p.ProblemCode == preflight.CodeNotChecked {
-			return failure.WithHint(failure.UnsafePlan(errors.New(regions.SafeLine(p.Problem))), p.Mend)
+			return failure.WithHint(failure.UnsafePlan(errors.New(texts.SafeLine(p.Problem))), p.Mend)
 		}
 	}
 	return nil
@@ -111,12 +112,12 @@ func (s *Session) reportNetworkFindings(sites []preflight.TargetCluster, check s
 	for _, f := range found {
 		switch {
 		case f.Level == preflight.Warning && (f.Check == check || f.Code == preflight.CodeSourceRewritten):
-			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.SafeLine(f.Message), regions.SafeLine(f.Hint))
+			fmt.Fprintf(s.Narration, "warning: %s; %s\n", texts.SafeLine(f.Message), texts.SafeLine(f.Hint))
 		case f.Check != check:
 		case f.Cluster != "":
-			fmt.Fprintf(s.Narration, "network: %s %s\n", f.Cluster, regions.SafeLine(f.Message))
+			fmt.Fprintf(s.Narration, "network: %s %s\n", f.Cluster, texts.SafeLine(f.Message))
 		default:
-			fmt.Fprintf(s.Narration, "network: %s\n", regions.SafeLine(f.Message))
+			fmt.Fprintf(s.Narration, "network: %s\n", texts.SafeLine(f.Message))
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/helperpod"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/database/archive"
@@ -175,7 +176,7 @@ func (s *Session) checkCopy(ctx context.Context, v *helperpod.ArchiveVerificatio
 	request.Operation, r.Restored.Kept = archive.CheckCopy, false
 	checked, err := v.RunJob(ctx, request, jobStallTimeout, progress)
 	if err == nil {
-		r.Restored.Pages, r.Restored.QueryResult = checked.Pages, regions.SafeLine(checked.QueryResult)
+		r.Restored.Pages, r.Restored.QueryResult = checked.Pages, texts.SafeLine(checked.QueryResult)
 		r.AddEvent(s.Now(), "Copy checked")
 	}
 	return err

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/safety"
@@ -86,7 +87,7 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 	if at := slices.IndexFunc(observed, func(o planner.Observation) bool { return o.Cluster == request.PreferCluster }); at >= 0 {
 		observed = slices.Concat(observed[at:], observed[:at])
 	} else if request.PreferCluster != "" {
-		warnings.add("ignoring --prefer-cluster, because " + regions.SafeValue(request.PreferCluster) +
+		warnings.add("ignoring --prefer-cluster, because " + texts.SafeValue(request.PreferCluster) +
 			" is not a cluster of the deployment")
 	}
 	started := w.Now()

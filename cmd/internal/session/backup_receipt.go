@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/atomicfile"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/safety"
@@ -75,7 +76,7 @@ func readReceipt(ctx context.Context, path string) (r backupReceipt, err error) 
 	data, err := ReadFile(ctx, path)
 	switch {
 	case err != nil:
-	case json.Unmarshal(regions.ToUTF8(data), &r) != nil || r.Recordable == nil || r.Time.IsZero():
+	case json.Unmarshal(texts.Decode(data), &r) != nil || r.Recordable == nil || r.Time.IsZero():
 		err = errors.New("the file is not a backup receipt")
 	case !strings.HasPrefix(r.FormatVersion, "1."):
 		err = fmt.Errorf("the receipt has format version %q, but this version of quorate only reads 1.x", r.FormatVersion)
@@ -89,11 +90,11 @@ func (r backupReceipt) toRecord(deployment, databaseID string, now time.Time) (r
 	problem, hint := "", "run `quorate status`, and then create a new backup"
 	switch {
 	case r.Deployment != deployment:
-		problem, hint = "it is for deployment "+regions.SafeValue(r.Deployment), "pass that deployment's topology file with -f"
+		problem, hint = "it is for deployment "+texts.SafeValue(r.Deployment), "pass that deployment's topology file with -f"
 	case !*r.Recordable:
 		problem = "its member may not have belonged to the deployment's database"
 	case r.DatabaseID != databaseID || databaseID == "":
-		problem = "it has database ID " + regions.SafeValue(r.DatabaseID) + ", but the clusters record " + regions.SafeValue(databaseID)
+		problem = "it has database ID " + texts.SafeValue(r.DatabaseID) + ", but the clusters record " + texts.SafeValue(databaseID)
 	case record.IsInFuture(now):
 		problem, hint = "its time is in the future", "correct the clock of the machine that created it, and create a new backup"
 	default:

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/helperpod"
 	"quorate.dev/quorate/cmd/internal/snapshotfile"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/drill/restoredrill"
@@ -129,7 +130,7 @@ func (s *Session) cleanUpVerification(ctx context.Context, w *Clusters, cluster 
 	defer release()
 	s.printProgress("deleting " + v.Scratch.String())
 	err := v.CleanUp(ctx)
-	if volume := regions.SafeValue(v.Scratch.Volume); v.Scratch.Remains {
+	if volume := texts.SafeValue(v.Scratch.Volume); v.Scratch.Remains {
 		l.add(fmt.Sprintf("PV %s in %s was not deleted, because it may not have been provisioned for this verification. Check its "+
 			"content before you reuse or delete it: %s", volume, cluster, w.kubectlCommand(cluster, "describe pv "+volume)))
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions/addresses"
 	"quorate.dev/quorate/regions/discover"
 	"quorate.dev/quorate/regions/kube"
@@ -93,7 +93,7 @@ func (s *Session) ResolveContexts(named []string) ([]string, error) {
 	for _, name := range named {
 		if !slices.Contains(all, name) {
 			unknown = append(unknown, fmt.Sprintf("--context %s: no such context in the kubeconfig (%s)", name,
-				regions.SuggestName(name, all)))
+				texts.SuggestName(name, all)))
 		}
 		if !slices.Contains(out, name) {
 			out = append(out, name)

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/helperpod"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/database/archive"
@@ -66,7 +67,7 @@ func (s *Session) PrepareRestoreDrill(ctx context.Context, d *Deployment, o Rest
 	}
 	drill.Result = restoredrill.Result{
 		Who: s.CurrentUser(), Deployment: scope.Deployment, Cluster: replica.Cluster, Namespace: drill.copy.Scratch.NamespaceName(),
-		Objectives: o.Objectives, Query: regions.SafeLine(o.Query),
+		Objectives: o.Objectives, Query: texts.SafeLine(o.Query),
 	}
 	drill.Result.Run, err = s.NewRunID()
 	return drill, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
@@ -20,7 +21,7 @@ func (p proxiesPort) Report(ctx context.Context, cluster, pod string) (string, e
 	c, scope := p.w.clientAndScope(cluster)
 	result, err := c.Exec(ctx, kube.ExecRequest{Namespace: scope.Namespace, Pod: pod, Container: regions.ProxyComponent, Argv: hook.Argv})
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("exit code %d: %s", result.ExitCode, regions.SafeLine(result.Stderr))
+		err = fmt.Errorf("exit code %d: %s", result.ExitCode, texts.SafeLine(result.Stderr))
 	}
 	return result.Stdout, err
 }

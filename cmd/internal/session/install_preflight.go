@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/netcheck"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/preflight"
@@ -49,7 +50,7 @@ func (s *Session) RunInstallPreflight(ctx context.Context, w *Clusters, seen []p
 	}
 	for _, f := range found {
 		if f.Level == preflight.Warning && f.Check == "pod-addresses" { // this cannot be fixed after the installation
-			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.SafeLine(f.Message), regions.SafeLine(f.Hint))
+			fmt.Fprintf(s.Narration, "warning: %s; %s\n", texts.SafeLine(f.Message), texts.SafeLine(f.Hint))
 		}
 	}
 	countLevel := func(level preflight.Level) (n int) {
@@ -83,8 +84,8 @@ func describeFailedChecks(why string, found []preflight.Finding) string {
 	text.WriteString("refused: " + why + ":")
 	for _, f := range found {
 		if f.Level == preflight.Failed {
-			fmt.Fprintf(&text, "\n  %s, %s: %s\n    %s", cmp.Or(f.Cluster, "all clusters"), f.Check, regions.SafeLine(f.Message),
-				regions.SafeLine(f.Hint))
+			fmt.Fprintf(&text, "\n  %s, %s: %s\n    %s", cmp.Or(f.Cluster, "all clusters"), f.Check, texts.SafeLine(f.Message),
+				texts.SafeLine(f.Hint))
 		}
 	}
 	return text.String()

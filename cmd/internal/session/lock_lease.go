@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
@@ -101,7 +102,7 @@ func (t leaseOptions) retryUntilLeaseFree(ctx context.Context, cluster string, r
 }
 
 func describeLeaseHolder(held *kube.LeaseHeldError) string {
-	return regions.SafeValue(cmp.Or(held.Info, held.Holder))
+	return texts.SafeValue(cmp.Or(held.Info, held.Holder))
 }
 
 func (p leasesPort) Renew(ctx context.Context, cluster, holder string) error {

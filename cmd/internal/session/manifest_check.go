@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
@@ -33,8 +34,8 @@ func (d *Deployment) checkManifests() {
 			}
 			d.findingSources[f.Key(c.Name)] = fmt.Sprintf("%s at %s:%d", f.source, d.File, lines[f.source])
 			if _, file, found := strings.Cut(f.FindFile(d.Rendering.Files), "/"); found { // below base/ or topology/
-				f.Message += " (from file " + regions.SafeValue(file) + ")"
-				d.findingSources[f.Key(c.Name)] = "file " + regions.SafeValue(file) + " in " + d.findingSources[f.Key(c.Name)]
+				f.Message += " (from file " + texts.SafeValue(file) + ")"
+				d.findingSources[f.Key(c.Name)] = "file " + texts.SafeValue(file) + " in " + d.findingSources[f.Key(c.Name)]
 			}
 			repeats := func(r findingWithSource) bool {
 				return r.source == f.source && d.isDuplicateFinding(f.Finding, r.Finding)

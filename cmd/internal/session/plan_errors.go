@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -21,7 +22,7 @@ func (w *Clusters) VerifyClusterIdentities(observed []planner.Observation) error
 	copy(observed, planner.MaskUnusableClusters(in))
 	var problems *multierror.Error
 	for _, r := range in.WrongClusters() {
-		problems = multierror.Append(problems, errors.New(regions.SafeLine(r.Message+"; "+r.Hint)))
+		problems = multierror.Append(problems, errors.New(texts.SafeLine(r.Message+"; "+r.Hint)))
 	}
 	if err := problems.ErrorOrNil(); err != nil {
 		return failure.UnsafePlan(err)
@@ -32,7 +33,7 @@ func (w *Clusters) VerifyClusterIdentities(observed []planner.Observation) error
 // UnreachableError names the unreachable clusters with the reasons. It returns nil if all are reachable.
 func UnreachableError(observed []planner.Observation) error {
 	return newUnreachableError(observed, func(o planner.Observation) string {
-		return fmt.Sprintf("%s (%s)", o.Cluster, regions.SafeLine(o.Unreachable))
+		return fmt.Sprintf("%s (%s)", o.Cluster, texts.SafeLine(o.Unreachable))
 	})
 }
 

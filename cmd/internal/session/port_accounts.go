@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -40,7 +41,7 @@ func (p accountsPort) WriteConnectionSecret(ctx context.Context, cluster, name s
 func (p accountsPort) ApplyAccounts(ctx context.Context, request accounts.Request) error {
 	report, err := p.CompareAccounts(ctx, request)
 	if err == nil && len(report.Problems) > 0 {
-		err = fmt.Errorf("%s. Correct that, then re-run the command", regions.SafeLine(report.Problems[0]))
+		err = fmt.Errorf("%s. Correct that, then re-run the command", texts.SafeLine(report.Problems[0]))
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -40,7 +41,7 @@ func (p clusterRemovalPort) EndAuthority(ctx context.Context, cluster string) ([
 		return nil, p.w.waitForDeletion(ctx, cluster, namespaceRef(name))
 	}
 	return []string{fmt.Sprintf("%s: the CA key was deleted. Its namespace %s was not deleted: %s", cluster, name,
-		regions.SafeLine(why))}, nil
+		texts.SafeLine(why))}, nil
 }
 
 func (p clusterRemovalPort) EndLeases(ctx context.Context, cluster, holder string) (remaining []string, err error) {
@@ -72,7 +73,7 @@ func (p clusterRemovalPort) EndAccess(ctx context.Context, cluster, removedClust
 		_, forbidden := errors.AsType[*kube.Forbidden](err)
 		if _, foreign := errors.AsType[*kube.NotManagedError](err); forbidden || foreign {
 			remaining = append(remaining, fmt.Sprintf("%s: %s was not deleted and may still exist: %s", cluster, ref,
-				regions.SafeLine(kube.WithoutClusterName(err).Error())))
+				texts.SafeLine(kube.WithoutClusterName(err).Error())))
 		} else if err != nil {
 			return remaining, fmt.Errorf("cannot delete %s in %s: %w", ref, cluster, err)
 		} else if err := p.w.waitForDeletion(ctx, cluster, ref); err != nil {

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/database/dbimport"
 	"quorate.dev/quorate/planner/rollout"
@@ -134,7 +135,7 @@ func (w *Clusters) execWithInput(ctx context.Context, id regions.ReplicaID, argv
 	code, err := c.Attach(ctx, kube.ExecRequest{Namespace: scope.Namespace, Pod: id.Pod(), Container: scope.Container, Argv: argv},
 		kube.Streams{In: bytes.NewReader(append(line, '\n')), Out: &stdout, Err: &stderr})
 	if err == nil && code != 0 {
-		err = failure.WithHint(fmt.Errorf("%s failed in %s: %s", what, id, regions.SafeLine(strings.TrimSpace(stderr.String()))),
+		err = failure.WithHint(fmt.Errorf("%s failed in %s: %s", what, id, texts.SafeLine(strings.TrimSpace(stderr.String()))),
 			"see `quorate status`. After upgrading quorate, run `quorate apply` first")
 	}
 	return stdout.String(), err
@@ -142,5 +143,5 @@ func (w *Clusters) execWithInput(ctx context.Context, id regions.ReplicaID, argv
 
 // fromWindowsText converts the content of a file to UTF-8 with Unix line endings. JSON could not carry UTF-16.
 func fromWindowsText(value string) string {
-	return strings.ReplaceAll(string(regions.ToUTF8([]byte(value))), "\r\n", "\n")
+	return strings.ReplaceAll(string(texts.Decode([]byte(value))), "\r\n", "\n")
 }

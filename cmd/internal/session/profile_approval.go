@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -55,7 +56,7 @@ func (g *profileGuard) AuthorizeExec(ctx context.Context, cluster string) error 
 	if !isKnown {
 		state, err := g.readState(ctx, cluster)
 		if err != nil {
-			return fmt.Errorf("cannot check that profile %s is approved: %w", regions.SafeValue(g.topology.Spec.Profile), err)
+			return fmt.Errorf("cannot check that profile %s is approved: %w", texts.SafeValue(g.topology.Spec.Profile), err)
 		}
 		g.observe(cluster, state)
 	}
@@ -66,7 +67,7 @@ func (g *profileGuard) AuthorizeExec(ctx context.Context, cluster string) error 
 	}
 	g.denied[cluster] = true
 	refused := failure.UnsafePlan(fmt.Errorf("cluster %s: did not run a command of profile %s", cluster,
-		regions.SafeValue(g.topology.Spec.Profile)))
+		texts.SafeValue(g.topology.Spec.Profile)))
 	return failure.WithHint(fmt.Errorf("%w: %w", refused, regions.ErrProfileNotApproved),
 		"review and approve the profile with `quorate profile approve`, or restore its approved version")
 }

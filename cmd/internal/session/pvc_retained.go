@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -76,7 +77,7 @@ func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, r regions
 	options := kube.Options{Version: s.Version, Logger: s.Log}
 	opened, err := kube.Open(s.Kubeconfig, map[string]string{r.Name: r.Context}, options)
 	if err != nil {
-		return nil, fmt.Errorf("context %s cannot be used: %w", regions.SafeValue(r.Context), err)
+		return nil, fmt.Errorf("context %s cannot be used: %w", texts.SafeValue(r.Context), err)
 	}
 	c, scope := opened[r.Name], kube.Scope{Deployment: w.Topology.Metadata.Name, Namespace: r.Namespace, ReadOnly: true}
 	for _, disk := range r.Volumes {
@@ -87,7 +88,7 @@ func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, r regions
 		return nil, kube.WithoutClusterName(err)
 	}
 	if state.UID != r.UID {
-		return nil, fmt.Errorf("context %s now points to a different cluster", regions.SafeValue(r.Context))
+		return nil, fmt.Errorf("context %s now points to a different cluster", texts.SafeValue(r.Context))
 	}
 	state.Record.Retained = state.Record.Retained.WithVolumes(r.Volumes)
 	if err := c.FindRetainedVolumes(ctx, scope, &state); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -151,7 +152,7 @@ func (w *Clusters) connectTombstonedCluster(c planner.TombstonedCluster, options
 	}
 	opened, err := kube.Open(w.tombstones.kubeconfig, map[string]string{c.Name: kubeContext}, options)
 	if err != nil {
-		return tombstonedCluster{}, fmt.Errorf("context %s is missing from the kubeconfig, or is invalid", regions.SafeValue(kubeContext))
+		return tombstonedCluster{}, fmt.Errorf("context %s is missing from the kubeconfig, or is invalid", texts.SafeValue(kubeContext))
 	}
 	d := *w.Deployment
 	return tombstonedCluster{&Clusters{

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/terraform"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/ownership"
@@ -40,7 +41,7 @@ func (s *Session) LoadAndObserveExpecting(ctx context.Context, digest string, co
 
 // RefusalError reports a refusal that precedes planning.
 func RefusalError(r planner.Refusal) error {
-	err := fmt.Errorf("refused: %s [%s] (nothing was changed)", regions.SafeLine(r.Message), r.Code)
+	err := fmt.Errorf("refused: %s [%s] (nothing was changed)", texts.SafeLine(r.Message), r.Code)
 	return failure.WithHint(failure.UnsafePlan(err), r.Hint)
 }
 

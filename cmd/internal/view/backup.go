@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -63,7 +64,7 @@ func (r BackupReport) WriteText(w io.Writer, style Style) {
 	}
 	style.writeWrapped(w, style.colourise(ansiGreen, fmt.Sprintf("Backup of %s written to %s.", r.Deployment, destination)), 2)
 	style.writeIndentedTable(w, append([][]string{
-		{"Member:", member}, {"Database ID:", regions.SafeValue(r.DatabaseID)},
+		{"Member:", member}, {"Database ID:", texts.SafeValue(r.DatabaseID)},
 	}, append(r.rows(), []string{"Recorded in:", cellOrDash(strings.Join(r.RecordedIn, ", "))})...))
 }
 

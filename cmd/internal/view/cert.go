@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -165,14 +166,14 @@ func (c *CertificateStatus) warningText(now time.Time) string {
 	}
 	warningPeriod, why := certExpiryWarningPeriod, "; "
 	if c.ExpiringCA != "" {
-		warningPeriod, why = caExpiryWarningPeriod, ", together with their CA "+regions.SafeValue(c.ExpiringCA)+"; "
+		warningPeriod, why = caExpiryWarningPeriod, ", together with their CA "+texts.SafeValue(c.ExpiringCA)+"; "
 	}
 	switch {
 	case c.Problem != "":
 		return "the replicas in " + c.Cluster + " cannot mount their certificates: " + c.Problem + "; " + c.advice
 	case c.Expires.Sub(now) > warningPeriod && c.PendingSince.IsZero():
 		if c.Warning != "" {
-			return regions.SafeLine(c.Warning)
+			return texts.SafeLine(c.Warning)
 		}
 		return ""
 	case c.Expires.Before(now):

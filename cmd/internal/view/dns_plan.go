@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 )
 
@@ -105,7 +106,7 @@ func (d DNSPlan) summaryLine() string {
 		ownership += z.Ownership
 		blocked += len(z.Obstacles)
 	}
-	names := pluralise(blocked, "name", "names") + " cannot be published"
+	names := texts.CountAs(blocked, "name", "names") + " cannot be published"
 	failed := func(z DNSZoneChanges) bool { return z.Error != "" }
 	switch {
 	case len(d.Zones) > 0 && !slices.ContainsFunc(d.Zones, func(z DNSZoneChanges) bool { return !failed(z) }):
@@ -164,7 +165,7 @@ func writeZoneChanges(w io.Writer, s Style, z DNSZoneChanges) {
 			"%s", abbreviateDNSNames(z.Kept))), 4)
 	}
 	if z.Ownership > 0 {
-		s.writeWrapped(w, "  "+s.colourise(ansiFaint, "only the TXT ownership record changes for "+pluralise(z.Ownership, "name",
+		s.writeWrapped(w, "  "+s.colourise(ansiFaint, "only the TXT ownership record changes for "+texts.CountAs(z.Ownership, "name",
 			"names")), 4)
 	}
 	if z.UnreadNote != "" {
@@ -202,7 +203,7 @@ func summariseRecordSetChange(c dns.Change) string {
 	if len(parts) == 0 {
 		parts = append(parts, fmt.Sprintf("TTL %ds", c.TTL))
 	}
-	return pluralise(len(c.After), "record", "records") + " (" + strings.Join(parts, ", ") + ")"
+	return texts.CountAs(len(c.After), "record", "records") + " (" + strings.Join(parts, ", ") + ")"
 }
 
 // More SRV records, each with a replica's name, would be too wide for the table.

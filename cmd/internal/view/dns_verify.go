@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/dns/matrix"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 )
 
@@ -78,10 +79,10 @@ func dnsVerifySummary(s Style, d matrix.LookupReport) string {
 func describeDNSFailureCounts(answers, locations int) string {
 	var parts []string
 	if answers > 0 {
-		parts = append(parts, pluralise(answers, "incorrect DNS answer", "incorrect DNS answers")+".")
+		parts = append(parts, texts.CountAs(answers, "incorrect DNS answer", "incorrect DNS answers")+".")
 	}
 	if locations > 0 {
-		parts = append(parts, pluralise(locations, "location", "locations")+" could not be queried.")
+		parts = append(parts, texts.CountAs(locations, "location", "locations")+" could not be queried.")
 	}
 	return strings.Join(parts, " ")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/regions"
@@ -103,9 +104,9 @@ func (t OutputOptions) writeRestoreDrills(records []regions.RestoreDrillRecord) 
 	rows := [][]string{{"STARTED (UTC)", "CLUSTER", "RESULT", "RECOVERY TIME", "RECOVERY POINT", "PROBLEMS", "RUN"}}
 	for _, d := range records {
 		rows = append(rows, []string{
-			formatTableTime(d.Began), regions.SafeValue(d.Cluster), t.Style.paintVerdict(d.Verdict, regions.SafeValue(d.Verdict)),
-			describeRestoreTime(d.RecoveryTime), describeRecoveryPoint(d.RecoveryPoint), regions.SafeLine(strings.Join(d.Problems, ", ")),
-			regions.SafeValue(d.Run),
+			formatTableTime(d.Began), texts.SafeValue(d.Cluster), t.Style.paintVerdict(d.Verdict, texts.SafeValue(d.Verdict)),
+			describeRestoreTime(d.RecoveryTime), describeRecoveryPoint(d.RecoveryPoint), texts.SafeLine(strings.Join(d.Problems, ", ")),
+			texts.SafeValue(d.Run),
 		})
 	}
 	fmt.Fprintln(t.Out, "\nRestore drills:")

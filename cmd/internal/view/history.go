@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -204,5 +205,5 @@ func sanitizeValue(text string) string {
 	if text == "" {
 		return ""
 	}
-	return regions.SafeValue(text)
+	return texts.SafeValue(text)
 }

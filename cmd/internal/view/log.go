@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // CompactLogHandler is a slog handler for interactive use, which prints each record as one short note. It shows only the root cause of an
@@ -54,9 +54,9 @@ func (n CompactLogHandler) Handle(_ context.Context, r slog.Record) error {
 		case failed:
 			details = append(details, rootCauseText(cause))
 		case a.Key == "cluster":
-			prefix = regions.SafeValue(a.Value.String()) + ": "
+			prefix = texts.SafeValue(a.Value.String()) + ": "
 		case a.Value.String() != "":
-			details = append(details, a.Key+" "+regions.SafeValue(a.Value.String()))
+			details = append(details, a.Key+" "+texts.SafeValue(a.Value.String()))
 		}
 		return true
 	}
@@ -64,7 +64,7 @@ func (n CompactLogHandler) Handle(_ context.Context, r slog.Record) error {
 		add(n.attrs[at]) // other shared attributes are only useful in structured logs
 	}
 	r.Attrs(add)
-	text := prefix + regions.SafeLine(r.Message)
+	text := prefix + texts.SafeLine(r.Message)
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, ", ") + ")"
 	}
@@ -78,5 +78,5 @@ func rootCauseText(err error) string {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
 	}
-	return regions.SafeValue(err.Error())
+	return texts.SafeValue(err.Error())
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -86,7 +87,7 @@ func writePlanClusters(w io.Writer, s Style, p *planner.Plan) {
 		if slices.ContainsFunc(p.Leavers, func(l planner.RemovedClusterView) bool { return l.Name == c.Name }) {
 			state += s.colourise(ansiYellow, "  to be removed")
 		}
-		rows = append(rows, []string{regions.SafeValue(c.Name), regions.SafeValue(c.Region), state})
+		rows = append(rows, []string{texts.SafeValue(c.Name), texts.SafeValue(c.Region), state})
 	}
 	for _, l := range p.Leavers {
 		text := "to be removed; its objects are left in place"
@@ -94,7 +95,7 @@ func writePlanClusters(w io.Writer, s Style, p *planner.Plan) {
 			text = "lost; to be removed"
 		}
 		if l.Untouched != "" {
-			rows = append(rows, []string{regions.SafeValue(l.Name), regions.SafeValue(l.Region), s.colourise(ansiYellow, text)})
+			rows = append(rows, []string{texts.SafeValue(l.Name), texts.SafeValue(l.Region), s.colourise(ansiYellow, text)})
 		}
 	}
 	s.writeIndentedTable(w, rows)
@@ -128,7 +129,7 @@ func deletedNamespaceSuffix(c planner.ObjectChange) string {
 	if c.Action != planner.ActionDelete || c.Object.Namespace == "" {
 		return ""
 	}
-	return " in namespace " + regions.SafeValue(c.Object.Namespace)
+	return " in namespace " + texts.SafeValue(c.Object.Namespace)
 }
 
 func formatAction(s Style, action string) string {

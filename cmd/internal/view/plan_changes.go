@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -72,7 +73,7 @@ func writePlanPVCExpansions(w io.Writer, s Style, steps []planner.Step) {
 	var order []string
 	clusters := map[string][]string{}
 	for _, step := range steps {
-		what := "PersistentVolumeClaim/" + regions.SafeValue(step.Payload.Claim) + " to " + regions.SafeValue(step.Payload.Size)
+		what := "PersistentVolumeClaim/" + texts.SafeValue(step.Payload.Claim) + " to " + texts.SafeValue(step.Payload.Size)
 		if clusters[what] == nil {
 			order = append(order, what)
 		}
@@ -114,6 +115,6 @@ func writePlanDNSConfig(w io.Writer, s Style, changes []planner.ObjectChange) {
 			effect = "DNS pods restart"
 		}
 	}
-	what := fmt.Sprintf("DNS server configuration (%s; %s)", pluralise(len(changes), "object", "objects"), effect)
+	what := fmt.Sprintf("DNS server configuration (%s; %s)", texts.CountAs(len(changes), "object", "objects"), effect)
 	s.writeChangeLine(w, formatAction(s, planner.ActionUpdate), what, clusters)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -75,7 +76,7 @@ func countClause(n int, noun, predicate string) string {
 	if n == 0 {
 		return ""
 	}
-	return pluralise(n, noun, noun+"s") + " " + predicate
+	return texts.CountAs(n, noun, noun+"s") + " " + predicate
 }
 
 // joinClauses joins the parts that are not empty.

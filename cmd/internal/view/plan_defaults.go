@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 func writePlanDefaults(w io.Writer, s Style, defaults []planner.ChangedDefault) {
@@ -21,10 +21,10 @@ func writePlanDefaults(w io.Writer, s Style, defaults []planner.ChangedDefault) 
 		case d.Restart:
 			line += " (in the rolling restart)"
 		}
-		s.writeWrapped(w, regions.SafeLine(line), 4)
-		s.writeWrapped(w, "      Why: "+regions.SafeLine(d.Why)+".", 6)
+		s.writeWrapped(w, texts.SafeLine(line), 4)
+		s.writeWrapped(w, "      Why: "+texts.SafeLine(d.Why)+".", 6)
 		if d.Keep != "" {
-			s.writeWrapped(w, "      To keep the previous value, "+regions.SafeLine(d.Keep)+".", 6)
+			s.writeWrapped(w, "      To keep the previous value, "+texts.SafeLine(d.Keep)+".", 6)
 		} else {
 			s.writeWrapped(w, "      The previous value cannot be kept.", 6)
 		}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // RunEstimateLine is one labelled prediction about a run.
@@ -63,11 +63,11 @@ func FormatApproxDuration(d time.Duration) string {
 	case d < minute:
 		return fmt.Sprintf("about %d seconds", int(d.Round(5*time.Second).Seconds()))
 	case d < 90*minute:
-		return "about " + pluralise(int(d.Round(minute).Minutes()), "minute", "minutes")
+		return "about " + texts.CountAs(int(d.Round(minute).Minutes()), "minute", "minutes")
 	case d < 36*hour:
-		return "about " + pluralise(int(d.Round(hour).Hours()), "hour", "hours")
+		return "about " + texts.CountAs(int(d.Round(hour).Hours()), "hour", "hours")
 	}
-	return "about " + pluralise(int((d+12*hour)/(24*hour)), "day", "days")
+	return "about " + texts.CountAs(int((d+12*hour)/(24*hour)), "day", "days")
 }
 
 // formatMaintenanceWindowTime uses the maintenance window's own time zone.
@@ -78,9 +78,9 @@ func describeWait(a planner.ExpectedWait) string {
 	case planner.AwaitResume:
 		return "for `quorate resume`: " + a.Why
 	case planner.AwaitApproval:
-		return "for `quorate approve " + regions.SafeValue(a.Place) + "`"
+		return "for `quorate approve " + texts.SafeValue(a.Place) + "`"
 	case planner.AwaitCertificates:
-		return "for cert-manager to issue the certificates of " + regions.SafeValue(a.Place)
+		return "for cert-manager to issue the certificates of " + texts.SafeValue(a.Place)
 	case planner.AwaitWindow:
 		if a.Opens.IsZero() {
 			return "for the next maintenance window, if the run is still going when the current window closes at " +
@@ -90,7 +90,7 @@ func describeWait(a planner.ExpectedWait) string {
 			formatMaintenanceWindowTime(a.Opens),
 			FormatApproxDuration(time.Duration(a.In)*time.Second))
 	}
-	return "for " + regions.SafeValue(string(a.For))
+	return "for " + texts.SafeValue(string(a.For))
 }
 
 func describeUndo(u planner.Undo) []string {

@@ -5,8 +5,8 @@ import (
 	"io"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // writePlanProfile lists the unapproved commands of a directory profile, and the capabilities that it lacks.
@@ -14,7 +14,7 @@ func writePlanProfile(w io.Writer, s Style, p *planner.ProfileView) {
 	if p == nil || len(p.ApproveIn)+len(p.Missing) == 0 {
 		return
 	}
-	s.writeHeading(w, "Profile "+regions.SafeValue(p.Path))
+	s.writeHeading(w, "Profile "+texts.SafeValue(p.Path))
 	if len(p.ApproveIn) > 0 {
 		s.writeWrapped(w, "  "+s.colourise(ansiYellow, DescribeProfileApproval(p)), 2)
 	}
@@ -29,7 +29,7 @@ func writePlanProfile(w io.Writer, s Style, p *planner.ProfileView) {
 // DescribeProfileApproval introduces the changes of a profile that some clusters have not approved.
 func DescribeProfileApproval(p *planner.ProfileView) string {
 	return fmt.Sprintf("Not yet approved in %s, so planning ran none of its commands there. Running this plan allows them to run in "+
-		"the replicas:", regions.SafeLine(strings.Join(p.ApproveIn, ", ")))
+		"the replicas:", texts.SafeLine(strings.Join(p.ApproveIn, ", ")))
 }
 
 // FormatProfileChange returns a change on one line, with its complete value.
@@ -38,10 +38,10 @@ func FormatProfileChange(c planner.ProfileChange) string {
 	if c.Action != planner.ActionDelete {
 		line += ": " + c.Value
 	}
-	return regions.SafeText(strings.ReplaceAll(line, "\n", `\n`)) // a saved plan is untrusted
+	return texts.SafeText(strings.ReplaceAll(line, "\n", `\n`)) // a saved plan is untrusted
 }
 
 // DescribeMissingCapability says what quorate does without an optional key of a profile.
 func DescribeMissingCapability(c planner.MissingCapability) string {
-	return regions.SafeLine("Without " + c.Key + ", " + c.Effect + ".")
+	return texts.SafeLine("Without " + c.Key + ", " + c.Effect + ".")
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -24,15 +25,15 @@ func writePlanRemoval(w io.Writer, s Style, removal *planner.Removal) {
 // DescribeRemoval describes a removal as pairs of a label and a value.
 func DescribeRemoval(removal *planner.Removal) [][2]string {
 	facts := [][2]string{
-		{"Removes", regions.SafeLine(removal.String())},
+		{"Removes", texts.SafeLine(removal.String())},
 		{"Fault tolerance before", formatFaultTolerance(removal.Before)},
 		{"Fault tolerance after", formatFaultTolerance(removal.After)},
 	}
 	for _, added := range removal.AddedBy {
 		facts = append(facts, [2]string{"Added by", fmt.Sprintf("run %s in %s (%s by %s, %s). If your topology file predates that run, "+
-			"this removal may be unintended", regions.SafeValue(added.Run), regions.SafeValue(added.Cluster),
-			regions.SafeValue(added.Command),
-			regions.SafeValue(added.Who), formatTableTime(added.Started)+" UTC")})
+			"this removal may be unintended", texts.SafeValue(added.Run), texts.SafeValue(added.Cluster),
+			texts.SafeValue(added.Command),
+			texts.SafeValue(added.Who), formatTableTime(added.Started)+" UTC")})
 	}
 	return facts
 }

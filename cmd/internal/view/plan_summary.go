@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 )
 
@@ -56,7 +57,7 @@ func emptyPlanSummary(p *planner.Plan, unreachable string) string {
 	case len(p.UnavailableClusters()) > 0, len(p.Held) > 0:
 		return "No changes. Nothing can be applied until " + p.DeferredUntil() + "." + describeDeferredCount(p)
 	case len(p.DisksAtRisk) > 0:
-		return "No changes. However, " + pluralise(len(p.DisksAtRisk), "replica will lose its volume when its pod terminates",
+		return "No changes. However, " + texts.CountAs(len(p.DisksAtRisk), "replica will lose its volume when its pod terminates",
 			"replicas will lose their volumes when their pods terminate") + "."
 	case p.Promise.InForce && p.Promise.Now.Slack < p.Promise.AtRest.Slack:
 		return "No changes. All clusters match the topology, but some replicas are down. Run `quorate status` for details."

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
@@ -81,7 +82,7 @@ func WritePreflight(w io.Writer, style Style, findings []preflight.Finding) {
 			style.writeWrapped(w, "  "+line, 4)
 		}
 	}
-	fmt.Fprintf(w, "\n%d ok, %s, %d failed\n", counts[preflight.OK], pluralise(counts[preflight.Warning], "warning", "warnings"),
+	fmt.Fprintf(w, "\n%d ok, %s, %d failed\n", counts[preflight.OK], texts.CountAs(counts[preflight.Warning], "warning", "warnings"),
 		counts[preflight.Failed])
 }
 

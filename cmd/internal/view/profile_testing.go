@@ -9,8 +9,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/profiletest"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // WriteProfileTestPreview describes a test before it runs. commands are those that need the user's approval.
@@ -30,7 +30,7 @@ func WriteProfileTestPreview(w io.Writer, style Style, r profiletest.Report, com
 
 // indentUntrusted escapes a text and indents its continuation lines. Unlike sanitizeLine, it never truncates.
 func indentUntrusted(text string) string {
-	return strings.ReplaceAll(regions.SafeText(text), "\n", "\n    ")
+	return strings.ReplaceAll(texts.SafeText(text), "\n", "\n    ")
 }
 
 // quoteArguments makes the boundaries between arguments, and any invisible characters, visible.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -112,7 +113,7 @@ func collapseHealthyClusters(rows []clusterRow) (shown []clusterRow, summary []s
 		healthy, replicas = healthy+1, replicas+len(row.replicas)
 	}
 	if healthy > 0 {
-		summary = []string{fmt.Sprintf("  %s: all %d replicas ready", pluralise(healthy, "more cluster", "more clusters"), replicas)}
+		summary = []string{fmt.Sprintf("  %s: all %d replicas ready", texts.CountAs(healthy, "more cluster", "more clusters"), replicas)}
 	}
 	return shown, summary
 }

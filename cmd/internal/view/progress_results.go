@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -64,7 +65,7 @@ func describeRunResults(p *planner.Plan, skipped map[string]bool) string {
 	return cmp.Or(
 		joinClauses(countClause(p.Summary.Create, "object", "created"), countClause(p.Summary.Update, "object", "updated"), deleted,
 			countClause(t.credentials, "DNS server token", "issued")),
-		pluralise(len(p.Steps), "step", "steps")+" done",
+		texts.CountAs(len(p.Steps), "step", "steps")+" done",
 	)
 }
 
@@ -88,6 +89,6 @@ func describeStepResult(step planner.Step) string {
 		regions.ChangeFinalized:        "upgrade finalized",
 		regions.ChangeAlarmDisarmed:    "alarm disarmed",
 		regions.ChangeRemovalCancelled: "decommissioning cancelled",
-		regions.ChangeClusterRemoved:   "cluster " + regions.SafeValue(step.Cluster) + " removed",
+		regions.ChangeClusterRemoved:   "cluster " + texts.SafeValue(step.Cluster) + " removed",
 	}[step.Traits().News]
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -106,15 +107,15 @@ func (v *RetainedVolumeList) AddRemovedCluster(cluster regions.ClusterRemovalRec
 		v.Unchecked = append(v.Unchecked, UncheckedCluster{cluster.Name, "retained volumes in this removed cluster were not checked: " +
 			unchecked.Error()})
 	}
-	kubectl := "kubectl --context " + planner.ShellQuote(regions.SafeValue(cluster.Context))
+	kubectl := "kubectl --context " + planner.ShellQuote(texts.SafeValue(cluster.Context))
 	for _, disk := range disks {
 		one := newRetainedVolume(cluster.Name, disk)
 		if one.ClusterRemoved = true; !disk.Unverified && disk.Volume != "" {
 			// A PV whose claimRef has no UID is Available, and would not be reclaimed.
 			patch := fmt.Sprintf(`{"spec":{"persistentVolumeReclaimPolicy":"Delete","claimRef":{"uid":%q}}}`, disk.UID)
 			one.DeleteCommand = fmt.Sprintf("%s patch pv %s -p %s && %s -n %s delete pvc %s --ignore-not-found", kubectl,
-				planner.ShellQuote(regions.SafeValue(disk.Volume)), planner.ShellQuote(patch), kubectl, cluster.Namespace,
-				planner.ShellQuote(regions.SafeValue(disk.Claim)))
+				planner.ShellQuote(texts.SafeValue(disk.Volume)), planner.ShellQuote(patch), kubectl, cluster.Namespace,
+				planner.ShellQuote(texts.SafeValue(disk.Claim)))
 		}
 		v.Volumes = append(v.Volumes, one)
 	}
@@ -124,7 +125,7 @@ func (v *RetainedVolumeList) AddRemovedCluster(cluster regions.ClusterRemovalRec
 func (v RetainedVolumeList) WriteText(w io.Writer, s Style) {
 	v.writeVolumeTable(w, s)
 	for _, u := range v.Unchecked {
-		s.writeWrapped(w, fmt.Sprintf("%s %s: %s", s.colourise(ansiYellow, "note:"), u.Cluster, regions.SafeLine(u.Reason)), len("note: "))
+		s.writeWrapped(w, fmt.Sprintf("%s %s: %s", s.colourise(ansiYellow, "note:"), u.Cluster, texts.SafeLine(u.Reason)), len("note: "))
 	}
 }
 
@@ -145,7 +146,7 @@ func (v RetainedVolumeList) writeVolumeTable(w io.Writer, s Style) {
 			since = formatTableTime(disk.Since)
 		}
 		rows = append(rows, []string{
-			disk.qualifiedName(), regions.SafeValue(disk.Replica.String()), since, regions.SafeValue(cmp.Or(disk.Size, "-")),
+			disk.qualifiedName(), texts.SafeValue(disk.Replica.String()), since, texts.SafeValue(cmp.Or(disk.Size, "-")),
 			disk.stateText(),
 		})
 	}
@@ -164,7 +165,7 @@ func (v RetainedVolumeList) writeVolumeTable(w io.Writer, s Style) {
 }
 
 func (v RetainedVolume) warningText() string {
-	volume, replica := "PV "+regions.SafeValue(v.Volume), regions.SafeValue(v.Replica.String())
+	volume, replica := "PV "+texts.SafeValue(v.Volume), texts.SafeValue(v.Replica.String())
 	switch {
 	case v.State == volumeStateUnknown:
 		return "was recorded as retained, but " + volume + " could not be read."
@@ -188,7 +189,7 @@ func (v RetainedVolume) stateText() string {
 	return cmp.Or(map[string]string{volumeStateRetained: "retained", volumeStateNotRenamed: "retained (not renamed)"}[v.State], v.State)
 }
 
-func (v RetainedVolume) qualifiedName() string { return v.Cluster + "/" + regions.SafeValue(v.Claim) }
+func (v RetainedVolume) qualifiedName() string { return v.Cluster + "/" + texts.SafeValue(v.Claim) }
 
 // WriteJSON prints one document.
 func (v RetainedVolumeList) WriteJSON(w io.Writer) error { return writeJSONDocument(w, v) }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/planner/simulator"
@@ -39,7 +40,7 @@ func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Durat
 	if !r.json {
 		t.Style.writeWrapped(t.Out, fmt.Sprintf("Simulating the plan for %s (%s). The simulation assumes that a replica restarts in %s, "+
 			"and "+
-			"uses the topology's soak times.", plan.Deployment, pluralise(len(plan.Clusters), "cluster", "clusters"),
+			"uses the topology's soak times.", plan.Deployment, texts.CountAs(len(plan.Clusters), "cluster", "clusters"),
 			FormatDuration(restart)), 0)
 		for _, note := range plan.Notes {
 			t.Style.writeNote(t.Out, note)
@@ -63,7 +64,7 @@ func writeOptimismNotes(t OutputOptions, plan *planner.Plan) {
 	}
 	for _, rule := range plan.Promise.Replication {
 		if rule.Constraints != nil {
-			t.Style.writeNote(t.Out, "the result may be inaccurate: of the placement constraints of "+regions.SafeValue(rule.Target())+
+			t.Style.writeNote(t.Out, "the result may be inaccurate: of the placement constraints of "+texts.SafeValue(rule.Target())+
 				", the simulation uses only the number of voters in one region")
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/survival"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/planner/simulator"
@@ -47,7 +48,7 @@ func (l *FailureRehearsalPrinter) WriteOutcome(plan *planner.Plan, o simulator.S
 		text += fmt.Sprintf(" Fully recovered %s after the failure (%s later than without the failure)", FormatDuration(o.Whole),
 			FormatDuration(o.Late))
 		if o.Runs > 0 {
-			text += fmt.Sprintf(", with %s of the same command", pluralise(o.Runs, "re-run", "re-runs"))
+			text += fmt.Sprintf(", with %s of the same command", texts.CountAs(o.Runs, "re-run", "re-runs"))
 		}
 		text += "."
 	}
@@ -105,7 +106,7 @@ func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []simul
 		return
 	}
 	t.Style.writeWrapped(t.Out, fmt.Sprintf("Worst case of each failure, most severe first (%s; equivalent failures share one):",
-		pluralise(trials, "simulation", "simulations")), 0)
+		texts.CountAs(trials, "simulation", "simulations")), 0)
 	rows := [][]string{{"FAILURE", "QUORUM LOSS", "DELAY", "WORST TIMING"}}
 	for _, o := range outcomes {
 		alike := slices.DeleteFunc(slices.Clone(outcomes), func(other simulator.ScenarioOutcome) bool {

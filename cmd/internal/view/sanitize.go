@@ -6,7 +6,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // SanitizingWriter wraps all writes to standard output, standard error and logs, which include untrusted text from servers, pods and
@@ -41,10 +41,10 @@ const trustedColourPrefix = "\x1b[10m"
 func colourSequence(code string) string { return trustedColourPrefix + "\x1b[" + code + "m" }
 
 // sanitizeText escapes all control sequences except quorate's colours.
-func sanitizeText(text string) string { return sanitizeKeepingColours(text, regions.SafeText) }
+func sanitizeText(text string) string { return sanitizeKeepingColours(text, texts.SafeText) }
 
 // sanitizeLine is like sanitizeText, but also keeps untrusted text from starting a new line.
-func sanitizeLine(line string) string { return sanitizeKeepingColours(line, regions.SafeLine) }
+func sanitizeLine(line string) string { return sanitizeKeepingColours(line, texts.SafeLine) }
 
 func sanitizeKeepingColours(text string, escape func(string) string) string {
 	var out strings.Builder

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/discover"
@@ -56,7 +57,7 @@ func WriteExampleTopology(w io.Writer, s Style, file, profile string, p discover
 	if len(p.Problems.Errors()) > 0 {
 		return
 	}
-	result, name, flag := "Wrote "+regions.SafeLine(file), regions.SafeLine(planner.ShellQuote(file)), ""
+	result, name, flag := "Wrote "+texts.SafeLine(file), texts.SafeLine(planner.ShellQuote(file)), ""
 	if file == "" {
 		result, name = "Save the topology to a file", "FILE"
 	}
@@ -70,29 +71,29 @@ func WriteExampleTopology(w io.Writer, s Style, file, profile string, p discover
 		{"quorate validate" + flag, "# check your edits"},
 	})
 	fmt.Fprintf(w, "\nFor your own clusters, run in a new directory: quorate init --profile %s\n",
-		regions.SafeLine(planner.ShellQuote(profile)))
+		texts.SafeLine(planner.ShellQuote(profile)))
 }
 
 func writeProposalProfile(w io.Writer, s Style, p discover.Proposal) {
-	fmt.Fprintf(w, "%s %s\n\n", s.colourise(ansiBold, "Profile:"), regions.SafeLine(p.Profile))
+	fmt.Fprintf(w, "%s %s\n\n", s.colourise(ansiBold, "Profile:"), texts.SafeLine(p.Profile))
 }
 
 // FormatMissingFlags returns the flags that a generated topology still needs, quoted for a shell.
 func FormatMissingFlags(p discover.Proposal) string {
-	return strings.Join(lists.Map(p.MissingFlags, func(arg string) string { return regions.SafeLine(planner.ShellQuote(arg)) }), " ")
+	return strings.Join(lists.Map(p.MissingFlags, func(arg string) string { return texts.SafeLine(planner.ShellQuote(arg)) }), " ")
 }
 
 // writeProposalTasks prints the errors and warnings of a generated topology, and what else the first apply needs.
 func writeProposalTasks(w io.Writer, s Style, p discover.Proposal) {
 	for _, problem := range p.Problems {
 		if problem.Severity != regions.SeverityNote {
-			fmt.Fprintf(w, "\n%s: %s (line %d)\n    %s\n", formatSeverity(s, problem.Severity), regions.SafeLine(problem.Message),
+			fmt.Fprintf(w, "\n%s: %s (line %d)\n    %s\n", formatSeverity(s, problem.Severity), texts.SafeLine(problem.Message),
 				problem.Line,
-				regions.SafeLine(problem.Hint))
+				texts.SafeLine(problem.Hint))
 		}
 	}
 	for _, text := range p.Ahead {
-		fmt.Fprintf(w, "\n%s %s\n", s.colourise(ansiYellow, "before the first apply:"), regions.SafeLine(text))
+		fmt.Fprintf(w, "\n%s %s\n", s.colourise(ansiYellow, "before the first apply:"), texts.SafeLine(text))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
@@ -45,11 +46,11 @@ func (s *Status) AddArchive(reports archive.Reports) {
 		s.Archive = &ArchiveStatus{
 			Known: true, LastBackup: p.LastBackup, Ranges: append([]archive.Range{}, p.Ranges...), Failing: p.Failing,
 			Gap: len(p.Ranges) > 0 && !p.Ranges[len(p.Ranges)-1].Open, WaitingBytes: p.WaitingBytes, FreeBytes: p.FreeBytes,
-			RepositoryError: regions.SafeLine(p.RepositoryError),
+			RepositoryError: texts.SafeLine(p.RepositoryError),
 		}
 	}
 	for _, r := range lists.Filter(reports, func(r archive.Report) bool { return r.Problem != "" }) {
-		s.Archive.Problems = append(s.Archive.Problems, r.Replica.String()+": "+regions.SafeLine(r.Problem))
+		s.Archive.Problems = append(s.Archive.Problems, r.Replica.String()+": "+texts.SafeLine(r.Problem))
 	}
 }
 
@@ -134,8 +135,8 @@ func (r ArchiveReport) WriteJSON(w io.Writer) error { return writeJSONDocument(w
 
 // WriteText writes the report as sentences.
 func (r ArchiveReport) WriteText(w io.Writer, style Style) {
-	text := fmt.Sprintf("Backup %s (%s, %d MiB) of generation %s was taken on %s in %.0fs.", regions.SafeValue(r.Backup),
-		regions.SafeValue(r.Type), r.SizeBytes>>20, regions.SafeValue(r.Generation), r.From, r.DurationSeconds)
+	text := fmt.Sprintf("Backup %s (%s, %d MiB) of generation %s was taken on %s in %.0fs.", texts.SafeValue(r.Backup),
+		texts.SafeValue(r.Type), r.SizeBytes>>20, texts.SafeValue(r.Generation), r.From, r.DurationSeconds)
 	if r.Cluster != "" {
 		text = fmt.Sprintf("Restored %s, in %.0fs in %s.", r.Point, r.DurationSeconds, r.Cluster)
 	}

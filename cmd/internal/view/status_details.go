@@ -7,8 +7,8 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 // detailLines returns the findings that fit neither the summary nor a table. Each names its object.
@@ -37,7 +37,7 @@ func (p statusPage) clusterDetails(c ClusterStatus) []string {
 		out = append(out, p.style.colourise(ansiYellow, fmt.Sprintf("cluster %s was evacuated at %s UTC by run %s; its replicas stay "+
 			"stopped "+
 			"until "+
-			"you run `quorate region restore %s`", c.Name, formatTableTime(e.At), regions.SafeValue(e.By), c.Region)))
+			"you run `quorate region restore %s`", c.Name, formatTableTime(e.At), texts.SafeValue(e.By), c.Region)))
 	}
 	if c.PendingRemoval && !p.isApplyBlocked() {
 		out = append(out, p.paintUnlessInSummary(ansiYellow, describeClusterRemoval(c)))
@@ -73,7 +73,7 @@ func (s *Status) isApplyBlocked() bool {
 
 func (p statusPage) replicaDetails(m ReplicaStatus) []string {
 	var out []string
-	id, pod := regions.SafeValue(m.ID.String()), p.findPod(m.ID)
+	id, pod := texts.SafeValue(m.ID.String()), p.findPod(m.ID)
 	obvious := p.isStarting(m) || m.isJoiningOrLeaving() || pod == nil || pod.Running() && !pod.Ready || m.Problem == pod.Waiting
 	switch {
 	case m.LostNode != nil:
@@ -81,7 +81,7 @@ func (p statusPage) replicaDetails(m ReplicaStatus) []string {
 			out = append(out, p.style.colourise(ansiRed, id+": "+m.LostNode.String()+"; "+hint))
 		}
 	case shortReason(m.Problem) != m.Problem || !m.Ready && !obvious:
-		out = append(out, id+": "+regions.SafeValue(m.Problem))
+		out = append(out, id+": "+texts.SafeValue(m.Problem))
 	}
 	if (membersSection{p.Status}).isVolumeAtRisk(m) {
 		out = append(out, p.style.colourise(ansiRed, id+": "+m.VolumeAtRisk+"; run `quorate plan` for recovery steps"))
@@ -91,7 +91,7 @@ func (p statusPage) replicaDetails(m ReplicaStatus) []string {
 	case m.DNSError != "":
 		out = append(out, p.style.colourise(ansiRed, "DNS lookup of "+m.DNSName+" failed: "+m.DNSError))
 	case m.dnsMismatch != "":
-		out = append(out, p.style.colourise(ansiRed, regions.SafeLine(m.dnsMismatch)))
+		out = append(out, p.style.colourise(ansiRed, texts.SafeLine(m.dnsMismatch)))
 	case m.DNSState == dnsStateMismatch:
 		out = append(out, p.style.colourise(ansiRed, fmt.Sprintf("DNS name %s resolves to %s; expected %s", m.DNSName,
 			formatDNSAnswer("address", m.DNSAnswer), formatDNSAnswer("address", p.podIPs[m.DNSName]))))
@@ -107,9 +107,9 @@ func (p statusPage) lockDetails() []string {
 		if l == nil || !l.Held {
 			continue
 		}
-		line := "the lock is held by " + regions.SafeValue(l.Holder)
+		line := "the lock is held by " + texts.SafeValue(l.Holder)
 		if l.Expired {
-			line = "the lock has expired, so its holder has probably crashed. The lock was held by " + regions.SafeValue(l.Holder)
+			line = "the lock has expired, so its holder has probably crashed. The lock was held by " + texts.SafeValue(l.Holder)
 		}
 		if !slices.Contains(out, line) {
 			out = append(out, line)
@@ -119,13 +119,13 @@ func (p statusPage) lockDetails() []string {
 }
 
 func (p statusPage) deploymentDetails() []string {
-	out := []string{p.paintUnlessInSummary(ansiYellow, regions.SafeLine(planner.NameCollisionWarning(p.SharedNames)))}
+	out := []string{p.paintUnlessInSummary(ansiYellow, texts.SafeLine(planner.NameCollisionWarning(p.SharedNames)))}
 	out = append(out, p.paintUnlessInSummary(ansiYellow, p.votingChangeWarning()))
 	for _, stale := range p.StaleConfig {
 		out = append(out, p.paintUnlessInSummary(ansiYellow, p.Suggestions.Complete(stale.String())))
 	}
 	for _, problem := range p.HealthProblems {
-		if problem = regions.SafeLine(problem); !(diskUsageSection{p.Status}).isDuplicateOfAlarm(problem) &&
+		if problem = texts.SafeLine(problem); !(diskUsageSection{p.Status}).isDuplicateOfAlarm(problem) &&
 			p.activity != condition.Installing {
 			out = append(out, p.paintUnlessInSummary(ansiYellow, problem))
 		}
@@ -138,11 +138,11 @@ func (p statusPage) deploymentDetails() []string {
 		out = append(out, p.Upgrade.describeRollbackWindow())
 	}
 	if p.Rollback != nil && !strings.Contains(p.Sentence, "`quorate rollback") {
-		out = append(out, "run "+regions.SafeValue(p.Rollback.Failed)+" failed; revert it with `quorate rollback`")
+		out = append(out, "run "+texts.SafeValue(p.Rollback.Failed)+" failed; revert it with `quorate rollback`")
 	}
 	if p.Pause != nil && p.State != condition.Paused {
 		out = append(out, fmt.Sprintf("%s paused all runs at %s UTC. No replica is restarted, added or removed until you run `quorate "+
-			"resume`", regions.SafeValue(p.Pause.By), formatTableTime(p.Pause.At)))
+			"resume`", texts.SafeValue(p.Pause.By), formatTableTime(p.Pause.At)))
 	}
 	if p.State != condition.CertificateProblem {
 		out = append(out, p.Certificates.warningText(p.Time))
@@ -151,7 +151,7 @@ func (p statusPage) deploymentDetails() []string {
 }
 
 func (u UpgradeStatus) describeRollbackWindow() string {
-	text := "the upgrade can still be rolled back to version " + regions.SafeValue(u.From)
+	text := "the upgrade can still be rolled back to version " + texts.SafeValue(u.From)
 	if u.Until.IsZero() {
 		return text + ". To resume and finalize the upgrade, run `quorate apply`"
 	}

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/cmd/internal/diskusage"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -26,16 +27,16 @@ func formatBytes(bytes int64) string {
 }
 
 func describeDiskUsage(f diskusage.ReplicaUsage) string {
-	name, source := "the volume of "+regions.SafeValue(f.ID.String()), "the database"
+	name, source := "the volume of "+texts.SafeValue(f.ID.String()), "the database"
 	if f.PVC != "" {
-		name, source = "PVC "+f.ID.Cluster+"/"+regions.SafeValue(f.PVC), "the kubelet"
+		name, source = "PVC "+f.ID.Cluster+"/"+texts.SafeValue(f.PVC), "the kubelet"
 	}
 	return fmt.Sprintf("%s is %d%% full (%s of %s according to %s; the highest usage of all volumes)", name, f.Percent, formatBytes(f.Used),
 		formatBytes(f.Capacity), source)
 }
 
 func describeQuotaUsage(f diskusage.ReplicaUsage) string {
-	return fmt.Sprintf("%s uses %d%% of its storage quota (%s of %s; %s after defragmentation)", regions.SafeValue(f.ID.String()),
+	return fmt.Sprintf("%s uses %d%% of its storage quota (%s of %s; %s after defragmentation)", texts.SafeValue(f.ID.String()),
 		f.Percent,
 		formatBytes(f.Used), formatBytes(f.Capacity), formatBytes(f.InUse))
 }
@@ -154,11 +155,11 @@ func (s *Status) formatAdvice(style Style, a condition.ProblemWithHint) string {
 func (g diskUsageSection) describeUnknownUsage(u diskusage.MissingUsage) string {
 	all := 0
 	g.s.forEachReplica(func(ClusterStatus, PoolStatus, ReplicaStatus) { all++ })
-	scope := " for " + regions.SafeValue(u.Replicas[0].String()) + andMoreSuffix(len(u.Replicas)-1)
+	scope := " for " + texts.SafeValue(u.Replicas[0].String()) + andMoreSuffix(len(u.Replicas)-1)
 	if len(u.Replicas) == all && !g.s.hasUnreachableCluster() {
 		scope = ""
 	}
-	return u.Kind + " usage is unknown" + scope + ": " + regions.SafeLine(u.Reason)
+	return u.Kind + " usage is unknown" + scope + ": " + texts.SafeLine(u.Reason)
 }
 
 // writeFreeSpaceSteps does not wrap the commands, so that they can be copied.

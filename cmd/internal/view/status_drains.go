@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
@@ -32,7 +33,7 @@ func (s *Status) describeWebhookProblems() (out []string) {
 	for _, c := range s.Clusters {
 		if h := c.Drains; h != nil && h.Problem != "" {
 			out = append(out, fmt.Sprintf("the eviction webhook in %s is %s: %s; see docs/guides/node-upgrades.md#troubleshooting", c.Name,
-				h.State, regions.SafeLine(h.Problem)))
+				h.State, texts.SafeLine(h.Problem)))
 		}
 	}
 	return out
@@ -45,11 +46,11 @@ func (s *Status) describeWaitingDrains() (out []string) {
 		}
 		for _, e := range c.Drains.Unadmitted {
 			out = append(out, fmt.Sprintf("%s/%s was evicted at %s without the webhook's admission; see "+
-				"docs/guides/node-upgrades.md#failure-policy", c.Name, regions.SafeValue(e.Pod), e.Time.UTC().Format(time.RFC3339)))
+				"docs/guides/node-upgrades.md#failure-policy", c.Name, texts.SafeValue(e.Pod), e.Time.UTC().Format(time.RFC3339)))
 		}
 		for _, e := range c.Drains.Waiting {
 			out = append(out, fmt.Sprintf("a node drain has waited %s to evict %s/%s: %s", s.Time.Sub(e.Since).Round(time.Second), c.Name,
-				e.Pod, regions.SafeLine(e.Reason)))
+				e.Pod, texts.SafeLine(e.Reason)))
 		}
 	}
 	return out

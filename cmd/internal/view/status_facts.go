@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
@@ -52,7 +53,7 @@ func (s *Status) collectFacts() condition.Facts {
 		s.addClusterFacts(&f, c)
 	}
 	if s.Pause != nil {
-		f.Paused = regions.SafeValue(s.Pause.By) + " paused all runs at " + condition.FormatTime(s.Pause.At, s.Time)
+		f.Paused = texts.SafeValue(s.Pause.By) + " paused all runs at " + condition.FormatTime(s.Pause.At, s.Time)
 	}
 	if s.Upgrade != nil {
 		f.UnfinalizedUpgrade = strings.TrimSuffix(s.Upgrade.describeRollbackWindow(), ".")
@@ -145,13 +146,13 @@ func (s *Status) kubectlDebugCommand(id regions.ReplicaID, runningButNotReady bo
 	what := "describe pod " + id.Pod()
 	switch {
 	case runningButNotReady && s.UnreadySidecars[id] != "":
-		what = "logs " + id.Pod() + " -c " + regions.SafeValue(s.UnreadySidecars[id])
+		what = "logs " + id.Pod() + " -c " + texts.SafeValue(s.UnreadySidecars[id])
 	case runningButNotReady:
 		what = "logs " + id.Pod()
 	case s.findPod(id) == nil:
 		what = "describe statefulset " + id.Pool
 	}
-	return "kubectl --context " + regions.SafeValue(c.Context) + " -n " + c.Namespace + " " + what
+	return "kubectl --context " + texts.SafeValue(c.Context) + " -n " + c.Namespace + " " + what
 }
 
 func (s *Status) desiredReplicasIn(cluster string) int {
@@ -165,7 +166,7 @@ func (s *Status) desiredReplicasIn(cluster string) int {
 
 func (s *Status) kubeContextOf(cluster string) string {
 	c, _ := s.topology.ClusterByName(cluster)
-	return regions.SafeValue(c.Context)
+	return texts.SafeValue(c.Context)
 }
 
 func (s *Status) countPodsIn(cluster string) int {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/regions"
 )
@@ -79,7 +80,7 @@ func (l *LeadershipStatus) describe() string {
 	case l.Region == "":
 		return "unknown"
 	}
-	return regions.SafeValue(l.Leader.String()) + " in " + l.Region
+	return texts.SafeValue(l.Leader.String()) + " in " + l.Region
 }
 
 // columns returns the headers that the replica table gains.
@@ -116,7 +117,7 @@ func (l *LeadershipStatus) detailLines() []string {
 	}
 	out := []string{l.deviation}
 	if at := slices.IndexFunc(l.Replicas, func(r ReplicaRole) bool { return r.Error != "" }); at >= 0 {
-		out = append(out, regions.SafeLine("the role of "+l.Replicas[at].ID.String()+" is unknown: "+l.Replicas[at].Error))
+		out = append(out, texts.SafeLine("the role of "+l.Replicas[at].ID.String()+" is unknown: "+l.Replicas[at].Error))
 	}
 	return out
 }

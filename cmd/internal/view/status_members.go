@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -220,7 +221,7 @@ func (s membersSection) describeSurplusReplicas(c ClusterStatus, p PoolStatus) s
 
 func describeClusterRemoval(c ClusterStatus) string {
 	text := fmt.Sprintf("cluster %s (context %s) is no longer in the topology; run `quorate apply` to remove it from the deployment",
-		c.Name, regions.SafeValue(c.Context))
+		c.Name, texts.SafeValue(c.Context))
 	if !c.Reachable {
 		text += ". If the cluster is permanently lost, run `quorate apply --exclude-region " + c.Region + "`"
 	}
@@ -230,7 +231,7 @@ func describeClusterRemoval(c ClusterStatus) string {
 // unrenamedPVCWarning warns about a retained PVC that still has its original name.
 func unrenamedPVCWarning(cluster string, k RetainedPVCStatus) string {
 	return fmt.Sprintf("PVC %s in %s holds the data of a removed member. Scaling up the StatefulSet manually would start that member "+
-		"again. Delete the PVC with `quorate volumes delete %[2]s/%[1]s`", regions.SafeValue(k.Claim), cluster)
+		"again. Delete the PVC with `quorate volumes delete %[2]s/%[1]s`", texts.SafeValue(k.Claim), cluster)
 }
 
 func (s membersSection) firstUnrenamedPVCWarning() string {
@@ -265,7 +266,7 @@ func (s membersSection) memberDetails(style Style, c ClusterStatus) []string {
 	add(ansiYellow, s.memberListDetail(c))
 	for _, m := range s.MembershipChanges {
 		if m.ID.Cluster == c.Name {
-			add(ansiYellow, regions.SafeValue(m.ID.String())+" "+m.describeProgress())
+			add(ansiYellow, texts.SafeValue(m.ID.String())+" "+m.describeProgress())
 		}
 	}
 	for _, r := range s.Replacements {
@@ -296,10 +297,10 @@ func (s membersSection) describeRetainedPVCCount() string {
 	}
 	text := ""
 	if n := byStaging[false]; n > 0 {
-		text = pluralise(n, "PVC of a removed member is retained", "PVCs of removed members are retained") + "; "
+		text = texts.CountAs(n, "PVC of a removed member is retained", "PVCs of removed members are retained") + "; "
 	}
 	if n := byStaging[true]; n > 0 {
-		text += pluralise(n, "staging PVC of a restore exists", "staging PVCs of a restore exist") + "; "
+		text += texts.CountAs(n, "staging PVC of a restore exists", "staging PVCs of a restore exist") + "; "
 	}
 	if text == "" {
 		return ""

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -66,7 +67,7 @@ func describeChangeKind(kind regions.MembershipChangeKind) string {
 	case regions.MemberBeingReplaced:
 		return "being replaced"
 	}
-	return regions.SafeValue(string(kind))
+	return texts.SafeValue(string(kind))
 }
 
 func (m MembershipChangeStatus) describeProgress() string {
@@ -80,7 +81,7 @@ func (m MembershipChangeStatus) describeProgress() string {
 }
 
 func describeDataLeftToMove(n int) string {
-	return pluralise(n, "data replica", "data replicas") + " left to move"
+	return texts.CountAs(n, "data replica", "data replicas") + " left to move"
 }
 
 func (s membersSection) membershipChangeOf(id regions.ReplicaID) regions.MembershipChangeKind {
@@ -105,7 +106,7 @@ func (s membersSection) refineRunFromMembershipChanges(r *condition.RunProgress)
 	var names []string
 	for _, m := range s.MembershipChanges {
 		if m.Kind == first.Kind {
-			names, dataLeft = append(names, regions.SafeValue(m.ID.String())), dataLeft+m.DataReplicasLeft
+			names, dataLeft = append(names, texts.SafeValue(m.ID.String())), dataLeft+m.DataReplicasLeft
 		}
 	}
 	if r.ChangesMembership, r.Target = true, ""; r.ResumeCommand != "quorate rollback" {

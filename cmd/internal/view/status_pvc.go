@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -99,21 +100,21 @@ func (f volumeDriftSection) adviseMigration(out *VolumeStatus, templatesUpdated 
 	}
 	if out.Fit == regions.VolumeTooLarge {
 		out.hint = fmt.Sprintf("to keep the current size, set %s to %s. To change the size, %s", storageSizeField(f.s.topology,
-			out.ID.Cluster), regions.SafeValue(out.Requested), out.hint)
+			out.ID.Cluster), texts.SafeValue(out.Requested), out.hint)
 	}
 }
 
 func (v VolumeStatus) describeDifference() string {
 	if v.Fit == regions.VolumeWrongClass {
-		return "has StorageClass " + regions.SafeValue(v.Class) + " instead of " + regions.SafeValue(v.DesiredClass)
+		return "has StorageClass " + texts.SafeValue(v.Class) + " instead of " + texts.SafeValue(v.DesiredClass)
 	}
-	text := "is " + regions.SafeValue(v.Size) + " instead of " + regions.SafeValue(v.Desired) + map[regions.ResizeStage]string{
+	text := "is " + texts.SafeValue(v.Size) + " instead of " + texts.SafeValue(v.Desired) + map[regions.ResizeStage]string{
 		regions.ResizeOnNode: " and its file system resize is pending", regions.ResizeInUse: " and cannot be expanded while in use",
 		regions.ResizeFailed: " and its expansion failed", regions.ResizeInfeasible: " and cannot be expanded to " +
-			regions.SafeValue(v.Requested),
+			texts.SafeValue(v.Requested),
 	}[v.Stage]
 	if v.DriverMessage != "" {
-		text += " (storage driver: " + regions.SafeValue(v.DriverMessage) + ")"
+		text += " (storage driver: " + texts.SafeValue(v.DriverMessage) + ")"
 	}
 	return text
 }
@@ -129,7 +130,7 @@ func (f volumeDriftSection) collectFacts() *condition.VolumeMismatch {
 		v := slices.MinFunc(all, func(a, b VolumeStatus) int { return cmp.Compare(a.urgencyRank(), b.urgencyRank()) })
 		what := v.detailLine()
 		if len(all) > 1 {
-			what += fmt.Sprintf(" (%s from the topology)", pluralise(len(all)-1, "more PVC differs", "more PVCs differ"))
+			what += fmt.Sprintf(" (%s from the topology)", texts.CountAs(len(all)-1, "more PVC differs", "more PVCs differ"))
 		}
 		return &condition.VolumeMismatch{
 			ProblemWithHint: condition.ProblemWithHint{Summary: what, Next: v.hint},
@@ -150,7 +151,7 @@ func (f volumeDriftSection) collectFacts() *condition.VolumeMismatch {
 }
 
 func (v VolumeStatus) detailLine() string {
-	return "PVC " + v.ID.Cluster + "/" + regions.SafeValue(v.Claim) + " " + v.describeDifference()
+	return "PVC " + v.ID.Cluster + "/" + texts.SafeValue(v.Claim) + " " + v.describeDifference()
 }
 
 func describeOutdatedClaimTemplates(cluster string, p PoolStatus) string {

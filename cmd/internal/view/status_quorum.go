@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/planner/rollout"
@@ -182,7 +183,7 @@ func (s *Status) describeMissingEvidence() string {
 	if s.MissingEvidence == "" {
 		return ""
 	}
-	return "the query for " + s.MissingEvidence.Description() + " failed (" + regions.SafeLine(s.evidence[s.MissingEvidence].Cause) + ")"
+	return "the query for " + s.MissingEvidence.Description() + " failed (" + texts.SafeLine(s.evidence[s.MissingEvidence].Cause) + ")"
 }
 
 func (s quorumSection) detailLines(style Style) []string {
@@ -190,10 +191,10 @@ func (s quorumSection) detailLines(style Style) []string {
 		return nil
 	}
 	return lists.Map(s.tolerance.Quorum.Groups, func(g quorum.Group) string {
-		text := "separate database with a quorum: " + regions.SafeValue(g.Replicas[0].String()) + andMoreSuffix(len(g.Replicas)-1) +
+		text := "separate database with a quorum: " + texts.SafeValue(g.Replicas[0].String()) + andMoreSuffix(len(g.Replicas)-1) +
 			" in " + strings.Join(g.Clusters(), ", ")
 		if g.DatabaseID != "" {
-			text += "; ID " + regions.SafeValue(g.DatabaseID)
+			text += "; ID " + texts.SafeValue(g.DatabaseID)
 		}
 		if g.Revision > 0 {
 			text += fmt.Sprintf("; revision %d", g.Revision)

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -60,15 +61,16 @@ func (r *RestoreStatus) describeFinished(now time.Time) string {
 	case r.Revision == 0: // a recovery that kept the running replicas
 		return condition.FormatTime(r.Time, now)
 	}
-	return fmt.Sprintf("%s, revision %d (%s) from %s", condition.FormatTime(r.Time, now), r.Revision, pluralise(int(r.Keys), "key", "keys"),
+	return fmt.Sprintf("%s, revision %d (%s) from %s", condition.FormatTime(r.Time, now), r.Revision,
+		texts.CountAs(int(r.Keys), "key", "keys"),
 		r.describeSource())
 }
 
 func (r *RestoreStatus) describeSource() string {
 	if r.Snapshot != "" {
-		return "snapshot " + regions.SafeValue(shortenDigest(r.Snapshot))
+		return "snapshot " + texts.SafeValue(shortenDigest(r.Snapshot))
 	}
-	return "the volume of " + regions.SafeValue(r.From.String())
+	return "the volume of " + texts.SafeValue(r.From.String())
 }
 
 // describeUnfinished returns nil unless the restore is unfinished.
@@ -85,7 +87,7 @@ func (r *RestoreStatus) describeUnfinished() *condition.ProblemWithHint {
 		what, command = "the recovery", "quorate recover --lost REGION,…"
 	}
 	out := &condition.ProblemWithHint{
-		Summary: what + " is not finished (phase " + regions.SafeValue(string(r.Phase)) + "), so all other runs are refused",
+		Summary: what + " is not finished (phase " + texts.SafeValue(string(r.Phase)) + "), so all other runs are refused",
 		Next:    "re-run `" + command + "` with the same arguments to finish it",
 	}
 	if !r.Undone {

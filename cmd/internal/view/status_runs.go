@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -92,7 +93,7 @@ func (s *Status) findUnfinishedApply(f condition.Facts, last regions.KnownRun) *
 		out.Outcome = "is not finished"
 	}
 	if !unfinished && !s.hasPartialChanges(f, "") && !(volumeDriftSection{s}).isLeftUnfinishedBy(last.ID) {
-		out.StaleLockRunID = regions.SafeValue(last.ID)
+		out.StaleLockRunID = texts.SafeValue(last.ID)
 	}
 	return out
 }
@@ -152,10 +153,10 @@ func (s *Status) describeRun(f condition.Facts, r regions.KnownRun) *condition.R
 	case condition.Evacuating:
 		existing, _, desired := s.countRegionReplicas(out.Target)
 		out.Done, out.Total, out.ResumeCommand = desired-min(existing, desired), desired,
-			"quorate region evacuate "+regions.SafeValue(out.Target)
+			"quorate region evacuate "+texts.SafeValue(out.Target)
 	case condition.RestoringRegion:
 		_, out.Done, out.Total = s.countRegionReplicas(out.Target)
-		out.ResumeCommand = "quorate region restore " + regions.SafeValue(out.Target)
+		out.ResumeCommand = "quorate region restore " + texts.SafeValue(out.Target)
 	default: // the replicas do not show this run's progress
 	}
 	return out
@@ -216,7 +217,7 @@ func (s *Status) restartProgress() *condition.RunProgress {
 		if out == nil {
 			out = &condition.RunProgress{Operation: condition.Restarting, Target: record.Scope, ResumeCommand: "quorate restart"}
 			if record.Scope != "" {
-				out.ResumeCommand += " " + regions.SafeValue(record.Scope)
+				out.ResumeCommand += " " + texts.SafeValue(record.Scope)
 			}
 		}
 		out.Total += len(record.Pods)

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
 )
@@ -80,7 +81,7 @@ func (p statusPage) describeDatabaseID() string {
 	case p.DatabaseID == "":
 		return ""
 	}
-	return regions.SafeValue(p.DatabaseID)
+	return texts.SafeValue(p.DatabaseID)
 }
 
 // describeDNSCheck says how DNS was checked, if that matters: a lookup failed or was skipped, or only a temporary DNS server was queried.
@@ -207,7 +208,7 @@ func (p statusPage) replicaRows() [][]string {
 	rows := [][]string{slices.Insert([]string{"REPLICA", "STATUS", "VERSION", "DNS", "ZONE", "NODE"}, 2, p.Leadership.columns()...)}
 	p.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
 		rows = append(rows, slices.Insert([]string{
-			regions.SafeValue(m.ID.String()), p.style.colourise(p.replicaState(m)), cellOrDash(profiles.ShortImage(m.Image)), p.dnsState(m),
+			texts.SafeValue(m.ID.String()), p.style.colourise(p.replicaState(m)), cellOrDash(profiles.ShortImage(m.Image)), p.dnsState(m),
 			cellOrDash(m.Zone),
 			cellOrDash(m.Node),
 		}, 2, p.Leadership.cells(p.style, m.ID)...))
@@ -237,7 +238,7 @@ func (p statusPage) replicaState(m ReplicaStatus) (code, word string) {
 	case pod.Terminating:
 		return ansiRed, "Terminating"
 	case pod.Waiting != "":
-		return ansiRed, regions.SafeValue(pod.Waiting)
+		return ansiRed, texts.SafeValue(pod.Waiting)
 	case pod.Running():
 		return ansiRed, "NotReady"
 	}

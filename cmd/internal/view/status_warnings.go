@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
 func (s *Status) describeDataAtRisk() string {
@@ -55,7 +55,7 @@ func (s *Status) describeSkippedChecks() string {
 // firstOtherProblem returns the first problem that has no condition code of its own, or "".
 func (s *Status) firstOtherProblem(f condition.Facts) string {
 	if s.databaseIDConflict != nil {
-		return "the state ConfigMaps disagree: " + regions.SafeLine(s.databaseIDConflict.Error())
+		return "the state ConfigMaps disagree: " + texts.SafeLine(s.databaseIDConflict.Error())
 	}
 	for _, c := range s.Clusters {
 		switch {
@@ -65,7 +65,7 @@ func (s *Status) firstOtherProblem(f condition.Facts) string {
 			return "the clusters disagree on whether region " + c.Region + " is evacuated; run `quorate plan` to see how to resolve it"
 		case c.Lease != nil && c.Lease.Expired:
 			return "the lock in " + c.Name + " has expired, so its holder has probably crashed. The next run takes over the lock " +
-				"automatically. To release the lock now, run `quorate unlock " + regions.SafeValue(c.Lease.run) + "`"
+				"automatically. To release the lock now, run `quorate unlock " + texts.SafeValue(c.Lease.run) + "`"
 		}
 		for _, p := range c.Pools {
 			if text := cmp.Or(describePoolProblem(c, p), (membersSection{s}).describeSurplusReplicas(c, p)); text != "" {
@@ -74,10 +74,10 @@ func (s *Status) firstOtherProblem(f condition.Facts) string {
 		}
 	}
 	if warning := cmp.Or(s.describeLoadBalancerProblems(), planner.NameCollisionWarning(s.SharedNames)); warning != "" {
-		return regions.SafeLine(warning)
+		return texts.SafeLine(warning)
 	}
 	if len(s.HealthProblems) > 0 {
-		return regions.SafeLine(s.HealthProblems[0])
+		return texts.SafeLine(s.HealthProblems[0])
 	}
 	if missing := s.describeMissingEvidence(); missing != "" {
 		return "the survival goal cannot be verified, because " + missing + "; re-run `quorate status` with a longer --timeout"

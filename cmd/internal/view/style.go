@@ -46,13 +46,6 @@ func (s Style) writeHeading(w io.Writer, text string) {
 // formatTableTime formats a time for a column whose header says "(UTC)".
 func formatTableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") }
 
-func pluralise(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
 func (s Style) symbol(unicode, ascii string) string {
 	if s.ASCII {
 		return ascii

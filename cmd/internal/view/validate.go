@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/redact"
 	"quorate.dev/quorate/internal/survival"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -21,7 +22,7 @@ func WriteValidation(w io.Writer, s Style, file string, t *regions.Topology, pro
 ) {
 	WriteProblems(w, s, file, problems)
 	if n := len(problems.Errors()); n > 0 {
-		fmt.Fprintf(w, "%s: invalid, %s\n", file, pluralise(n, "error", "errors"))
+		fmt.Fprintf(w, "%s: invalid, %s\n", file, texts.CountAs(n, "error", "errors"))
 		return
 	}
 	s.writeWrapped(w, fmt.Sprintf("%s: valid; %s", file, describeValidTopology(t, guaranteed)), problemHangingIndent)
@@ -30,17 +31,17 @@ func WriteValidation(w io.Writer, s Style, file string, t *regions.Topology, pro
 // WriteProblems prints each problem as file:line: severity, followed by its hint.
 func WriteProblems(w io.Writer, s Style, file string, problems regions.Problems) {
 	for _, p := range problems {
-		location := cmp.Or(regions.SafeLine(p.File), file)
+		location := cmp.Or(texts.SafeLine(p.File), file)
 		if p.Line > 0 {
 			location = fmt.Sprintf("%s:%d", location, p.Line)
 		}
-		line := fmt.Sprintf("%s: %s: %s", location, formatSeverity(s, p.Severity), regions.SafeLine(p.Message))
+		line := fmt.Sprintf("%s: %s: %s", location, formatSeverity(s, p.Severity), texts.SafeLine(p.Message))
 		if p.Path != "" && !strings.HasPrefix(p.Message, p.Path+" ") {
-			line += " " + s.colourise(ansiFaint, "("+regions.SafeLine(p.Path)+")")
+			line += " " + s.colourise(ansiFaint, "("+texts.SafeLine(p.Path)+")")
 		}
 		s.writeWrapped(w, line+" "+s.colourise(ansiFaint, "["+p.Code+"]"), problemHangingIndent)
 		if p.Hint != "" {
-			s.writeWrapped(w, strings.Repeat(" ", problemHangingIndent)+regions.SafeLine(p.Hint), problemHangingIndent)
+			s.writeWrapped(w, strings.Repeat(" ", problemHangingIndent)+texts.SafeLine(p.Hint), problemHangingIndent)
 		}
 	}
 }
@@ -65,16 +66,16 @@ func describeValidTopology(t *regions.Topology, guaranteed *planner.SchedulingGu
 		steady = describeLimitedTolerance(layout.FaultTolerance(nil), goal.Failure)
 		updating = describeLimitedTolerance(layout.WorstFaultTolerance(t.Spec.Rollout.MaxUnavailable), goal.WhileUpdating)
 	}
-	size := pluralise(replicas, "replica", "replicas")
+	size := texts.CountAs(replicas, "replica", "replicas")
 	if voters := len(t.VotingReplicas()); voters < replicas {
 		size += fmt.Sprintf(" (%d voting)", voters)
 	}
 	if goal := t.Spec.Survive; t.IsSurvivalConditional() && (isFailureDomain(goal.Failure) || isFailureDomain(goal.WhileUpdating)) {
 		return fmt.Sprintf("%s in %s. The survival goal is conditional, because profile %q cannot verify membership: %s, then in "+
-			"steady state %s %s; during a rollout it %s", size, pluralise(clusters, "cluster", "clusters"), t.Spec.Profile,
+			"steady state %s %s; during a rollout it %s", size, texts.CountAs(clusters, "cluster", "clusters"), t.Spec.Profile,
 			survival.MembershipCondition, t.Metadata.Name, steady, updating)
 	}
-	return fmt.Sprintf("%s in %s. In steady state %s %s; during a rollout it %s", size, pluralise(clusters, "cluster", "clusters"),
+	return fmt.Sprintf("%s in %s. In steady state %s %s; during a rollout it %s", size, texts.CountAs(clusters, "cluster", "clusters"),
 		t.Metadata.Name, steady, updating)
 }
 

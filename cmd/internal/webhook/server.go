@@ -23,6 +23,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/rollout/evictions"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
@@ -135,7 +136,7 @@ func (s *Server) review(ctx context.Context, r *admissionv1.AdmissionRequest) *m
 	defer cancel()
 	switch pod, err := s.Cluster.ReadPodMetadata(readCtx, r.Namespace, r.Name); {
 	case err != nil:
-		return tooManyRequests("cannot read the pod: " + regions.SafeLine(err.Error()))
+		return tooManyRequests("cannot read the pod: " + texts.SafeLine(err.Error()))
 	case pod == nil: // if it were admitted, the eviction could hit the next pod of this name
 		return &metav1.Status{Code: http.StatusNotFound, Reason: metav1.StatusReasonNotFound, Message: "the pod does not exist"}
 	case pod.DeletionTimestamp != nil:
@@ -200,11 +201,11 @@ func (s *Server) probeUntilDone(ctx context.Context) {
 	for pause, failures := time.Duration(0), 0; s.Queue.Clock.Wait(ctx, nil, pause); {
 		reached, problem := s.Cluster.ProbeWebhook(ctx, s.Scope, probeDenial), ""
 		if err := s.SelfTest(ctx); err != nil {
-			problem = regions.SafeLine(err.Error())
+			problem = texts.SafeLine(err.Error())
 		}
 		blockProblem := ""
 		if err := cmp.Or(s.CheckBlock(ctx), s.Queue.Block.Problem()); err != nil {
-			blockProblem = "it cannot block evictions after a lost connection: " + regions.SafeLine(err.Error())
+			blockProblem = "it cannot block evictions after a lost connection: " + texts.SafeLine(err.Error())
 		}
 		err := s.Cluster.UpdateWebhookReport(ctx, s.Scope, func(r *regions.EvictionWebhookReport) {
 			r.Probed, r.Reached, r.Problem, r.BlockProblem = s.Now().UTC().Truncate(time.Second), reached, problem, blockProblem

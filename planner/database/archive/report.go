@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -91,7 +92,7 @@ func (p Position) Compare(other Position) int {
 
 // String is safe to print.
 func (p Position) String() string {
-	return fmt.Sprintf("timeline %d, LSN %s", p.Timeline, regions.SafeValue(p.LSN))
+	return fmt.Sprintf("timeline %d, LSN %s", p.Timeline, texts.SafeValue(p.LSN))
 }
 
 // Point is the result of a job: a backup, or the state that a restore or recovery has reached.
@@ -142,7 +143,7 @@ func (s SkippedBackup) String() string {
 	if s.Code != CodeDamagedPages {
 		cause = "has a damaged or missing file"
 	}
-	return "backup " + regions.SafeValue(s.Backup) + " " + cause + ", so an earlier one was restored"
+	return "backup " + texts.SafeValue(s.Backup) + " " + cause + ", so an earlier one was restored"
 }
 
 // GapError is the result of a restore that has finished, but ended at a gap in the archive.
@@ -155,16 +156,16 @@ func (e GapError) Error() string {
 
 // DescribeGap states what is missing after a restore that has stopped at a gap, and is safe to print.
 func (p Point) DescribeGap() string {
-	missing := "the WAL after LSN " + regions.SafeValue(p.LSN)
+	missing := "the WAL after LSN " + texts.SafeValue(p.LSN)
 	if p.MissingWAL != "" {
-		missing = "WAL file " + regions.SafeValue(p.MissingWAL)
+		missing = "WAL file " + texts.SafeValue(p.MissingWAL)
 	}
 	return "the archive lacks " + missing + ", so later commits cannot be restored"
 }
 
 // String describes a restored state, and is safe to print.
 func (p Point) String() string {
-	text := "generation " + regions.SafeValue(p.Generation) + " up to LSN " + regions.SafeValue(p.LSN)
+	text := "generation " + texts.SafeValue(p.Generation) + " up to LSN " + texts.SafeValue(p.LSN)
 	if !p.Time.IsZero() {
 		text += ", with the commits until " + p.Time.UTC().Format(time.RFC3339Nano)
 	}
@@ -174,21 +175,21 @@ func (p Point) String() string {
 // Printable returns the point with all its text made safe.
 func (p Point) Printable() Point {
 	for _, text := range []*string{&p.Generation, &p.Backup, &p.Type, &p.LSN, &p.ArchiveEnd, &p.MissingWAL} {
-		*text = regions.SafeLine(*text)
+		*text = texts.SafeLine(*text)
 	}
-	p.Disabled = lists.Map(p.Disabled, regions.SafeLine)
+	p.Disabled = lists.Map(p.Disabled, texts.SafeLine)
 	p.Skipped = lists.Map(p.Skipped, func(s SkippedBackup) SkippedBackup {
-		return SkippedBackup{regions.SafeLine(s.Backup), regions.SafeLine(s.Code)}
+		return SkippedBackup{texts.SafeLine(s.Backup), texts.SafeLine(s.Code)}
 	})
 	return p
 }
 
 // Remarks returns what the user must know about a restored state.
 func (p Point) Remarks() []string {
-	out := lists.Map(p.Disabled, func(what string) string { return "disabled in the copy: " + regions.SafeLine(what) })
+	out := lists.Map(p.Disabled, func(what string) string { return "disabled in the copy: " + texts.SafeLine(what) })
 	out = append(out, lists.Map(p.Skipped, SkippedBackup.String)...)
 	if p.Damaged {
-		out = append(out, "backup "+regions.SafeValue(p.Backup)+" has corrupt pages, which the copy may have too")
+		out = append(out, "backup "+texts.SafeValue(p.Backup)+" has corrupt pages, which the copy may have too")
 	}
 	if p.StoppedAtGap {
 		out = append(out, p.DescribeGap())

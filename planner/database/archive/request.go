@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dbconfig"
 	"quorate.dev/quorate/regions"
 )
@@ -50,7 +51,7 @@ func (s Source) String() string {
 		text = "the state at " + s.Time.Format(time.RFC3339Nano)
 	}
 	if s.Generation != "" {
-		text += " of generation " + regions.SafeValue(s.Generation)
+		text += " of generation " + texts.SafeValue(s.Generation)
 	}
 	return text
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/regions"
 )
@@ -36,7 +37,7 @@ func (c Client) PollJob(ctx context.Context, p profiles.Profile, pod Pod, reques
 	if err == nil {
 		job, err = archive.ParseJob(stdout)
 	}
-	if job.Message = regions.SafeLine(job.Message); archive.Hint(job.Code) == "" {
+	if job.Message = texts.SafeLine(job.Message); archive.Hint(job.Code) == "" {
 		job.Code = ""
 	}
 	if err == nil && job.State == archive.Failed {
@@ -60,7 +61,7 @@ func (c Client) AwaitJob(ctx context.Context, p profiles.Profile, pod Pod, reque
 		case ctx.Err() != nil:
 			return job.Result, context.Cause(ctx)
 		case err != nil:
-			text = "retrying after an error: " + regions.SafeLine(err.Error())
+			text = "retrying after an error: " + texts.SafeLine(err.Error())
 		case job.Progress != progress:
 			progress, advanced = job.Progress, c.Clock.Now()
 		}

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/database/diagnosis"
@@ -52,7 +53,7 @@ func LastMessage(output string) (message string) {
 			message = text
 		}
 	}
-	return regions.SafeLine(message)
+	return texts.SafeLine(message)
 }
 
 // SelectSuccessor is SelectLeader for a switchover that the user requested. Without a leader that can commit, it chooses a candidate that

@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -221,7 +222,7 @@ func (rs Reports) Problems() []string {
 
 // Deferred returns the first reason for which a part of the configuration has to wait, or "".
 func (rs Reports) Deferred() string {
-	return regions.SafeLine(cmp.Or(lists.Map(rs, func(r Report) string { return r.Deferred })...))
+	return texts.SafeLine(cmp.Or(lists.Map(rs, func(r Report) string { return r.Deferred })...))
 }
 
 // Warnings returns the distinct warnings, with one for each ineffective parameter.

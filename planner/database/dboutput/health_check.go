@@ -9,7 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // HealthResponse is the result of running the health check commands in one cluster, or on one replica.
@@ -172,7 +172,7 @@ func truncateDetail(s string) string {
 	if runes := []rune(s); len(runes) > maxDetailLength {
 		s = string(runes[:maxDetailLength]) + "…"
 	}
-	return regions.SafeLine(s)
+	return texts.SafeLine(s)
 }
 
 // describeCommandFailure includes the first two and the last two human-readable lines of the output. A client that tries several hosts

@@ -10,7 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/internal/texts"
 )
 
 type parsedTable struct{ rows []tableRow }
@@ -246,7 +246,7 @@ func (t parsedTable) crossClusterColumns(want profiles.HealthTable) map[string]s
 }
 
 // truncateToOneLine makes external text safe to embed in a message.
-func truncateToOneLine(s string) string { return regions.SafeLine(truncateText(s)) }
+func truncateToOneLine(s string) string { return texts.SafeLine(truncateText(s)) }
 
 func truncateText(s string) string {
 	const maxLength = 160

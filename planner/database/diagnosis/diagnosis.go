@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -96,7 +97,7 @@ func (r *Report) sanitise() error {
 		if !codePattern.MatchString(f.Code) {
 			return fmt.Errorf("a code in the output of hooks.diagnosis does not match %s", codePattern)
 		}
-		f.Replica, f.Message, f.Next = r.Replica, regions.SafeLine(f.Message), regions.SafeLine(f.Next)
+		f.Replica, f.Message, f.Next = r.Replica, texts.SafeLine(f.Message), texts.SafeLine(f.Next)
 	}
 	return nil
 }
@@ -147,7 +148,7 @@ const CodeFailed = "diagnosis-failed"
 // FailedReport stands in for the report of such a member.
 func FailedReport(id regions.ReplicaID, reason string) Report {
 	return Report{Replica: id, Findings: []Finding{{
-		Replica: id, Code: CodeFailed, Message: "its diagnosis failed: " + regions.SafeLine(reason),
+		Replica: id, Code: CodeFailed, Message: "its diagnosis failed: " + texts.SafeLine(reason),
 		Next: "check its volume and its node, and see `quorate logs " + id.String() + "`",
 	}}}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -63,13 +64,13 @@ func Read(output string, failure error) (Report, error) {
 		switch words := strings.Fields(line); {
 		case len(words) < 2:
 		case words[0] == "reason":
-			r.Reason = regions.SafeLine(strings.Join(words[1:], " "))
+			r.Reason = texts.SafeLine(strings.Join(words[1:], " "))
 		case fields[words[0]] != nil:
-			*fields[words[0]] = regions.SafeValue(words[1])
+			*fields[words[0]] = texts.SafeValue(words[1])
 		}
 	}
 	if format != "1" || r.Configuration == "" || r.Trusted == "" {
-		return Report{}, fmt.Errorf("its status is not of format 1: %q", regions.SafeLine(output))
+		return Report{}, fmt.Errorf("its status is not of format 1: %q", texts.SafeLine(output))
 	}
 	return r, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -20,7 +21,7 @@ func TestReadFormat1(t *testing.T) {
 	report, err := Read(rejected+"later key\n", nil)
 	assert.NilError(t, err)
 	assert.Equal(t, report, Report{
-		Configuration: "aa", Trusted: "bb", Rejected: "cc", Reason: regions.SafeLine("[ALERT] unknown \x1b keyword"), Writes: "bank-0.east",
+		Configuration: "aa", Trusted: "bb", Rejected: "cc", Reason: texts.SafeLine("[ALERT] unknown \x1b keyword"), Writes: "bank-0.east",
 	})
 	for _, invalid := range []string{"", "format 1\nwrite bank-0.east\n", routing + "format 2\n"} {
 		_, err := Read(invalid, nil)

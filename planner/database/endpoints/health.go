@@ -3,6 +3,7 @@ package endpoints
 import (
 	"cmp"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -46,7 +47,7 @@ func Check(proxies regions.ProxiesState, query func(pod string) (string, error))
 		}
 		switch report, err := Read(query(pod)); {
 		case err != nil:
-			h.State, h.Problem = Unknown, "cannot query proxy "+pod+": "+regions.SafeLine(err.Error())
+			h.State, h.Problem = Unknown, "cannot query proxy "+pod+": "+texts.SafeLine(err.Error())
 		case report.Writes == "":
 			h.State, h.Problem = Down, "proxy "+pod+" finds no leader"
 			return h

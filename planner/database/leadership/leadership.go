@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 )
@@ -124,7 +125,7 @@ type Rejection struct {
 	Lagging bool
 }
 
-func (r Rejection) String() string { return regions.SafeLine(r.ID.String() + " " + r.Reason) }
+func (r Rejection) String() string { return texts.SafeLine(r.ID.String() + " " + r.Reason) }
 
 // Reject returns nil if the replica's report allows it to become the leader.
 func (s Status) Reject(id regions.ReplicaID) *Rejection {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 )
 
@@ -153,7 +154,7 @@ func (v View) judgeWithoutEmptyReplicas(targets []regions.ReplicaID, risk string
 		return Verdict{Needed: No}
 	}
 	causes := lists.Map(empty, func(id regions.ReplicaID) string {
-		return id.String() + " " + regions.SafeLine(v.replicas[id].mayLackData)
+		return id.String() + " " + texts.SafeLine(v.replicas[id].mayLackData)
 	})
 	return Verdict{Unknown, risk + ", because other replicas may lack their data (" + strings.Join(causes, "; ") + ")", empty}
 }
@@ -227,7 +228,7 @@ func describeLacking(ids []regions.ReplicaID, what string) string {
 func (v View) describeProblems(ids []regions.ReplicaID) string {
 	return cmp.Or(lists.Map(ids, func(id regions.ReplicaID) string {
 		if r := v.replicas[id]; r.problem != "" && (r.votes == Unknown || v.countsCommits && r.commits == Unknown) {
-			return " (" + id.String() + ": " + regions.SafeLine(r.problem) + ")"
+			return " (" + id.String() + ": " + texts.SafeLine(r.problem) + ")"
 		}
 		return ""
 	})...)

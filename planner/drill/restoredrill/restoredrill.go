@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/regions"
@@ -99,7 +100,7 @@ func (r *Result) AddEvent(at time.Time, what string) {
 
 // AddProblem records why the restore does not pass.
 func (r *Result) AddProblem(code, format string, args ...any) {
-	r.Problems = append(r.Problems, Problem{code, regions.SafeLine(fmt.Sprintf(format, args...))})
+	r.Problems = append(r.Problems, Problem{code, texts.SafeLine(fmt.Sprintf(format, args...))})
 }
 
 // IsOfEarlierTime reports whether the restore stopped before the end of the archive on purpose.
@@ -230,7 +231,7 @@ func (r *Result) listNotMeasured() []string {
 
 func (r *Result) summarise() string {
 	who, _, _ := strings.Cut(r.Who, "@")
-	text := "On " + r.Began().Format("2 January 2006 at 15:04 UTC") + ", " + cmp.Or(regions.SafeValue(who), "an unrecorded user")
+	text := "On " + r.Began().Format("2 January 2006 at 15:04 UTC") + ", " + cmp.Or(texts.SafeValue(who), "an unrecorded user")
 	if r.RecoveryTime == 0 {
 		return text + " tried to restore " + r.Deployment + " in cluster " + r.Cluster + ", but the restore did not finish."
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
 )
@@ -158,7 +159,7 @@ func (q *Queue) next() (*Eviction, <-chan struct{}) {
 }
 
 func shorten(reason string) string {
-	if reason = regions.SafeLine(reason); len(reason) > maxReasonBytes {
+	if reason = texts.SafeLine(reason); len(reason) > maxReasonBytes {
 		return string([]rune(reason[:maxReasonBytes])) + "…"
 	}
 	return reason

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/planner/database/archive"
@@ -381,7 +382,7 @@ func (c Collector) configMaps(ctx context.Context, in planner.Input, _ *planner.
 		for _, name := range names {
 			switch data, err := c.ConfigMap(ctx, cluster, name); {
 			case err != nil:
-				r.errs = append(r.errs, fmt.Errorf("ConfigMap %s in %s: %w", regions.SafeValue(name), cluster, err))
+				r.errs = append(r.errs, fmt.Errorf("ConfigMap %s in %s: %w", texts.SafeValue(name), cluster, err))
 			case data != nil:
 				r.objects = append(r.objects, configMapObject(name, data))
 			}

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
@@ -133,7 +134,7 @@ func (c Collector) checkHealthGivenReports(ctx context.Context, in planner.Input
 		for _, m := range r.Members {
 			if m.Replica == (regions.ReplicaID{}) && r.HasQuorum() {
 				problems = append(problems, fmt.Sprintf("member %s is in the database's member list, but is not a replica in the topology",
-					regions.SafeValue(m.Address)))
+					texts.SafeValue(m.Address)))
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package regions
+package texts
 
 import (
 	"bytes"
@@ -11,9 +11,9 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// ToUTF8 converts text to UTF-8 without byte order marks, because most parsers split documents or blocks before they consider the
+// Decode converts text to UTF-8 without byte order marks, because most parsers split documents or blocks before they consider the
 // encoding. Text in an unrecognised encoding is returned unchanged.
-func ToUTF8(data []byte) []byte {
+func Decode(data []byte) []byte {
 	data = stripByteOrderMarks(DetectEncoding(data).Decode(data))
 	if !bytes.Contains(data, []byte("\n")) { // lines may end with only a carriage return (section 5.4)
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))

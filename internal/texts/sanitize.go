@@ -1,4 +1,4 @@
-package regions
+package texts
 
 import (
 	"fmt"
@@ -16,14 +16,14 @@ import (
 
 // Display limits, in characters.
 const (
-	maxValueLength    = 1000 // enough for a long message
+	MaxValueLength    = 1000 // enough for a long message
 	maxSentenceLength = 8000 // enough to list hundreds of replicas
 )
 
 // SafeValue formats an untrusted value for use within a line. It quotes a value that is empty or has non-printable characters, and
 // truncates a long one.
 func SafeValue(value string) string {
-	value = truncateWithCount(value, maxValueLength)
+	value = Truncate(value, MaxValueLength)
 	if value == "" || !utf8.ValidString(value) || strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return strconv.Quote(value)
 	}
@@ -32,7 +32,7 @@ func SafeValue(value string) string {
 
 // SafeLine escapes line breaks and terminal control characters in a sentence that contains untrusted values, and truncates a long one.
 func SafeLine(sentence string) string {
-	return escapeRunes(truncateWithCount(sentence, maxSentenceLength), isUnsafeInLine)
+	return escapeRunes(Truncate(sentence, maxSentenceLength), isUnsafeInLine)
 }
 
 // SafeText escapes terminal control characters, except newlines and tabs; ESC becomes \u001b. These are JSON escapes, so a JSON document
@@ -74,8 +74,8 @@ func escapeRunes(text string, unsafe func(rune) bool) string {
 	return out.String()
 }
 
-// truncateWithCount truncates text to limit characters, and appends the number omitted.
-func truncateWithCount(text string, limit int) string {
+// Truncate truncates text to limit characters, and appends the number omitted.
+func Truncate(text string, limit int) string {
 	text = redact.URLPasswords(text) // a truncated URL could no longer be recognised
 	if len(text) <= limit {
 		return text
@@ -95,7 +95,7 @@ func truncateWithCount(text string, limit int) string {
 // SafeValueDiff formats two untrusted values for comparison. For long values it shows only the part that differs, with a little context
 // from the same lines.
 func SafeValueDiff(before, after string) (string, string) {
-	if len(before) <= maxValueLength && len(after) <= maxValueLength {
+	if len(before) <= MaxValueLength && len(after) <= MaxValueLength {
 		return SafeValue(before), SafeValue(after)
 	}
 	before, after = redact.URLPasswords(before), redact.URLPasswords(after)

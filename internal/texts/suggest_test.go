@@ -1,4 +1,4 @@
-package regions
+package texts
 
 import "testing"
 
@@ -16,7 +16,7 @@ func TestClosestMatch(t *testing.T) {
 		{"", ""},
 	}
 	for _, tt := range tests {
-		if got := closestMatch(tt.word, known); got != tt.want {
+		if got := ClosestName(tt.word, known); got != tt.want {
 			t.Errorf("nearest(%q) = %q, want %q", tt.word, got, tt.want)
 		}
 	}

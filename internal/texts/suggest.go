@@ -1,18 +1,18 @@
-package regions
+package texts
 
 import "strings"
 
-// didYouMeanHint suggests the most similar known word, or lists all of them.
-func didYouMeanHint(word string, known []string) string {
-	if near := closestMatch(word, known); near != "" {
+// SuggestName suggests the most similar known word, or lists all of them.
+func SuggestName(word string, known []string) string {
+	if near := ClosestName(word, known); near != "" {
 		return "did you mean " + near + "?"
 	}
 	return "possible values: " + strings.Join(known, ", ")
 }
 
-// closestMatch returns the known word that was most likely meant, or "". It ignores case, and prefers a small edit distance (at most a
+// ClosestName returns the known word that was most likely meant, or "". It ignores case, and prefers a small edit distance (at most a
 // third of the word) to a common prefix. Ties go to the first.
-func closestMatch(word string, known []string) string {
+func ClosestName(word string, known []string) string {
 	lower := strings.ToLower(word)
 	best, least := "", max(1, len(word)/3)+1
 	for _, k := range known {

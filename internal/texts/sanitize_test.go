@@ -1,4 +1,4 @@
-package regions
+package texts
 
 import (
 	"strings"
@@ -19,9 +19,9 @@ func TestUntrustedTextIsEscapedAndTruncated(t *testing.T) {
 		"x\nObjects: 0 to create\x1b[2J\u202e": `"x\nObjects: 0 to create\x1b[2J\u202e"`,
 		"a\u2028b":                             `"a\u2028b"`,
 		"\x9b":                                 `"\x9b"`,
-		strings.Repeat("ä", maxValueLength):    strings.Repeat("ä", maxValueLength),
-		strings.Repeat("ä", maxValueLength+3):  strings.Repeat("ä", maxValueLength) + "… (3 more characters)",
-		strings.Repeat("a", maxValueLength+69_999) + "\n": strings.Repeat("a", maxValueLength) + "… (70000 more characters)",
+		strings.Repeat("ä", MaxValueLength):    strings.Repeat("ä", MaxValueLength),
+		strings.Repeat("ä", MaxValueLength+3):  strings.Repeat("ä", MaxValueLength) + "… (3 more characters)",
+		strings.Repeat("a", MaxValueLength+69_999) + "\n": strings.Repeat("a", MaxValueLength) + "… (70000 more characters)",
 	} {
 		assert.Equal(t, SafeValue(value), want)
 	}
