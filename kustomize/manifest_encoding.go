@@ -65,8 +65,7 @@ func (r *referencedFileReader) convertToUTF8(file string) error {
 // isMultiDocumentUTF16 detects a file that kustomize silently truncates: it finds no document separators in UTF-16, so it reads only the
 // first document.
 func isMultiDocumentUTF16(data []byte) bool {
-	hasBOM := bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
-	if !hasBOM {
+	if !texts.IsUTF16(data) {
 		return false
 	}
 	docs, _ := parseYAMLDocuments(data) // the parser reads UTF-16, but not UTF-32

@@ -12,10 +12,9 @@ import (
 	"quorate.dev/quorate/internal/texts"
 )
 
-// ParseCertificates parses the certificates in a PEM file of any text encoding. Other PEM blocks are an error, so that a stray private
+// ParseCertificates parses the certificates in PEM data. Other PEM blocks are an error, so that a stray private
 // key is never treated as public. So is a malformed block that most PEM parsers would silently skip.
 func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
-	data = texts.Decode(data)
 	var out []*x509.Certificate
 	for from := 0; ; {
 		block, rest := pem.Decode(data[from:])

@@ -19,19 +19,11 @@ func TestEncodingsRoundTrip(t *testing.T) {
 		"UTF-8 with BOM":       unicode.UTF8BOM,
 		"UTF-16LE":             unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 		"UTF-16BE":             unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		"UTF-16LE without BOM": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
-		"UTF-16BE without BOM": unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
-		"UTF-32LE":             utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
-		"UTF-32BE":             utf32.UTF32(utf32.BigEndian, utf32.UseBOM),
-		"UTF-32LE without BOM": utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM),
-		"UTF-32BE without BOM": utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM),
 	} {
 		t.Run(name, func(t *testing.T) {
 			data, err := e.NewEncoder().Bytes([]byte(text))
 			assert.NilError(t, err)
 			assert.Equal(t, string(texts.Decode(data)), text)
-			detected := texts.DetectEncoding(data)
-			assert.DeepEqual(t, detected.Encode(detected.Decode(data)), data)
 			got, problems := Parse(data, "")
 			assert.Equal(t, len(problems.Errors()), 0, problems)
 			assert.DeepEqual(t, got, want)
@@ -99,4 +91,13 @@ func TestLegalInvisibleCharacters(t *testing.T) {
 
 	_, problems = Parse([]byte(strings.Replace(text, "  name: bank", "\tname: bank", 1)), "")
 	assert.Equal(t, problems[0].Line, 5, "an unrelated syntax error keeps its line")
+}
+
+func TestOtherEncodingsAreRejected(t *testing.T) {
+	for _, e := range []encoding.Encoding{unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)} {
+		data, err := e.NewEncoder().Bytes(mustReadFile(t, "testdata/good/smallest.yaml"))
+		assert.NilError(t, err)
+		got, problems := Parse(data, "")
+		assert.Assert(t, got == nil && len(problems.Errors()) == 1 && strings.Contains(problems[0].Hint, "UTF-8"), problems)
+	}
 }

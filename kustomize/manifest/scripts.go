@@ -81,9 +81,9 @@ const (
 // diagnose returns what is wrong with a script, or "". fatal is false if the script may still run.
 func (f configFile) diagnose(by launcher) (cause string, fatal bool) {
 	firstLine, _, _ := strings.Cut(f.content, "\n")
-	switch encoding := texts.DetectEncoding([]byte(f.content)); {
-	case encoding != texts.Encoding{}:
-		return "is encoded as " + encoding.String(), true
+	switch {
+	case texts.IsUTF16([]byte(f.content)):
+		return "is encoded as UTF-16", true
 	case by < byShell && f.interpreter() != "" && strings.Contains(firstLine, "\r"):
 		return causeLineEndings, true
 	case (by >= byShell || f.isShellScript()) && shellscript.HasStrayCarriageReturn(f.content):
@@ -102,7 +102,7 @@ func checkScriptFiles(object map[string]any, reported []Finding) []Finding {
 	for _, f := range configFilesOf(object) {
 		// Other interpreters accept CRLF and a byte order mark.
 		isUnreadable := slices.Contains([]string{".py", ".pl", ".rb", ".js", ".lua", ".sql"}, path.Ext(f.key)) &&
-			texts.DetectEncoding([]byte(f.content)) != texts.Encoding{}
+			texts.IsUTF16([]byte(f.content))
 		if !isUnreadable && f.interpreter() == "" && !f.isShellScript() {
 			continue
 		}

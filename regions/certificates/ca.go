@@ -70,7 +70,7 @@ func truncateCommonName(name string) string { return name[:min(len(name), 40)] }
 
 // ReadCA parses a PEM CA certificate, optionally followed by its issuers, and its private key.
 func ReadCA(certificate, key []byte) (*CA, error) {
-	chain, err := Parse(certificate)
+	chain, err := Parse(texts.Decode(certificate)) // only quorate reads the CA
 	if err != nil {
 		return nil, err
 	}

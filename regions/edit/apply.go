@@ -36,19 +36,22 @@ type yamlEditor struct {
 	insertedCounts map[*yaml.Node][]insertedCount // the keys that each mapping gets, in order
 }
 
-// Apply applies the changes to a topology file and preserves its encoding. An alias is replaced with a literal number. A value inside an
+// Apply applies the changes to a topology file, and returns it in UTF-8. An alias is replaced with a literal number. A value inside an
 // anchor that is used elsewhere is refused. A missing replicas key is inserted after the cluster's name. No-op changes are skipped.
 func Apply(data []byte, changes []Change) ([]byte, error) {
-	encoding := texts.DetectEncoding(data)
-	text := encoding.Decode(data)
-	if !bytes.Equal(encoding.Encode(text), data) {
-		return nil, fmt.Errorf("the file is not valid %s: save it as UTF-8", encoding)
-	}
-	edited, err := applyToUTF8(text, changes)
+	edited, err := applyToUTF8(texts.Decode(data), changes)
 	if err != nil {
 		return nil, err
 	}
-	return encoding.Encode(edited), nil
+	return withMarkOf(data, edited), nil
+}
+
+// withMarkOf adds a byte order mark if the original had one, because Windows PowerShell otherwise reads UTF-8 as a legacy code page.
+func withMarkOf(original, edited []byte) []byte {
+	if bytes.Equal(texts.Decode(original), original) {
+		return edited
+	}
+	return append([]byte("\ufeff"), edited...)
 }
 
 func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
@@ -57,7 +60,7 @@ func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
 		insertedCounts: map[*yaml.Node][]insertedCount{},
 	}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(texts.Decode(data), &doc); err != nil || len(doc.Content) != 1 {
+	if err := yaml.Unmarshal(data, &doc); err != nil || len(doc.Content) != 1 {
 		return nil, errors.Join(errUnsafeEdit, err)
 	}
 	e.root = doc.Content[0]
@@ -73,7 +76,7 @@ func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
 	}
 	out := e.applyReplacements()
 	var after yaml.Node
-	if err := yaml.Unmarshal(texts.Decode(out), &after); err != nil || len(after.Content) != 1 || !e.hasOnlyIntendedChanges(e.root,
+	if err := yaml.Unmarshal(out, &after); err != nil || len(after.Content) != 1 || !e.hasOnlyIntendedChanges(e.root,
 		after.Content[0]) {
 		return nil, errUnsafeEdit
 	}

@@ -1,7 +1,6 @@
 package edit
 
 import (
-	"bytes"
 	"errors"
 	"strings"
 
@@ -14,13 +13,12 @@ import (
 
 var errUnsafeMembershipEdit = errors.New("the file uses YAML syntax that quorate cannot safely edit")
 
-// SetDynamicMembership sets spec.membership to dynamic, and preserves all other bytes. The caller must parse the result.
+// SetDynamicMembership sets spec.membership to dynamic, and preserves all other text. The caller must parse the result.
 func SetDynamicMembership(data []byte) ([]byte, error) {
 	const key = "membership"
-	encoding := texts.DetectEncoding(data)
-	text := encoding.Decode(data)
+	text := texts.Decode(data)
 	var doc yaml.Node
-	if yaml.Unmarshal(texts.Decode(text), &doc) != nil || len(doc.Content) != 1 || !bytes.Equal(encoding.Encode(text), data) {
+	if yaml.Unmarshal(text, &doc) != nil || len(doc.Content) != 1 {
 		return nil, errUnsafeMembershipEdit
 	}
 	spec := yamlnode.Lookup(doc.Content[0], "spec")
@@ -47,7 +45,7 @@ func SetDynamicMembership(data []byte) ([]byte, error) {
 	if e.addReplacement(start, start+len(before), before, after) != nil {
 		return nil, errUnsafeMembershipEdit
 	}
-	return encoding.Encode(e.applyReplacements()), nil
+	return withMarkOf(data, e.applyReplacements()), nil
 }
 
 // isReplaceableScalar reports whether a value has text in the file that no alias refers to.

@@ -82,8 +82,8 @@ func withKubeconfigHint(err error, files []string) error {
 		if found, ok := regions.DiagnoseText(texts.Decode(data), 0); ok {
 			return fmt.Errorf("%w; %s: %w", err, file, found)
 		}
-		if encoding := texts.DetectEncoding(data); encoding != (texts.Encoding{}) {
-			return fmt.Errorf("%w; %s is encoded as %s: save it as UTF-8", err, file, encoding)
+		if texts.IsUTF16(data) {
+			return fmt.Errorf("%w; %s is encoded as UTF-16: save it as UTF-8", err, file)
 		}
 	}
 	return err

@@ -105,10 +105,8 @@ func readFlagFileAsUTF8(ctx context.Context, flag, path string) (text string, no
 	if err != nil {
 		return "", nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("--%s: %w", flag, err)), "pass a readable file to --"+flag)
 	}
-	encoding := texts.DetectEncoding(data)
-	if encoding == (texts.Encoding{}) {
-		return string(data), nil, nil
+	if !texts.IsUTF16(data) {
+		return string(data), nil, nil // the output keeps every other byte
 	}
-	text = strings.TrimPrefix(string(encoding.Decode(data)), "\ufeff")
-	return text, []string{fmt.Sprintf("%s is encoded in %s; the output is converted to UTF-8", path, encoding)}, nil
+	return string(texts.Decode(data)), []string{path + " is encoded in UTF-16; the output is converted to UTF-8"}, nil
 }

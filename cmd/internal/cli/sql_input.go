@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -41,9 +40,9 @@ func (a sqlCmd) runWithInput(ctx context.Context, w *session.Clusters, target se
 	if late := input.Loader(0); late != first && code == 0 && err == nil {
 		code, err = run(late)
 	}
-	if encoded, ok := errors.AsType[clientinput.EncodedError](input.Err()); ok {
-		return 0, failure.WithHint(failure.InvalidInput(encoded), fmt.Sprintf("nothing was loaded. Run `%s %s | quorate sql%s`",
-			encoded.Decode, a.inputName(), a.repeatArguments(args)))
+	if errors.Is(input.Err(), clientinput.ErrNotText) {
+		return 0, failure.WithHint(failure.InvalidInput(clientinput.ErrNotText), "nothing was loaded. quorate decompresses gzip and "+
+			"bzip2. Unpack any other format, or convert UTF-16 to UTF-8, and pipe the result into `quorate sql"+a.repeatArguments(args)+"`")
 	} else if input.Err() != nil {
 		return 0, failure.WithHint(failure.InvalidInput(input.Err()), "the input before that point may have been loaded. Check the file")
 	}
@@ -51,14 +50,6 @@ func (a sqlCmd) runWithInput(ctx context.Context, w *session.Clusters, target se
 		fmt.Fprintln(a.err, "note: no input has arrived yet. If it is a binary dump whose loader needs these arguments, save it to a file")
 	}
 	return code, err
-}
-
-// inputName returns the path of the file that standard input is redirected from, where the system reveals it.
-func (a sqlCmd) inputName() string {
-	if path, err := os.Readlink("/dev/fd/0"); err == nil && a.in == os.Stdin && strings.HasPrefix(path, "/") {
-		return texts.SafeLine(planner.ShellQuote(path))
-	}
-	return "FILE"
 }
 
 func (a sqlCmd) repeatArguments(args []string) (text string) {

@@ -10,20 +10,15 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
 )
 
-// EncodedError means that the input needs a program that quorate does not include.
-type EncodedError struct {
-	Format string
-	// Decode is the command that prints the content of the file that follows it.
-	Decode string
-}
-
-func (e EncodedError) Error() string { return "the input is in the format " + e.Format }
+// ErrNotText means that the input is neither text nor in the format of a loader.
+var ErrNotText = errors.New("the input is neither text nor a known kind of dump")
 
 // Input is standard input, decompressed.
 type Input struct {
@@ -64,22 +59,23 @@ func (i *Input) detect(loaders []profiles.Loader) error {
 	if err == nil {
 		head, err = i.peek()
 	}
-	for magic, encoded := range map[string]EncodedError{
-		"\x28\xb5\x2f\xfd": {"zstd", "zstd -dc"}, "\xfd7zXZ\x00": {"xz", "xz -dc"}, "\x04\x22\x4d\x18": {"lz4", "lz4 -dc"},
-		"PK\x03\x04": {"zip", "unzip -p"}, "\xff\xfe": {"UTF-16", "iconv -f UTF-16 -t UTF-8"},
-	} {
-		if bytes.HasPrefix(head, []byte(magic)) {
-			return encoded
-		}
-	}
 	for at, loader := range loaders {
 		if regexp.MustCompile(loader.Pattern).Match(head) {
 			i.loader = &loaders[at]
-			break
+			return err
 		}
+	}
+	if slices.ContainsFunc(head[:min(len(head), signatureSize)], isNeverInText) {
+		return ErrNotText
 	}
 	return err
 }
+
+// Only the first bytes are checked, because a script may contain data in any encoding.
+const signatureSize = 4
+
+// isNeverInText matches control characters other than white space, and the bytes that UTF-8 does not use.
+func isNeverInText(b byte) bool { return b < '\t' || b > '\r' && b < ' ' || b >= 0xf8 }
 
 var bzip2Pattern = regexp.MustCompile(`^BZh[1-9]1AY&SY`)
 

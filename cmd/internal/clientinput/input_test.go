@@ -55,7 +55,7 @@ func TestUnreadableInputIsAnError(t *testing.T) {
 		input := Open(in, []profiles.Loader{{Pattern: "^DUMP"}})
 		sent := readAll(input.For(nil))
 		assert.Check(t, input.Err() != nil, name)
-		assert.Check(t, errors.As(input.Err(), new(EncodedError)) == (name == "zstd") && (name != "zstd" || sent == ""), name)
+		assert.Check(t, errors.Is(input.Err(), ErrNotText) == (name == "zstd") && (name != "zstd" || sent == ""), name)
 	}
 }
 

@@ -122,7 +122,7 @@ func TestUnusableArchivesAreRefused(t *testing.T) {
 	}
 }
 
-func TestOtherFormatsAreNamedEvenIfRawCopiesAreAllowed(t *testing.T) {
+func TestOtherFormatsAreRefusedEvenIfRawCopiesAreAllowed(t *testing.T) {
 	t.Parallel()
 	p, raw := loadProfile(t, "etcd"), databaseFile()
 	valid, startingWith := withChecksum(raw), func(magic string) string { return magic + raw[64:][:1024-len(magic)] }
@@ -131,13 +131,9 @@ func TestOtherFormatsAreNamedEvenIfRawCopiesAreAllowed(t *testing.T) {
 		damage  Damage
 		program string
 	}{
-		{startingWith("\x28\xb5\x2f\xfd"), Wrapped, "zstd"},
-		{startingWith("\x04\x22\x4d\x18"), Wrapped, "lz4"},
-		{startingWith("age-encryption.org/v1\n"), Wrapped, "age"},
-		{tarred("a", startingWith("-----BEGIN AGE ENCRYPTED FILE-----"), "README", "a"), Wrapped, "age"},
-		{startingWith("\x8c\x0d\x04"), Wrapped, "gpg"},
-		{startingWith("Salted__"), Wrapped, "openssl"},
-		{base64.StdEncoding.EncodeToString([]byte(valid)), Wrapped, "base64"},
+		{startingWith("\x28\xb5\x2f\xfd"), Truncated, ""},
+		{tarred("a", startingWith("-----BEGIN AGE ENCRYPTED FILE-----"), "README", "a"), Text, ""},
+		{base64.StdEncoding.EncodeToString([]byte(valid)), Text, ""},
 		{gzipped(zipped("a", valid)), Wrapped, "unzip"},
 		{gzipped(gzipped(gzipped(gzipped(valid)))), Wrapped, "gzip"},
 		{strings.ReplaceAll(valid, "\n", "\r\n"), Converted, ""},

@@ -16,7 +16,7 @@ type Damage string
 // The kinds of damage.
 const (
 	Empty      Damage = "empty"
-	Wrapped    Damage = "wrapped"     // compressed, archived, encoded or encrypted
+	Wrapped    Damage = "wrapped"     // nested in a way that quorate does not unpack
 	NoChecksum Damage = "no-checksum" // a copy of the database file, or a snapshot that was truncated at a block boundary
 	Converted  Damage = "converted"   // copied as text
 	Text       Damage = "text"
@@ -82,6 +82,8 @@ func (e DamagedError) Error() string {
 }
 
 func (e DamagedError) hint() string {
+	const unpackFirst = "quorate reads gzip, zip and tar files. If this one is encrypted, encoded or compressed in another way, keep it, " +
+		"and pass its content. Otherwise, "
 	const copyAgain = "copy the original again with `kubectl cp` or scp, not through `kubectl exec -t` or PowerShell's > and |"
 	switch e.Damage {
 	case Wrapped:
@@ -92,8 +94,9 @@ func (e DamagedError) hint() string {
 	case Converted:
 		return copyAgain
 	case Text:
-		return "read the start of the file: it may be a message from the command that copied it. If data follows, remove that text"
+		return unpackFirst + "read the start of the file: it may be a message from the command that copied it. If data follows, remove " +
+			"that text"
 	default:
-		return "if the file is encrypted, decrypt it. Otherwise " + copyAgain + ". If the original fails too, use another backup"
+		return unpackFirst + copyAgain + ". If the original fails too, use another backup"
 	}
 }

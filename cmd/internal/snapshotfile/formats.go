@@ -20,7 +20,7 @@ const (
 	formatTar  = "a tar archive"
 )
 
-// wrapper is a format that may contain an intact snapshot.
+// wrapper is a format from which quorate reads a snapshot.
 type wrapper struct {
 	// name completes the sentence "the file is ...".
 	name string
@@ -31,34 +31,10 @@ type wrapper struct {
 }
 
 func wrappers() []wrapper {
-	const to = " FILE > snapshot.db"
 	return []wrapper{
 		{formatTar, `.{257}ustar[\x00 ]|[^\x00].{147}[0-7]{6}\x00 `, "tar -xf FILE"},
-		{formatGzip, `\x1f\x8b`, "gzip -dc <" + to},
+		{formatGzip, `\x1f\x8b`, "gzip -dc < FILE > snapshot.db"},
 		{formatZip, `PK(\x03\x04|\x05\x06|\x07\x08)`, "unzip FILE"},
-		{"compressed with zstd", `\x28\xb5\x2f\xfd|\x50\x2a\x4d\x18`, "zstd -dc" + to},
-		{"compressed with xz", `\xfd7zXZ\x00`, "xz -dc" + to},
-		{"compressed with lzma", `\x5d\x00\x00`, "xz --format=lzma -dc" + to},
-		{"compressed with bzip2", `BZh`, "bzip2 -dc" + to},
-		{"compressed with lz4", `\x04\x22\x4d\x18|\x02\x21\x4c\x18`, "lz4 -dc" + to},
-		{"compressed with lzip", `LZIP`, "lzip -dc" + to},
-		{"compressed with lzop", `\x89LZO`, "lzop -dc" + to},
-		{"compressed with compress", `\x1f\x9d`, "gzip -dc <" + to},
-		{"compressed with zlib", `\x78[\x01\x5e\x9c\xda]`, "pigz -dc <" + to},
-		{"compressed with Snappy", `\xff\x06\x00\x00sNaPpY`, "snzip -dc" + to},
-		{"a 7z archive", `7z\xbc\xaf`, "7z x FILE"},
-		{"a RAR archive", `Rar!\x1a`, "unrar x FILE"},
-		{"a cpio archive", `07070[127]|\xc7\x71`, "cpio -id --no-absolute-filenames < FILE"},
-		{"encrypted with age", `age-encryption\.org/|-----BEGIN AGE `, "age --decrypt --identity KEY" + to},
-		// RFC 9580, sections 5.1 and 5.3: a session key packet, and its version.
-		{"encrypted with OpenPGP", `-----BEGIN PGP |([\x84\x8c\xc1\xc3].|[\x85\xc1]..)[\x03-\x06]`, "gpg --decrypt" + to},
-		{"encrypted with OpenSSL", `Salted__`, "openssl enc -d OPTIONS -in" + to},
-		{"encrypted with SOPS", `\{\s*"data": *"ENC\[`, "sops --decrypt --output-type binary" + to},
-		{"encrypted with Ansible Vault", `\$ANSIBLE_VAULT;`, "ansible-vault decrypt --output snapshot.db FILE"},
-		{"a Git LFS pointer", `version https://git-lfs`, "git lfs pull"},
-		{"encoded as hexadecimal", `[0-9a-fA-F]{60}[0-9a-fA-F\r\n]{452}`, "xxd -r -p" + to},
-		{"encoded as base64", `[A-Za-z0-9+/]{60}[A-Za-z0-9+/=\r\n]*$`, `tr -d '\r' < FILE | base64 -d > snapshot.db`},
-		{"base64 in UTF-16", `\xff\xfe([A-Za-z0-9+/]\x00){60}`, `iconv -f UTF-16 FILE | tr -d '\r' | base64 -d > snapshot.db`},
 	}
 }
 

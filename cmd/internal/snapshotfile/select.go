@@ -1,6 +1,7 @@
 package snapshotfile
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
@@ -22,6 +24,7 @@ type candidate struct {
 	isDatabase bool
 	// wasConverted is true if it seems to have been copied as text.
 	wasConverted bool
+	isText       bool
 }
 
 func readCandidate(file File, content io.Reader, p profiles.Profile) (candidate, error) {
@@ -32,7 +35,7 @@ func readCandidate(file File, content io.Reader, p profiles.Profile) (candidate,
 	if err != nil {
 		return candidate{}, err
 	}
-	c := candidate{File: file, wasConverted: v.wasConverted()}
+	c := candidate{File: file, wasConverted: v.wasConverted(), isText: isText(v.head)}
 	c.Info, err = v.Finish()
 	if c.damage, _ = errors.AsType[DamagedError](err); c.damage.Damage == NoChecksum {
 		c.Info, c.checksum = v.appendChecksum()
@@ -74,12 +77,30 @@ func selectEntry(ctx context.Context, archive candidate, p profiles.Profile, lim
 	return archive, nil
 }
 
-// possibleSnapshots also returns the entries that quorate cannot unpack, and empty ones that are named like a snapshot.
+// possibleSnapshots also returns the entries that could be a snapshot in a format that quorate cannot read: binary ones, and others that
+// are named like a snapshot, such as an empty new.db or an encrypted new.db.asc beside old.db.
 func possibleSnapshots(entries []candidate) []candidate {
-	const minSize = 256 // a checksum file looks like base64
+	const minSize = 256 // excludes checksum files
 	return lists.Filter(entries, func(c candidate) bool {
-		extension := path.Ext(c.Entry)
-		return c.isDatabase || c.damage.Damage == Wrapped && c.damage.size > minSize || c.damage.Damage == Empty && extension != "" &&
-			slices.ContainsFunc(entries, func(other candidate) bool { return other.isDatabase && path.Ext(other.Entry) == extension })
+		name := path.Base(c.Entry)
+		isNamedAlike := slices.ContainsFunc(entries, func(other candidate) bool {
+			extension := path.Ext(other.Entry)
+			return other.isDatabase && extension != "" && strings.Contains(name+".", extension+".")
+		})
+		switch {
+		case c.isDatabase:
+			return true
+		case c.damage.Damage == Empty:
+			return isNamedAlike
+		case c.damage.size <= minSize || strings.HasPrefix(name, "."): // macOS adds hidden binary files
+			return false
+		}
+		return !c.isText || isNamedAlike
 	})
+}
+
+// isText tolerates a character that is cut off at the end of the head.
+func isText(head []byte) bool {
+	head = head[:min(len(head), headSize)]
+	return !bytes.Contains(head, []byte{0}) && len(bytes.ToValidUTF8(head, nil)) > len(head)-utf8.UTFMax
 }
