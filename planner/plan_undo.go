@@ -138,7 +138,8 @@ func (ps *planState) undoWithCommand(p *Plan, command string) Undo {
 		return Undo{Final: []string{why}}
 	}
 	votes := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters())
-	if synced || !votes.HasRollbackTarget(ps.clusterStates, ps.Topology, RollbackDigest(ps.Topology, ps.Desired), ps.Now) {
+	if synced || !votes.HasRollbackTarget(ps.clusterStates, ps.Topology, RollbackDigest(ps.Topology, ps.Desired), ps.Now,
+		regions.ParseRecorded) {
 		return revert
 	}
 	out := Undo{Command: command}

@@ -133,7 +133,7 @@ func refuseMissingTombstones(ps *planState, b *planBuilder) {
 	for _, name := range slices.Concat(ps.CleanUp, ps.DropTombstones) {
 		switch {
 		case ps.findTombstone(name) != nil, ps.isTombstoneListedAnywhere(name):
-		case regions.WasClusterRecorded(ps.remainingStates(), name):
+		case regions.WasClusterRecorded(ps.remainingStates(), name, regions.ParseRecorded):
 			b.addNote("cluster " + name + " has no tombstone, so there is nothing to clean up or drop")
 		default:
 			b.addRefusal(Refusal{

@@ -89,7 +89,7 @@ func (f *recoveryFixture) remainingClusters() []string {
 func (f *recoveryFixture) declareLost(clusters ...string) {
 	file := f.in.Topology
 	remaining := regions.WithoutClusters(file, clusters)
-	f.in.Topology = regions.WithRemovedClusters(remaining, regions.ClustersOutside(remaining, file, nil, nil))
+	f.in.Topology = regions.WithRemovedClusters(remaining, regions.ClustersOutside(remaining, file, nil, nil, regions.ParseRecorded))
 	f.request.Lost = clusters
 }
 

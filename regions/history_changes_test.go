@@ -76,7 +76,7 @@ func TestLegacyRunChangesComeFromTopologyDiff(t *testing.T) {
 	states := []ClusterState{state}
 	runs, err := KnownRuns(states, time.Unix(9, 0))
 	assert.NilError(t, err)
-	FillRunChanges(states, runs)
+	FillRunChanges(states, runs, ParseRecorded)
 	var summaries []string
 	for _, r := range runs {
 		summaries = append(summaries, SummarizeChanges(r.Changes, 9))

@@ -10,13 +10,13 @@ import (
 
 // FillRunChanges sets the changes of each run, irreversible ones first. runs must be newest first. Older versions of quorate recorded no
 // changes; for their runs it compares the recorded topology with the previous one.
-func FillRunChanges(states []ClusterState, runs []KnownRun) {
+func FillRunChanges(states []ClusterState, runs []KnownRun, parse ParseFunc) {
 	cache := map[string]*Topology{} // by ID
 	topology := func(id string) *Topology {
 		t, known := cache[id]
 		if !known {
 			if text := recordedTopologyText(states, id); text != "" {
-				t, _ = Parse([]byte(text), "") // a topology that is no longer valid is still useful
+				t = parse(text)
 			}
 			cache[id] = t
 		}

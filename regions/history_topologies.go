@@ -63,6 +63,9 @@ func (k topologyEntry) idMatchesText() bool {
 	return k.ID == sha256Digest(k.Text) || k.ID == sha256Digest(redactedIDPrefix+k.Text)
 }
 
+// ParseFunc parses a recorded topology, even one that is no longer valid. It returns nil for other text. Package load implements it.
+type ParseFunc func(text string) *Topology
+
 // StripComments returns a topology file without its comments, which may contain things that should not be stored in a cluster.
 func StripComments(data []byte) (string, error) {
 	node := readSingleDocument(data, "", newProblemCollector())

@@ -56,7 +56,7 @@ func ClustersMissingFromTopology(t *Topology, states []ClusterState) map[string]
 
 // ClustersToRemove returns the clusters that a plan removes, sorted by name, given the states of the topology's clusters. It omits a
 // cluster if the state ConfigMaps disagree about it, or if it was only renamed.
-func ClustersToRemove(t *Topology, states []ClusterState) []RemovedCluster {
+func ClustersToRemove(t *Topology, states []ClusterState, parse ParseFunc) []RemovedCluster {
 	dropped, cache := ClustersMissingFromTopology(t, states), map[string]*Topology{}
 	var out []RemovedCluster
 	for _, name := range slices.Sorted(maps.Keys(dropped)) {
@@ -64,7 +64,7 @@ func ClustersToRemove(t *Topology, states []ClusterState) []RemovedCluster {
 		peers := map[string]string{}
 		for _, s := range states {
 			if s.Record.Clusters[name] != "" {
-				candidates, peers[s.Cluster] = append(candidates, s.Record.Topologies.lastKnownCluster(name, cache)), s.UID
+				candidates, peers[s.Cluster] = append(candidates, s.Record.Topologies.lastKnownCluster(name, cache, parse)), s.UID
 			}
 		}
 		l, times := mostCommon(candidates, func(a, b RemovedCluster) bool { return reflect.DeepEqual(a, b) })
@@ -78,13 +78,13 @@ func ClustersToRemove(t *Topology, states []ClusterState) []RemovedCluster {
 
 // lastKnownCluster returns a cluster from the newest recorded topology that has it, or the zero value. cache holds parsed topologies by
 // text.
-func (t TopologyHistory) lastKnownCluster(cluster string, cache map[string]*Topology) RemovedCluster {
+func (t TopologyHistory) lastKnownCluster(cluster string, cache map[string]*Topology, parse ParseFunc) RemovedCluster {
 	known, _ := t.decompress() // ignore corrupt data
 	for _, entry := range known.entries {
 		text := decodeTopologyEntry(entry).Text
 		previous, parsed := cache[text]
 		if !parsed {
-			previous, _ = Parse([]byte(text), "") // a topology that is no longer valid is still useful
+			previous = parse(text)
 			cache[text] = previous
 		}
 		if previous == nil {
@@ -103,22 +103,22 @@ func areDNSLabels(names ...string) bool {
 }
 
 // WasRegionRecorded reports whether any recorded topology has the region.
-func WasRegionRecorded(states []ClusterState, region string) bool {
+func WasRegionRecorded(states []ClusterState, region string, parse ParseFunc) bool {
 	return slices.ContainsFunc(states, func(s ClusterState) bool {
 		known, _ := s.Record.Topologies.decompress() // ignore corrupt data
 		return slices.ContainsFunc(known.entries, func(entry json.RawMessage) bool {
-			previous, _ := Parse([]byte(decodeTopologyEntry(entry).Text), "")
+			previous := parse(decodeTopologyEntry(entry).Text)
 			return previous != nil && slices.ContainsFunc(previous.Spec.Regions, func(r Region) bool { return r.Name == region })
 		})
 	})
 }
 
 // WasClusterRecorded reports whether any recorded topology or removal has the cluster.
-func WasClusterRecorded(states []ClusterState, cluster string) bool {
+func WasClusterRecorded(states []ClusterState, cluster string, parse ParseFunc) bool {
 	cache := map[string]*Topology{}
 	return slices.ContainsFunc(states, func(s ClusterState) bool {
 		return slices.ContainsFunc(s.Record.Removed, func(r ClusterRemovalRecord) bool { return r.Name == cluster }) ||
-			s.Record.Topologies.lastKnownCluster(cluster, cache).Cluster.Leaves
+			s.Record.Topologies.lastKnownCluster(cluster, cache, parse).Cluster.Leaves
 	})
 }
 

@@ -86,7 +86,7 @@ func TestClustersToRemoveNeedsMajority(t *testing.T) {
 			reduced, states := topologyWithoutFourthCluster(t)
 			tt.edit(reduced, states)
 			_, dropped := ClustersMissingFromTopology(reduced, states)["d"]
-			removed := ClustersToRemove(reduced, states)
+			removed := ClustersToRemove(reduced, states, ParseRecorded)
 			assert.Equal(t, dropped, tt.dropped)
 			assert.Equal(t, len(removed) == 1, tt.leaves)
 			for _, l := range removed {
@@ -102,7 +102,7 @@ func TestClustersToRemoveNeedsMajority(t *testing.T) {
 
 func TestRemovedClusterMustProveOwnership(t *testing.T) {
 	reduced, states := topologyWithoutFourthCluster(t)
-	l := ClustersToRemove(reduced, states)[0]
+	l := ClustersToRemove(reduced, states, ParseRecorded)[0]
 	pods := []PodState{{ID: ReplicaID{Cluster: "d", Pool: "db"}}}
 	for name, tt := range map[string]struct {
 		state  ClusterState
@@ -133,7 +133,8 @@ func TestRemovedClusterMustProveOwnership(t *testing.T) {
 
 func TestRemovedClusterHasNoVoteCAOrReplicas(t *testing.T) {
 	reduced, states := topologyWithoutFourthCluster(t)
-	removed := append(ClustersToRemove(reduced, states), RemovedCluster{Cluster: Cluster{Name: "e", Leaves: true}, Region: "re"})
+	removed := append(ClustersToRemove(reduced, states, ParseRecorded),
+		RemovedCluster{Cluster: Cluster{Name: "e", Leaves: true}, Region: "re"})
 	extended := WithRemovedClusters(reduced, removed)
 	assert.DeepEqual(t, ClusterNames(extended), []string{"a", "d", "b", "c", "e"})
 	assert.DeepEqual(t, DeclaredLockVoters(extended), []string{"a", "b", "c"})

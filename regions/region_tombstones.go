@@ -43,8 +43,8 @@ func (t Tombstone) Matches(s ClusterState) bool {
 }
 
 // AsRemovedCluster returns the cluster's configuration, completed from the topologies in its own state ConfigMap.
-func (t Tombstone) AsRemovedCluster(own StateConfigMap) RemovedCluster {
-	c := own.Topologies.lastKnownCluster(t.Name, map[string]*Topology{}).Cluster
+func (t Tombstone) AsRemovedCluster(own StateConfigMap, parse ParseFunc) RemovedCluster {
+	c := own.Topologies.lastKnownCluster(t.Name, map[string]*Topology{}, parse).Cluster
 	c.Name, c.Context, c.Namespace, c.Leaves = t.Name, t.Context, t.Namespace, true
 	return RemovedCluster{Cluster: c, Region: t.Region, UID: t.UID}
 }

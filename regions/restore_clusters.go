@@ -49,20 +49,22 @@ func fitSettingsToLayout(t *Topology) {
 // ClustersOutside returns the clusters that a restore or recovery continues without, sorted by name: those of the topology file and of
 // the remaining clusters' state ConfigMaps that the remaining topology lacks, and the selected tombstones. Their UIDs come from the
 // states of the remaining clusters, so a different cluster behind the same context is never changed.
-func ClustersOutside(remaining, file *Topology, states []ClusterState, selects func(cluster, region string) bool) []RemovedCluster {
+func ClustersOutside(remaining, file *Topology, states []ClusterState, selects func(cluster, region string) bool,
+	parse ParseFunc,
+) []RemovedCluster {
 	peers := map[string]string{}
 	for _, s := range states {
 		peers[s.Cluster] = s.UID
 	}
 	byName := map[string]RemovedCluster{}
-	for _, l := range ClustersToRemove(remaining, states) {
+	for _, l := range ClustersToRemove(remaining, states, parse) {
 		byName[l.Cluster.Name] = l
 	}
 	uids := ClustersMissingFromTopology(remaining, states)
 	for _, t := range RecordedTombstones(states) {
 		uids[t.Name] = cmp.Or(uids[t.Name], t.UID)
 		if _, listed := byName[t.Name]; !listed && selects(t.Name, t.Region) && remaining.RegionOf(t.Name) == "" {
-			byName[t.Name] = t.removedCluster(states, peers)
+			byName[t.Name] = t.removedCluster(states, peers, parse)
 		}
 	}
 	for _, c := range file.OrderedClusters() {
@@ -79,11 +81,11 @@ func ClustersOutside(remaining, file *Topology, states []ClusterState, selects f
 }
 
 // removedCluster takes the cluster's StatefulSets from a recorded topology, so that none is overlooked.
-func (t Tombstone) removedCluster(states []ClusterState, peers map[string]string) RemovedCluster {
+func (t Tombstone) removedCluster(states []ClusterState, peers map[string]string, parse ParseFunc) RemovedCluster {
 	out, cache := RemovedCluster{Region: t.Region, UID: t.UID, Beside: peers}, map[string]*Topology{}
 	for _, s := range states {
 		if !out.Cluster.Leaves {
-			out.Cluster = s.Record.Topologies.lastKnownCluster(t.Name, cache).Cluster
+			out.Cluster = s.Record.Topologies.lastKnownCluster(t.Name, cache, parse).Cluster
 		}
 	}
 	out.Cluster.Name, out.Cluster.Context, out.Cluster.Namespace, out.Cluster.Leaves = t.Name, t.Context, t.Namespace, true

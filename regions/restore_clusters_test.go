@@ -34,7 +34,7 @@ func TestClustersOutside(t *testing.T) {
 			file, states := topologyWithoutFourthCluster(t)
 			states = states[:2]
 			tt.edit(states)
-			got := ClustersOutside(WithoutClusters(file, []string{"c"}), file, states, tt.selects)
+			got := ClustersOutside(WithoutClusters(file, []string{"c"}), file, states, tt.selects, ParseRecorded)
 			assert.Equal(t, len(got) == 2, tt.hasD)
 			for i, l := range got {
 				assert.Equal(t, l.Cluster.Name, []string{"c", "d"}[i])
@@ -56,7 +56,7 @@ func TestClustersOutsideNeedAnAgreedUID(t *testing.T) {
 	t.Parallel()
 	file, states := topologyWithoutFourthCluster(t)
 	states[0].Record.Clusters["c"] = "forged"
-	lost := ClustersOutside(WithoutClusters(file, []string{"c"}), file, states[:2], nil)[0]
+	lost := ClustersOutside(WithoutClusters(file, []string{"c"}), file, states[:2], nil, ParseRecorded)[0]
 	assert.Equal(t, lost.Cluster.Name, "c")
 	for _, uid := range []string{"forged", "uid-c"} {
 		assert.Assert(t, lost.OwnershipProblem(ClusterState{Cluster: "c", UID: uid}) != "", uid)

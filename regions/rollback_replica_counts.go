@@ -32,11 +32,11 @@ func ignoreReplicaCounts(_, _ KnownRun) bool { return false }
 
 // compareRecordedCounts compares the stored topologies; one that is no longer stored differs from none. known has further counts, by
 // topology ID.
-func compareRecordedCounts(states []ClusterState, known map[string]map[string]int) replicaCountsDiffer {
+func compareRecordedCounts(states []ClusterState, known map[string]map[string]int, parse ParseFunc) replicaCountsDiffer {
 	countsOf := func(r KnownRun) map[string]int {
 		if _, read := known[r.Topology]; !read {
 			known[r.Topology] = nil
-			if t, _ := Parse([]byte(recordedTopologyText(states, r.Topology)), ""); t != nil { // the rollback reports any problems
+			if t := parse(recordedTopologyText(states, r.Topology)); t != nil { // the rollback reports any problems
 				known[r.Topology] = ReplicaCounts(t)
 			}
 		}
@@ -48,9 +48,9 @@ func compareRecordedCounts(states []ClusterState, known map[string]map[string]in
 }
 
 // HasRollbackTarget reports whether `quorate rollback` would find a target after a run with this topology and StatefulSet digest.
-func (v StateQuorum) HasRollbackTarget(states []ClusterState, t *Topology, stsDigest string, now time.Time) bool {
+func (v StateQuorum) HasRollbackTarget(states []ClusterState, t *Topology, stsDigest string, now time.Time, parse ParseFunc) bool {
 	const planned = "planned" // matches no real topology ID
 	runs := append([]KnownRun{{RunRecord: RunRecord{Topology: planned, Sets: stsDigest}}}, v.confirmedRuns(states, now)...)
-	to, err := lastKnownGoodRun(runs, compareRecordedCounts(states, map[string]map[string]int{planned: ReplicaCounts(t)}))
+	to, err := lastKnownGoodRun(runs, compareRecordedCounts(states, map[string]map[string]int{planned: ReplicaCounts(t)}, parse))
 	return err == nil && recordedTopologyText(states, to.Topology) != ""
 }

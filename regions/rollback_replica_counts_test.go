@@ -34,7 +34,7 @@ func TestRollbackRevertsScalingSeparately(t *testing.T) {
 		for _, r := range append([]run{{v(1), OutcomeDone, ""}, {v(2), OutcomeDone, ""}}, c.runs...) {
 			p.addRun(r.text, r.outcome, r.reverts)
 		}
-		target, err := FindRollbackTarget(p.clusterStates(), "", now)
+		target, err := FindRollbackTarget(p.clusterStates(), "", now, ParseRecorded)
 		assert.Check(t, err == nil && target.Text == c.want, "%s: run %s, %v", name, target.To.ID, err)
 		assert.Check(t, FindRollbackOf(p.clusterStates(), "of "+imageOfTopology(v(2)), now) == nil, "%s: the image is refused", name)
 	}
@@ -47,9 +47,9 @@ func TestAutoRollbackIgnoresReplicaCounts(t *testing.T) {
 	p.addRun(v(1), OutcomeDone, "")
 	votes, sets := quorumOfAllHistories(p.clusterStates()), "of "+imageOfTopology(v(1))
 	topology, _ := Parse([]byte(v(1)), "")
-	assert.Assert(t, !votes.HasRollbackTarget(p.clusterStates(), topology, sets, now))
+	assert.Assert(t, !votes.HasRollbackTarget(p.clusterStates(), topology, sets, now, ParseRecorded))
 	topology.Spec.Regions[0].Clusters[0].Replicas++
-	assert.Assert(t, votes.HasRollbackTarget(p.clusterStates(), topology, sets, now))
+	assert.Assert(t, votes.HasRollbackTarget(p.clusterStates(), topology, sets, now, ParseRecorded))
 	p.addRun(strings.Replace(v(1), "replicas: 3", "replicas: 4", 1), OutcomeFailed, "")
 	_, err := votes.AutoRollbackTarget(p.clusterStates(), sets, now)
 	assert.ErrorIs(t, err, errNoRollbackTarget)

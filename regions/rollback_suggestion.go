@@ -10,12 +10,14 @@ type RollbackSuggestion struct {
 
 // SuggestRollback returns a suggestion, given the digest of the desired StatefulSets. It is nil if the latest run did not fail, if there
 // is no target, if the target is already desired, or if the failed pod templates have worked before.
-func (v StateQuorum) SuggestRollback(states []ClusterState, stsDigest string, now time.Time) (*RollbackSuggestion, RollbackTarget) {
+func (v StateQuorum) SuggestRollback(states []ClusterState, stsDigest string, now time.Time,
+	parse ParseFunc,
+) (*RollbackSuggestion, RollbackTarget) {
 	for _, last := range v.confirmedRuns(states, now) {
 		if last.Topology == "" {
 			continue // the run applied no topology
 		}
-		target, err := v.FindRollbackTarget(states, "", now)
+		target, err := v.FindRollbackTarget(states, "", now, parse)
 		if last.Outcome != OutcomeFailed || last.Silence || last.TakesBack != "" || err != nil || target.Doubt != "" || target.Worked ||
 			target.To.Sets == stsDigest {
 			return nil, target

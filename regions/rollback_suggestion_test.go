@@ -65,7 +65,7 @@ func TestRollbackIsSuggestedOnlyAfterFailure(t *testing.T) {
 		p := historyBuilder{t: t}
 		c.runs(&p)
 		got, _ := quorumOfAllHistories(p.clusterStates()).SuggestRollback(p.clusterStates(), "of "+imageOfTopology(v(c.want)),
-			time.Unix(100, 0))
+			time.Unix(100, 0), ParseRecorded)
 		assert.DeepEqual(t, got, c.out)
 		if t.Failed() {
 			t.Fatal(name)
@@ -111,7 +111,7 @@ func TestNoRollbackIsSuggestedAfterUnreachableCluster(t *testing.T) {
 		runs, err := votes.RecordedRuns(states, time.Unix(100, 0))
 		assert.NilError(t, err)
 		assert.Check(t, runs[0].Outcome == OutcomeFailed && runs[0].Silence, name)
-		out, _ := votes.SuggestRollback(states, "of "+imageOfTopology(v(2)), time.Unix(100, 0))
+		out, _ := votes.SuggestRollback(states, "of "+imageOfTopology(v(2)), time.Unix(100, 0), ParseRecorded)
 		assert.Check(t, out == nil, name)
 	}
 }

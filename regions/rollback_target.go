@@ -30,14 +30,14 @@ var errNoRollbackTarget = errors.New("there is nothing to roll back to: no earli
 
 // FindRollbackTarget returns the named run, or else the latest successful run whose StatefulSets or replica counts differ from the last
 // run's. After a rollback, finished or not, it returns the same target, so re-running the command does not roll back twice.
-func FindRollbackTarget(states []ClusterState, run string, now time.Time) (RollbackTarget, error) {
-	return quorumOfAllHistories(states).FindRollbackTarget(states, run, now)
+func FindRollbackTarget(states []ClusterState, run string, now time.Time, parse ParseFunc) (RollbackTarget, error) {
+	return quorumOfAllHistories(states).FindRollbackTarget(states, run, now, parse)
 }
 
 // FindRollbackTarget is like the function of the same name, but uses only runs that a majority recorded, apart from a named run.
-func (v StateQuorum) FindRollbackTarget(states []ClusterState, run string, now time.Time) (RollbackTarget, error) {
+func (v StateQuorum) FindRollbackTarget(states []ClusterState, run string, now time.Time, parse ParseFunc) (RollbackTarget, error) {
 	runs, _ := v.RecordedRuns(states, now) // corrupt entries are skipped
-	countsDiffer := compareRecordedCounts(states, map[string]map[string]int{})
+	countsDiffer := compareRecordedCounts(states, map[string]map[string]int{}, parse)
 	if unsure := checkLatestRunConfirmed(runs); run == "" && unsure != nil {
 		target, same := targetDespiteUnconfirmedRun(runs, countsDiffer)
 		if !same {

@@ -154,7 +154,7 @@ func TestFindRollbackTarget(t *testing.T) {
 			t.Parallel()
 			p := &historyBuilder{t: t}
 			c.runs(p)
-			target, err := FindRollbackTarget(p.clusterStates(), c.to, time.Unix(100, 0))
+			target, err := FindRollbackTarget(p.clusterStates(), c.to, time.Unix(100, 0), ParseRecorded)
 			if c.want == 0 {
 				assert.Assert(t, err != nil, "%+v", target.To)
 				return
@@ -175,7 +175,7 @@ func TestRollbackTargetMarksKnownGoodPodTemplates(t *testing.T) {
 	v := topologyByVersion(t)
 	p := &historyBuilder{t: t}
 	worked := func() bool {
-		target, err := FindRollbackTarget(p.clusterStates(), "", time.Unix(100, 0))
+		target, err := FindRollbackTarget(p.clusterStates(), "", time.Unix(100, 0), ParseRecorded)
 		assert.NilError(t, err)
 		return target.Worked
 	}
@@ -300,7 +300,7 @@ func TestRollbackTargetIgnoresMinorityHistory(t *testing.T) {
 				states = append(states, ClusterState{Cluster: other, Record: others.record})
 			}
 		}
-		target, err := StateQuorum{c.voters}.FindRollbackTarget(states, c.to, time.Unix(100, 0))
+		target, err := StateQuorum{c.voters}.FindRollbackTarget(states, c.to, time.Unix(100, 0), ParseRecorded)
 		if c.want == 0 {
 			assert.Assert(t, err != nil, "%s: %+v", name, target.To)
 			continue

@@ -16,7 +16,7 @@ const (
 )
 
 // applyDefaults fills in omitted fields. isSet distinguishes an omitted number from an explicit zero, which is left to validation.
-func (t *Topology) applyDefaults(isSet func(path string) bool) {
+func applyDefaults(t *Topology, isSet func(path string) bool) {
 	s := &t.Spec
 	setDefault(&s.Namespace, t.Metadata.Name)
 	setDefault(&s.Network.Mode, defaultNetworkMode)
@@ -48,10 +48,10 @@ func (t *Topology) applyDefaults(isSet func(path string) bool) {
 			setDefault(&c.Namespace, s.Namespace)
 		}
 	}
-	t.applyRolloutDefaults(isSet)
+	applyRolloutDefaults(t, isSet)
 }
 
-func (t *Topology) applyRolloutDefaults(isSet func(path string) bool) {
+func applyRolloutDefaults(t *Topology, isSet func(path string) bool) {
 	r := &t.Spec.Rollout
 	if !isSet("spec.rollout.order") {
 		for _, region := range t.Spec.Regions {

@@ -40,7 +40,8 @@ func findIllegalCharacter(text []byte) (SyntaxError, bool) {
 		case r == utf8.RuneError && size == 1:
 			return SyntaxError{line, "invalid UTF-8", "the file is in another encoding, such as Latin-1: save it as UTF-8"}, true
 		case r == 0:
-			return SyntaxError{line, "a zero byte", "the file is binary, UTF-32, or UTF-16 without a byte order mark: save it as UTF-8"}, true
+			return SyntaxError{line, "a zero byte", "the file is binary, UTF-32, or UTF-16 without a byte order mark: save it as UTF-8"},
+				true
 		case r == '\n':
 			line, column = line+1, 0
 		case unicode.IsControl(r) && !strings.ContainsRune("\t\r\u0085", r):

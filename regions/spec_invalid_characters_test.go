@@ -16,9 +16,9 @@ func TestEncodingsRoundTrip(t *testing.T) {
 	text := "# Zürich 😀\n" + string(mustReadFile(t, "testdata/good/smallest.yaml"))
 	want, _ := Parse([]byte(text), "")
 	for name, e := range map[string]encoding.Encoding{
-		"UTF-8 with BOM":       unicode.UTF8BOM,
-		"UTF-16LE":             unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-		"UTF-16BE":             unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+		"UTF-8 with BOM": unicode.UTF8BOM,
+		"UTF-16LE":       unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		"UTF-16BE":       unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	} {
 		t.Run(name, func(t *testing.T) {
 			data, err := e.NewEncoder().Bytes([]byte(text))
@@ -94,7 +94,8 @@ func TestLegalInvisibleCharacters(t *testing.T) {
 }
 
 func TestOtherEncodingsAreRejected(t *testing.T) {
-	for _, e := range []encoding.Encoding{unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)} {
+	for _, e := range []encoding.Encoding{unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)} {
 		data, err := e.NewEncoder().Bytes(mustReadFile(t, "testdata/good/smallest.yaml"))
 		assert.NilError(t, err)
 		got, problems := Parse(data, "")

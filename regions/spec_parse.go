@@ -13,6 +13,12 @@ import (
 // topology cannot be rendered; use ParseWithProfile.
 func Parse(data []byte, file string) (*Topology, Problems) { return ParseWithProfile(data, file, nil) }
 
+// ParseRecorded is the regions.ParseFunc for the topologies in a state ConfigMap.
+func ParseRecorded(text string) *Topology {
+	t, _ := Parse([]byte(text), "")
+	return t
+}
+
 // ProfileOpener opens the directory that spec.profile names, relative to the topology file.
 type ProfileOpener func(dir string) (fs.FS, error)
 
@@ -35,7 +41,7 @@ func decodeAndValidate(data []byte, file string, open ProfileOpener) (*Topology,
 		return nil, f.sortedProblems()
 	}
 	validator{problemCollector: f, t: t}.readProfileDirectory(file, open)
-	t.applyDefaults(f.isSet)
+	applyDefaults(t, f.isSet)
 	addPatchHints(f, t)
 	validator{problemCollector: f, t: t}.validateAll()
 	return t, f.sortedProblems()

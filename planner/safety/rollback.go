@@ -120,7 +120,7 @@ func FindInterruptedRollback(in planner.Input) *regions.RollbackTarget {
 	if run == nil || run.Doubt != "" || run.Outcome == regions.OutcomeDone {
 		return nil
 	}
-	target, err := votes.FindRollbackTarget(states, "", in.Now)
+	target, err := votes.FindRollbackTarget(states, "", in.Now, regions.ParseRecorded)
 	if err != nil || target.To.ID != run.ID {
 		return nil // the plan reports what to do
 	}

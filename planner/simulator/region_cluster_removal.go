@@ -11,7 +11,7 @@ import (
 
 // observeRemovedClusters adds the clusters that are being removed to an observed input, as a session does.
 func observeRemovedClusters(f *Simulator, in planner.Input) planner.Input {
-	return observeOtherClusters(f, in, regions.ClustersToRemove(in.Topology, planner.ReachableStates(in.Observed)))
+	return observeOtherClusters(f, in, regions.ClustersToRemove(in.Topology, planner.ReachableStates(in.Observed), regions.ParseRecorded))
 }
 
 // observeOtherClusters adds clusters that the input's topology lacks, as clusters that are being removed.
@@ -39,7 +39,8 @@ func observeClustersToCleanUp(f *Simulator, in planner.Input) planner.Input {
 			continue
 		}
 		o, own := f.clusters[c.Name].observeForPlan(nil), in
-		own.Topology = regions.WithRemovedClusters(in.Topology, []regions.RemovedCluster{c.AsRemovedCluster(o.State.Record)})
+		own.Topology = regions.WithRemovedClusters(in.Topology, []regions.RemovedCluster{c.AsRemovedCluster(o.State.Record,
+			regions.ParseRecorded)})
 		in.Tombstoned[i].Observed = o
 		in.Tombstoned[i].Reports = f.databaseClient(own).ReplicaReports(context.Background(), in.Profile, []regions.ClusterState{o.State})
 	}

@@ -28,7 +28,8 @@ func PlanRecovery(ctx context.Context, f *Simulator, in planner.Input, file *reg
 		run.snapshotFile = new(f.recovery.snapshots[request.Snapshot])
 	}
 	isLost := func(cluster, _ string) bool { return slices.Contains(request.Lost, cluster) }
-	in = observeOtherClusters(f, in, regions.ClustersOutside(in.Topology, file, planner.ReachableStates(in.Observed), isLost))
+	in = observeOtherClusters(f, in, regions.ClustersOutside(in.Topology, file, planner.ReachableStates(in.Observed), isLost,
+		regions.ParseRecorded))
 	selectCurrentDatabase(f)
 	in = f.newCollector(in).Collect(ctx, in, nil, evidence.Reports)
 	in, plan := f.newCollector(in).Plan(ctx, in, func(in planner.Input) *planner.Plan { return planner.BuildRecovery(in, request) })

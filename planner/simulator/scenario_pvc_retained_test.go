@@ -266,7 +266,7 @@ func TestHistoryOfCrashedRun(t *testing.T) {
 			states := planner.ReachableStates(f.observeInput(w, "history").Observed)
 			runs, err := regions.KnownRuns(states, f.now())
 			assert.NilError(t, err)
-			regions.FillRunChanges(states, runs)
+			regions.FillRunChanges(states, runs, regions.ParseRecorded)
 			run := runs[slices.IndexFunc(runs, func(r regions.KnownRun) bool { return r.ID == id })]
 			for _, change := range run.Changes {
 				out = append(out, fmt.Sprint(change.Kind, " ", run.Progress[change]))

@@ -60,7 +60,7 @@ func TestRollbackDuringRegionExpansion(t *testing.T) {
 			f.installAdoptedDatabase(w.from)
 			latest, _ := regions.LatestTopology(reachableClusterStates(f.observeInput(w.from, "look")), f.now())
 			f.runAndCrashWhen(f.prepareApply(w.to, "spread"), f.hasRenamedMembers(renamed))
-			_, err := regions.FindRollbackTarget(reachableClusterStates(f.observeInput(w.to, "look")), "", f.now())
+			_, err := regions.FindRollbackTarget(reachableClusterStates(f.observeInput(w.to, "look")), "", f.now(), regions.ParseRecorded)
 			assert.ErrorContains(f.t, err, "run "+latest.To.ID+" is the candidate")
 			return latest.To.ID
 		}

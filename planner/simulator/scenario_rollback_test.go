@@ -25,7 +25,7 @@ func marshalTopology(t testing.TB, topology *regions.Topology) string {
 func (f *testSimulator) prepareRollback(w testTopology, to, id string) *preparedRun {
 	f.t.Helper()
 	in := f.observeInput(w, id)
-	target, err := regions.FindRollbackTarget(reachableClusterStates(in), to, f.now())
+	target, err := regions.FindRollbackTarget(reachableClusterStates(in), to, f.now(), regions.ParseRecorded)
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -129,7 +129,7 @@ func (f *testSimulator) readStatus(w testTopology, read StatusReader) (state, se
 		collected = c.ForStatus(f.t.Context(), in, limits)
 	})
 	rollback, _ := regions.NewStateQuorum(in.Topology, nil).SuggestRollback(planner.ReachableStates(in.Observed),
-		planner.RollbackDigest(in.Topology, in.Desired), in.Now)
+		planner.RollbackDigest(in.Topology, in.Desired), in.Now, regions.ParseRecorded)
 	state, sentence, err := read(collected, rollback)
 	assert.NilError(f.t, err)
 	return state, sentence

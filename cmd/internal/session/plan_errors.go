@@ -151,7 +151,7 @@ func (w *Clusters) ValidateExcludedRegions(observed []planner.Observation) error
 	for _, region := range w.PartialInput.Without {
 		clusters := planner.ClustersInRegions(w.Topology, []string{region})
 		switch {
-		case len(clusters) == 0 && regions.WasRegionRecorded(planner.ReachableStates(observed), region):
+		case len(clusters) == 0 && regions.WasRegionRecorded(planner.ReachableStates(observed), region, regions.ParseRecorded):
 			w.PartialInput.Without = slices.DeleteFunc(slices.Clone(w.PartialInput.Without),
 				func(name string) bool { return name == region })
 		case len(clusters) == 0:

@@ -57,7 +57,7 @@ func (w *Clusters) observeRemovedClusters(ctx context.Context, remaining []plann
 	if w.removedClusters.rediscover {
 		file := regions.WithoutRemovedClusters(cmp.Or(w.PartialInput.FileTopology, w.Topology))
 		voters := planner.SeparateTombstonedClusters(planner.Input{Topology: w.Topology, Observed: remaining}).Observed
-		if err := w.setRemovedClusters(regions.ClustersToRemove(file, planner.ReachableStates(voters))); err != nil {
+		if err := w.setRemovedClusters(regions.ClustersToRemove(file, planner.ReachableStates(voters), regions.ParseRecorded)); err != nil {
 			return nil, err
 		}
 	}

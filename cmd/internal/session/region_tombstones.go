@@ -182,7 +182,7 @@ func (c tombstonedCluster) observe(ctx context.Context, giveUp <-chan struct{}) 
 			return planner.Observation{Cluster: name, Unreachable: kube.WithoutClusterName(err).Error()}
 		}
 	}
-	removed := c.tombstone.AsRemovedCluster(record)
+	removed := c.tombstone.AsRemovedCluster(record, regions.ParseRecorded)
 	c.Topology = regions.WithRemovedClusters(regions.WithoutClusters(c.Topology, c.ClusterNames()), []regions.RemovedCluster{removed})
 	scope := c.newRemovedClusterScope(removed.Cluster)
 	for _, ref := range record.Inventory {
@@ -281,7 +281,8 @@ func (w *Clusters) withClustersToCleanUp(plan *planner.Plan, observed []planner.
 	}
 	var added []regions.RemovedCluster
 	for _, c := range w.PartialInput.ClustersToCleanUp() {
-		observed, added = append(slices.Clone(observed), c.Observed), append(added, c.AsRemovedCluster(c.Observed.State.Record))
+		observed, added = append(slices.Clone(observed), c.Observed), append(added,
+			c.AsRemovedCluster(c.Observed.State.Record, regions.ParseRecorded))
 	}
 	return regions.WithRemovedClusters(w.Topology, added), observed
 }

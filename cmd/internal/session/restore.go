@@ -122,7 +122,7 @@ func (w *Clusters) addLostClusters(ctx context.Context, file *regions.Topology, 
 ) (observed []planner.Observation, selected []string, err error) {
 	kept := w.Topology
 	isOnOtherSide := func(s regions.ClusterState) bool { return kept.RegionOf(s.Cluster) == "" }
-	others := regions.ClustersOutside(kept, file, planner.ReachableStates(remaining), selection.selects)
+	others := regions.ClustersOutside(kept, file, planner.ReachableStates(remaining), selection.selects, regions.ParseRecorded)
 	for found := true; found; {
 		if err := w.setRemovedClusters(others); err != nil {
 			return nil, nil, err
@@ -131,7 +131,7 @@ func (w *Clusters) addLostClusters(ctx context.Context, file *regions.Topology, 
 			return nil, nil, err
 		}
 		otherSide := lists.Filter(planner.ReachableStates(observed), isOnOtherSide)
-		added := regions.ClustersToRemove(w.Topology, otherSide)
+		added := regions.ClustersToRemove(w.Topology, otherSide, regions.ParseRecorded)
 		if found = len(selection.Keep) > 0 && len(added) > 0; found {
 			others = slices.Concat(others, added)
 		}

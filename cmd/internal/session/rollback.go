@@ -29,7 +29,7 @@ func (s *Session) PrepareRollback(
 	if len(planner.ReachableStates(observed)) == 0 {
 		return fail(UnreachableError(observed))
 	}
-	target, err := w.votingClusters().FindRollbackTarget(planner.ReachableStates(observed), run, s.Now())
+	target, err := w.votingClusters().FindRollbackTarget(planner.ReachableStates(observed), run, s.Now(), regions.ParseRecorded)
 	if err != nil {
 		return fail(failure.WithHint(failure.InvalidInput(err), "pick a run ID from `quorate history`, then run `quorate rollback --to "+
 			"RUN`. "+

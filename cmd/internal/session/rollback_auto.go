@@ -89,7 +89,7 @@ func (s *Session) ObserveForRollback(ctx context.Context, current *Clusters, tar
 // never suggests a command that would be refused. It changes nothing.
 func (s *Session) SuggestRollback(ctx context.Context, w *Clusters, observed []planner.Observation) *regions.RollbackSuggestion {
 	out, target := w.votingClusters().SuggestRollback(planner.ReachableStates(observed), planner.RollbackDigest(w.Topology,
-		w.Desired), s.Now())
+		w.Desired), s.Now(), regions.ParseRecorded)
 	if out == nil {
 		return nil
 	}

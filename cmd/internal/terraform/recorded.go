@@ -73,7 +73,7 @@ func (id Identity) RecordedTopology(states []regions.ClusterState) *regions.Topo
 	if !id.Matches(t) {
 		return nil
 	}
-	t = regions.WithRemovedClusters(t, regions.ClustersToRemove(t, members))
+	t = regions.WithRemovedClusters(t, regions.ClustersToRemove(t, members, regions.ParseRecorded))
 	for _, region := range t.Spec.Regions {
 		for i := range region.Clusters {
 			c := &region.Clusters[i]
