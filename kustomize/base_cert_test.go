@@ -11,12 +11,13 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // etcdUserBaseFixture returns a topology with the given spec.tls, and a base whose pods have the named volume.
 func etcdUserBaseFixture(t *testing.T, tls, volume string) (*regions.Topology, fstest.MapFS) {
 	t.Helper()
-	top, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
+	top, problems := load.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: etcd, base: ./base, spread: enabled, membership: dynamic, dns: {zone: db.example.com}, tls: {`+tls+`},
   regions: [{name: r, clusters: [{name: use1, replicas: 3}]}]}}`), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/yamlnode"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // baseReader follows the kustomizations of a user base to its manifests.
@@ -55,7 +55,7 @@ func (r *baseReader) reportProblem(file string, line int, format string, args ..
 	if text := strings.Replace(err.Error(), "yaml: unmarshal errors:\n  ", "", 1); text != err.Error() {
 		err = errors.New(text)
 	}
-	if found, ok := regions.DiagnoseText(r.tree.files[file], line); ok && !strings.Contains(err.Error(), found.Hint) {
+	if found, ok := load.DiagnoseText(r.tree.files[file], line); ok && !strings.Contains(err.Error(), found.Hint) {
 		err = fmt.Errorf("%w; %s", err, found.Hint)
 	}
 	if r.problems == nil || !slices.ContainsFunc(r.problems.Errors, func(e error) bool { return e.Error() == err.Error() }) {
@@ -64,10 +64,10 @@ func (r *baseReader) reportProblem(file string, line int, format string, args ..
 }
 
 func (r *baseReader) reportParseError(file string, err error) {
-	r.reportInvalidYAML(file, regions.ExplainYAMLError(err, r.tree.files[file]))
+	r.reportInvalidYAML(file, load.ExplainYAMLError(err, r.tree.files[file]))
 }
 
-func (r *baseReader) reportInvalidYAML(file string, found regions.SyntaxError) {
+func (r *baseReader) reportInvalidYAML(file string, found load.SyntaxError) {
 	r.reportProblem(file, found.Line, "invalid YAML: %s; %s", found.Message, found.Hint)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // dnsServerTemplates are the manifests of the in-cluster DNS server. They are executed with dnsServerValues.
@@ -104,7 +105,7 @@ func servedTopology(t *regions.Topology) ([]byte, error) {
 			region.Clusters[i].ReadReplicas = min(region.Clusters[i].ReadReplicas, 1)
 		}
 	}
-	return regions.CanonicalYAML(&served)
+	return load.CanonicalYAML(&served)
 }
 
 func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cluster) (dnsServerValues, error) {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const testDNSServerName = "quorate-dns-on"
@@ -165,7 +166,7 @@ func TestTopologyRoundTripsThroughConfigMap(t *testing.T) {
 	top := mustParseTopology(t, "inside")
 	for _, cluster := range []string{"par1", "osl1"} {
 		text, _ := valueAt(buildDNSServerObjects(t, top, cluster)["ConfigMap"], "data", "topology.yaml").(string)
-		again, problems := regions.Parse([]byte(text), "topology.yaml")
+		again, problems := load.Parse([]byte(text), "topology.yaml")
 		if len(problems.Errors()) > 0 || !reflect.DeepEqual(again, top) {
 			t.Errorf("%s: %v\n%s", cluster, problems, text)
 		}

@@ -17,33 +17,34 @@ import (
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // diagnoseInvalidYAML explains a syntax error caused by the encoding, a Markdown code fence, an invisible character or a tab, and
 // limits aliases. Other errors are left to kustomize, as is JSON, for which it may use another parser.
-func diagnoseInvalidYAML(text []byte) (regions.SyntaxError, bool) {
+func diagnoseInvalidYAML(text []byte) (load.SyntaxError, bool) {
 	if e, exceeded := errors.AsType[yamlnode.LimitError](yamlnode.Check(text)); exceeded {
-		return regions.SyntaxError{Line: e.Line, Message: yamlnode.Message, Hint: yamlnode.Hint}, true
+		return load.SyntaxError{Line: e.Line, Message: yamlnode.Message, Hint: yamlnode.Hint}, true
 	}
-	_, suspect := regions.DiagnoseText(text, 0)
+	_, suspect := load.DiagnoseText(text, 0)
 	if !suspect && !bytes.Contains(text, []byte("\t")) || utf8.Valid(text) && json.Valid(text) {
-		return regions.SyntaxError{}, false
+		return load.SyntaxError{}, false
 	}
-	if err := regions.CheckYAMLSyntax(text); err != nil {
-		return regions.ExplainYAMLError(err, text), true
+	if err := load.CheckYAMLSyntax(text); err != nil {
+		return load.ExplainYAMLError(err, text), true
 	}
-	return regions.SyntaxError{}, false
+	return load.SyntaxError{}, false
 }
 
 // diagnoseInvisibleKeyChars finds an invisible character in a top-level key of a kustomization, which kustomize would reject as an
 // unknown field.
-func diagnoseInvisibleKeyChars(text []byte, root *yaml.Node) (regions.SyntaxError, bool) {
+func diagnoseInvisibleKeyChars(text []byte, root *yaml.Node) (load.SyntaxError, bool) {
 	for i := 0; i < len(root.Content); i += 2 {
-		if _, suspect := regions.DiagnoseText([]byte(root.Content[i].Value), 0); suspect {
-			return regions.DiagnoseText(text, root.Content[i].Line)
+		if _, suspect := load.DiagnoseText([]byte(root.Content[i].Value), 0); suspect {
+			return load.DiagnoseText(text, root.Content[i].Line)
 		}
 	}
-	return regions.SyntaxError{}, false
+	return load.SyntaxError{}, false
 }
 
 func (r *referencedFileReader) convertToUTF8(file string) error {
@@ -93,7 +94,7 @@ func (r Rendering) CheckEncodings() regions.Problems {
 	var out regions.Problems
 	for _, file := range slices.Sorted(maps.Keys(found)) {
 		out = append(out, regions.Problem{
-			Severity: regions.SeverityWarning, Code: regions.CodeDocumentsIgnored, Path: found[file],
+			Severity: regions.SeverityWarning, Code: load.CodeDocumentsIgnored, Path: found[file],
 			Message: texts.SafeValue(file) + " is in UTF-16, so kustomize ignores all YAML documents after the first",
 			Hint:    "save the file as UTF-8, then run `quorate plan` to review the objects that were ignored until now",
 		})

@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/yamlnode"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // loadComponent reads a component and everything that it includes. All of it must be in the topology's directory, because remote content
@@ -95,7 +95,7 @@ func (r *referencedFileReader) parseKustomization(file string) (*yaml.Node, erro
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(r.files[file], &doc); err != nil {
-		return nil, fmt.Errorf("%s is not valid YAML: %w", file, regions.ExplainYAMLError(err, r.files[file]))
+		return nil, fmt.Errorf("%s is not valid YAML: %w", file, load.ExplainYAMLError(err, r.files[file]))
 	}
 	if len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("%s is not a YAML mapping", file)

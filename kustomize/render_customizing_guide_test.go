@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
@@ -56,7 +57,7 @@ func mergeIntoExampleTopology(t *testing.T, part []byte) *regions.Topology {
 	maps.Copy(spec, overrides.Spec)
 	text, err := yaml.Marshal(whole)
 	assert.NilError(t, err)
-	top, problems := regions.Parse(text, "")
+	top, problems := load.Parse(text, "")
 	assert.Equal(t, len(problems.Errors()), 0, "%v\n%s", problems, part)
 	return top
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // maxReferencedBytes limits the total size of components and patches, to catch a wrong path early.
@@ -56,16 +57,16 @@ func (r *referencedFileReader) loadCustomization(a regions.Customization) region
 	var err error
 	switch {
 	case a.Component != "":
-		p.Code, hint = regions.CodeInvalidComponent, "specify the directory of a kustomize component, relative to the topology file"
+		p.Code, hint = load.CodeInvalidComponent, "specify the directory of a kustomize component, relative to the topology file"
 		err = r.loadComponent(path.Clean(a.Component))
 	case a.Patch.Path != "":
-		p.Code, p.Path, hint = regions.CodeInvalidPatch, a.Path+".path", "specify the path of a patch file, relative to the topology file"
+		p.Code, p.Path, hint = load.CodeInvalidPatch, a.Path+".path", "specify the path of a patch file, relative to the topology file"
 		file := path.Clean(a.Patch.Path)
 		if err = r.loadFile(file); err == nil {
 			err = r.convertToUTF8(file)
 		}
 		if err == nil {
-			if problem, hint := a.Patch.ValidateText(string(r.files[file])); problem != "" {
+			if problem, hint := load.ValidatePatch(a.Patch, string(r.files[file])); problem != "" {
 				err, p.Hint = fmt.Errorf("%s: %s", a.Patch.Path, problem), hint
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // mustParseTopology parses testdata/<name>.yaml.
@@ -28,7 +29,7 @@ func mustParseTopology(t testing.TB, name string) *regions.Topology {
 	if err != nil {
 		t.Fatal(err)
 	}
-	top, problems := regions.Parse(data, file)
+	top, problems := load.Parse(data, file)
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}

@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // builtinScheme has the API groups that database manifests usually use.
@@ -94,7 +95,7 @@ func explainTypeMismatch(object map[string]any, typed any) error {
 	}
 	err = json.Unmarshal(encoded, typed)
 	if fieldPath, name, value := findInvalidQuantity(object); errors.Is(err, resource.ErrFormatWrong) && fieldPath != "" {
-		return fmt.Errorf("%s: %q is not a valid Kubernetes quantity: %s", fieldPath, value, regions.QuantityHint(name, value))
+		return fmt.Errorf("%s: %q is not a valid Kubernetes quantity: %s", fieldPath, value, load.QuantityHint(name, value))
 	}
 	typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	if !ok {
@@ -198,7 +199,7 @@ func checkQuantityUnits(fieldPath string, resources any) []error {
 	var errs []error
 	for _, name := range []string{"cpu", "memory", "ephemeral-storage", "storage"} {
 		if value, ok := values[name]; ok {
-			if problem, hint := regions.ExplainWrongUnit(name, fmt.Sprint(value)); problem != "" {
+			if problem, hint := load.ExplainWrongUnit(name, fmt.Sprint(value)); problem != "" {
 				errs = append(errs, fmt.Errorf("%s: %s: %s", fieldPath, problem, hint))
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // CheckPatchTargets reports patches whose target matches no object in any cluster, which kustomize silently ignores. built has each
@@ -32,7 +33,7 @@ func CheckPatchTargets(t *regions.Topology, built map[string][]map[string]any) r
 	for _, a := range order {
 		if !found[a.Path] {
 			problems = append(problems, regions.Problem{
-				Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: a.Path + ".target",
+				Severity: regions.SeverityError, Code: load.CodeInvalidPatch, Path: a.Path + ".target",
 				Message: "the target matches no object in any cluster, so the patch has no effect",
 				Hint:    unmatchedTargetHint(t, *a.Patch.Target) + "available objects: " + describeObjects(built),
 			})

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // CheckPitfalls warns about objects in a user base that are valid but risk data or quorum loss, or work only in one cluster. Each warning
@@ -36,12 +37,12 @@ func CheckPitfalls(t *regions.Topology, built map[string][]map[string]any) regio
 			}
 			sts := built[c.Name][at]
 			if !manifest.MountsPersistentVolume(sts) {
-				warn(regions.CodeNoDataVolume, pool.Name, fmt.Sprintf("StatefulSet %s (cluster %s) has no persistent volume: a replica "+
+				warn(load.CodeNoDataVolume, pool.Name, fmt.Sprintf("StatefulSet %s (cluster %s) has no persistent volume: a replica "+
 					"loses its data when its pod is recreated", pool.Name, c.Name),
 					"add volumeClaimTemplates to the StatefulSet in spec.base, and mount the volume at the database's data directory")
 			}
 			if pool.Replicas > 1 && !manifest.KeepsPodsOnSeparateNodes(sts) {
-				warn(regions.CodeSharedNodes, pool.Name, fmt.Sprintf("replicas of StatefulSet %s (cluster %s) can be scheduled on the "+
+				warn(load.CodeSharedNodes, pool.Name, fmt.Sprintf("replicas of StatefulSet %s (cluster %s) can be scheduled on the "+
 					"same node, so one node failure can take down several replicas", pool.Name, c.Name),
 					"in spec.base, add a required podAntiAffinity that selects the StatefulSet's pods, with topologyKey "+
 						corev1.LabelHostname)

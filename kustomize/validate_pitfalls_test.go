@@ -8,11 +8,12 @@ import (
 
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestCheckPitfallsWarnsAboutUserBase(t *testing.T) {
 	t.Parallel()
-	const noDataVolume, shared = regions.CodeNoDataVolume, regions.CodeSharedNodes
+	const noDataVolume, shared = load.CodeNoDataVolume, load.CodeSharedNodes
 	const antiAffinity = `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
 		{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}]}}`
 	const mounted = `containers: [{name: db, volumeMounts: [{name: data, mountPath: /data}]}]`

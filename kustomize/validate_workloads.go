@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // checkWorkloads reports built-in workloads that the API server would reject, and invalid images. Custom resources are skipped. A test in
@@ -145,7 +146,7 @@ func checkImageReference(container, image any) error {
 		return nil // set by a controller, such as an OpenShift image trigger
 	}
 	if _, err := reference.ParseNormalizedNamed(name); err != nil {
-		if unexpanded := regions.DescribePlaceholder(name); unexpanded != "" {
+		if unexpanded := load.DescribePlaceholder(name); unexpanded != "" {
 			return fmt.Errorf("container %v has an invalid image reference %q: %s, and quorate does not substitute variables. Write the "+
 				"literal image name, or substitute the variable when you generate spec.base", container, name, unexpanded)
 		}

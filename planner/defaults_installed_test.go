@@ -10,12 +10,13 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // certManagerInput has one live Certificate in each cluster for which a kind is given.
 func certManagerInput(t *testing.T, issuer string, liveKinds ...string) planner.Input {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(strings.Replace(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: kv}, spec: {
+	topology, problems := load.Parse([]byte(strings.Replace(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: kv}, spec: {
 profile: etcd, image: "example.com/etcd:v3.6.16", storage: {size: 10Gi, className: fast}, resources: {requests: {cpu: "1", memory: 1Gi}},
 dns: {zone: kv.example.com}, tls: {mode: cert-manager, issuer: ISSUER}, regions: [{name: r1, clusters: [{name: a, replicas: 1}]},
 {name: r2, clusters: [{name: b, replicas: 1}]}, {name: r3, clusters: [{name: c, replicas: 1}]}]}}`, "ISSUER", issuer, 1)), "kv.yaml")

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // With Input.ExpectsSync, Argo CD or Flux applies the overlays in all clusters at once and in no particular order, and the run only
@@ -218,7 +219,7 @@ func withoutDeletionProtection(object map[string]any) map[string]any {
 
 // IsRefusedRegardlessOfSync reports whether the plan has a refusal that no sync of a GitOps controller resolves.
 func (p *Plan) IsRefusedRegardlessOfSync() bool {
-	resolvable := []string{"conflict", "not-yet", "secret-missing", "no-such-class", "pods-refused", regions.CodeHostNetworkPodSecurity}
+	resolvable := []string{"conflict", "not-yet", "secret-missing", "no-such-class", "pods-refused", load.CodeHostNetworkPodSecurity}
 	return slices.ContainsFunc(p.Refusals, func(r Refusal) bool {
 		missingCRD := r.Code == "rejected" && strings.Contains(r.Message, "does not serve kind")
 		return !missingCRD && !slices.Contains(resolvable, r.Code)

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 	"quorate.dev/quorate/regions/loadbalancer"
 )
 
@@ -27,10 +28,10 @@ func checkLoadBalancerAnnotations(ps *planState, b *planBuilder) {
 				return f.IsSameProblem(d) && (d.Cluster == s.name || len(s.state.LoadBalancers) == 0) // a new cluster inherits it
 			})
 			if text := s.name + ": " + f.String(); f.Certain && !isDeployed && !ps.GoesBack {
-				b.addRefusal(Refusal{Code: regions.CodeLoadBalancerAnnotation, Cluster: s.name, Message: text, Hint: f.Hint})
+				b.addRefusal(Refusal{Code: load.CodeLoadBalancerAnnotation, Cluster: s.name, Message: text, Hint: f.Hint})
 			} else if !slices.ContainsFunc(noted, f.IsSameProblem) {
 				noted = append(noted, f)
-				b.addNote(fmt.Sprintf("%s; %s [%s]", text, f.Hint, regions.CodeLoadBalancerAnnotation))
+				b.addNote(fmt.Sprintf("%s; %s [%s]", text, f.Hint, load.CodeLoadBalancerAnnotation))
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // checkManifests refuses the faults of the built manifests that the plan would introduce. Faults that are already deployed become
@@ -49,23 +50,23 @@ const (
 
 func classifyFinding(ps *planState, b *planBuilder, deployed deployedFindings, s *targetCluster, f manifest.Finding) findingVerdict {
 	switch f.Code {
-	case regions.CodeFractionalSize:
+	case load.CodeFractionalSize:
 		return findingIgnored // see refuseFractionalSizes, which also knows the sizes of the PVCs
-	case regions.CodeObjectTooLarge:
+	case load.CodeObjectTooLarge:
 		return findingIgnored // quorate uses server-side apply, whose dry run checks the other limits
-	case regions.CodeStorageOverridden:
+	case load.CodeStorageOverridden:
 		if s.keepsVolumes {
 			return findingIgnored // the rollback itself keeps the current size and class; see noteVolumesNotRolledBack
 		}
-	case regions.CodeUndefinedVariable:
+	case load.CodeUndefinedVariable:
 		return findingNoted
-	case regions.CodeDataNotOnPVC:
+	case load.CodeDataNotOnPVC:
 		if ps.SkipDataVolumeChecks {
 			return findingNoted
 		}
-	case regions.CodePlacementWeakened:
+	case load.CodePlacementWeakened:
 		return classifyPlacementFinding(ps, b, deployed, s, f)
-	case regions.CodeUnknownManifestField, regions.CodeInvalidEnum, regions.CodeDuplicateEntry:
+	case load.CodeUnknownManifestField, load.CodeInvalidEnum, load.CodeDuplicateEntry:
 		if isLeftToAPIServer(s, f) {
 			return findingIgnored
 		}
@@ -106,9 +107,9 @@ func (ps *planState) describeFindingSource(s *targetCluster, f manifest.Finding)
 
 func findingRefusalHint(b *planBuilder, f manifest.Finding) string {
 	switch f.Code {
-	case regions.CodeDataNotOnPVC:
+	case load.CodeDataNotOnPVC:
 		return f.Hint + ". If your configuration is intentional, re-run with " + manifest.SkipDataChecksFlag
-	case regions.CodePlacementWeakened:
+	case load.CodePlacementWeakened:
 		g := b.plan.Promise.Guaranteed
 		return fmt.Sprintf("%s. If your configuration is intentional, lower the survival goal to `survive: {failure: %s, whileUpdating: "+
 			"%s}`", f.Hint, g.Failure, g.WhileUpdating)

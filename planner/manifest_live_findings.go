@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // deployedFindings computes the findings for the live objects. It does so on demand, because most manifests have no findings to compare.
@@ -35,7 +36,7 @@ func (c deployedFindings) findingsIn(s *targetCluster) []manifest.Finding {
 // would look like an existing override. It falls back to the new topology if none is recorded.
 func (ps *planState) deployedTopology(s *targetCluster) (*regions.Topology, regions.Cluster) {
 	if latest, found := regions.LatestTopology(ps.clusterStates, ps.Now); found {
-		if t, problems := regions.Parse([]byte(latest.Text), "topology.yaml"); len(problems.Errors()) == 0 {
+		if t, problems := load.Parse([]byte(latest.Text), "topology.yaml"); len(problems.Errors()) == 0 {
 			if c, has := t.ClusterByName(s.name); has {
 				t.ProfileSource = ps.Topology.ProfileSource // a profile's directory is not recorded
 				return t, c

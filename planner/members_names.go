@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // refuseLongMemberNames refuses to add a member whose name the database cannot use. An existing one gets a note, so that its deployment
@@ -24,11 +25,11 @@ func refuseLongMemberNames(ps *planState, b *planBuilder) {
 		text := fmt.Sprintf("the name of member %s is too long (%d bytes; at most %d): %s", name, len(name), rule.MaxBytes,
 			texts.SafeLine(rule.Reason))
 		if ps.GoesBack || r.ID.Ordinal < max(p.members, p.liveReplicas()) || ps.isRecordedMember(r.ID) {
-			b.addNote(fmt.Sprintf("%s. Move it to a cluster with a shorter name [%s]", text, regions.CodeMemberNameTooLong))
+			b.addNote(fmt.Sprintf("%s. Move it to a cluster with a shorter name [%s]", text, load.CodeMemberNameTooLong))
 			continue
 		}
 		b.addRefusal(Refusal{
-			Code: regions.CodeMemberNameTooLong, Cluster: r.ID.Cluster, Message: text,
+			Code: load.CodeMemberNameTooLong, Cluster: r.ID.Cluster, Message: text,
 			Hint: fmt.Sprintf("shorten the cluster's name to %d characters, and keep its kubeconfig context in the field \"context\". "+
 				"Before the installation, you can also shorten metadata.name", max(1, len(r.ID.Cluster)-excess)),
 		})
@@ -41,6 +42,6 @@ func (ps *planState) isRecordedMember(id regions.ReplicaID) bool {
 	if !found {
 		return false
 	}
-	t, _ := regions.Parse([]byte(latest.Text), "topology.yaml")
+	t, _ := load.Parse([]byte(latest.Text), "topology.yaml")
 	return t != nil && slices.ContainsFunc(t.Replicas(), func(r regions.Replica) bool { return r.ID == id })
 }

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Undo describes how to revert a plan.
@@ -139,7 +140,7 @@ func (ps *planState) undoWithCommand(p *Plan, command string) Undo {
 	}
 	votes := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters())
 	if synced || !votes.HasRollbackTarget(ps.clusterStates, ps.Topology, RollbackDigest(ps.Topology, ps.Desired), ps.Now,
-		regions.ParseRecorded) {
+		load.ParseRecorded) {
 		return revert
 	}
 	out := Undo{Command: command}

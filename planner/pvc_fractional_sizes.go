@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // refuseFractionalSizes refuses an installation or a change that introduces a size that is not a whole number of bytes. A size that
@@ -25,14 +26,14 @@ func refuseFractionalSizes(ps *planState, b *planBuilder) {
 			}
 			reported = append(reported, v.Size)
 			b.addRefusal(Refusal{
-				Code: regions.CodeFractionalSize, Cluster: p.cluster.name, Hint: hint,
+				Code: load.CodeFractionalSize, Cluster: p.cluster.name, Hint: hint,
 				Message: fmt.Sprintf("%s: StatefulSet %s, volume %s: %s", p.cluster.name, p.name, texts.SafeValue(v.Name), problem),
 			})
 		}
 	}
 	quota := ps.Topology.Spec.DataQuota
 	if problem, hint := regions.ExplainFractionalSize(quota); problem != "" && ps.introducesDataQuota(regions.QuantityBytes(quota)) {
-		b.addRefusal(Refusal{Code: regions.CodeFractionalSize, Message: "dataQuota " + problem, Hint: hint})
+		b.addRefusal(Refusal{Code: load.CodeFractionalSize, Message: "dataQuota " + problem, Hint: hint})
 	}
 }
 

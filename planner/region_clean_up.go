@@ -7,6 +7,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 	"quorate.dev/quorate/regions/replicas"
 )
 
@@ -133,7 +134,7 @@ func refuseMissingTombstones(ps *planState, b *planBuilder) {
 	for _, name := range slices.Concat(ps.CleanUp, ps.DropTombstones) {
 		switch {
 		case ps.findTombstone(name) != nil, ps.isTombstoneListedAnywhere(name):
-		case regions.WasClusterRecorded(ps.remainingStates(), name, regions.ParseRecorded):
+		case regions.WasClusterRecorded(ps.remainingStates(), name, load.ParseRecorded):
 			b.addNote("cluster " + name + " has no tombstone, so there is nothing to clean up or drop")
 		default:
 			b.addRefusal(Refusal{

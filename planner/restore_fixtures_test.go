@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const (
@@ -89,7 +90,7 @@ func (f *recoveryFixture) remainingClusters() []string {
 func (f *recoveryFixture) declareLost(clusters ...string) {
 	file := f.in.Topology
 	remaining := regions.WithoutClusters(file, clusters)
-	f.in.Topology = regions.WithRemovedClusters(remaining, regions.ClustersOutside(remaining, file, nil, nil, regions.ParseRecorded))
+	f.in.Topology = regions.WithRemovedClusters(remaining, regions.ClustersOutside(remaining, file, nil, nil, load.ParseRecorded))
 	f.request.Lost = clusters
 }
 

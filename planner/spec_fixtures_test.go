@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // mustParseTopology builds a valid topology from a layout of regions and clusters, such as
@@ -45,7 +46,7 @@ func mustParseTopology(f testingT, profile, layout string, extra ...string) *reg
 			y.WriteString("        - " + clusterYAML(c) + "\n")
 		}
 	}
-	t, problems := regions.Parse([]byte(y.String()), "topology.yaml")
+	t, problems := load.Parse([]byte(y.String()), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		f.Fatalf("topology %q is invalid: %v\n%s", layout, errs, y.String())
 	}

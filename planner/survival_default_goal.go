@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // refuseLowerFaultTolerance refuses a layout that tolerates less than the installed one, unless the topology sets survive.failure. The
@@ -78,7 +79,7 @@ func (ps *planState) recordedTopologies() (latest, applied *regions.Topology) {
 		if at < 0 || at >= len(runs) {
 			return nil
 		}
-		t, _ := regions.Parse([]byte(regions.TopologyOfRun(ps.clusterStates, runs[at].ID, ps.Now)), "")
+		t, _ := load.Parse([]byte(regions.TopologyOfRun(ps.clusterStates, runs[at].ID, ps.Now)), "")
 		if t != nil { // a profile's directory is not recorded
 			t.ProfileSource, t.Spec.Survive.Model = ps.Topology.ProfileSource, ps.Topology.Spec.Survive.Model
 		}

@@ -88,25 +88,25 @@ func (t *Topology) CertificatesDirectory() string {
 	return cmp.Or(t.Spec.TLS.Directory, t.ProfileFacts().Certificates.Directory)
 }
 
-// canIssueCertificates reports whether the profile describes the database's certificates and provides the manifests that mount them.
-func (t *Topology) canIssueCertificates() bool {
-	return len(t.ProfileFacts().Certificates.Issued) > 0 && t.usesProfileManifests()
+// CanIssueCertificates reports whether the profile describes the database's certificates and provides the manifests that mount them.
+func (t *Topology) CanIssueCertificates() bool {
+	return len(t.ProfileFacts().Certificates.Issued) > 0 && t.UsesProfileManifests()
 }
 
-// canAddCertificatesToBase reports whether the overlay can add certificates to the user's own manifests.
-func (t *Topology) canAddCertificatesToBase() bool {
+// CanAddCertificatesToBase reports whether the overlay can add certificates to the user's own manifests.
+func (t *Topology) CanAddCertificatesToBase() bool {
 	spec := t.ProfileFacts().Certificates
 	return t.Spec.Base != "" && (HasRegionExpansion(t) && spec.Optional || t.HasIdentity() && len(spec.Issued) > 0)
 }
 
-func (t *Topology) supportedTLSModes() []string {
+func (t *Topology) SupportedTLSModes() []string {
 	switch {
-	case t.canIssueCertificates(), t.canAddCertificatesToBase():
-		return []string{TLSBuiltin, TLSCertManager, TLSSecret, tlsDisabled}
+	case t.CanIssueCertificates(), t.CanAddCertificatesToBase():
+		return []string{TLSBuiltin, TLSCertManager, TLSSecret, TLSDisabled}
 	case t.Spec.Base != "" && t.CertificatesDirectory() != "" && (t.ProfileFacts().Topology.OwnBase || t.UsesProfileDirectory()):
-		return []string{TLSSecret, tlsDisabled}
+		return []string{TLSSecret, TLSDisabled}
 	}
-	return []string{tlsDisabled}
+	return []string{TLSDisabled}
 }
 
 // CAClusters returns the clusters that store the CA key: one per region, so that the key survives a region outage.

@@ -46,3 +46,10 @@ func canSignCertificates(c *x509.Certificate) bool {
 	}
 	return c.IsCA && (c.KeyUsage == 0 || c.KeyUsage&x509.KeyUsageCertSign != 0)
 }
+
+// Codes of the warnings about tls.alsoTrust.
+const (
+	CodeTrustedNotCA       = "trusted-certificate-not-ca"
+	CodeTrustedExpired     = "trusted-certificate-expired"
+	CodeTrustedNotYetValid = "trusted-certificate-not-yet-valid"
+)

@@ -18,9 +18,9 @@ func (t *Topology) AdvertisedHost(id ReplicaID) string {
 		return ""
 	}
 	c, _ := t.ClusterByName(id.Cluster)
-	return expandAdvertisedPattern(t.Spec.Advertised, id.Pod(), c)
+	return ExpandAdvertisedPattern(t.Spec.Advertised, id.Pod(), c)
 }
 
-func expandAdvertisedPattern(pattern, pod string, c Cluster) string {
+func ExpandAdvertisedPattern(pattern, pod string, c Cluster) string {
 	return strings.NewReplacer("{pod}", pod, "{cluster}", c.Name, "{namespace}", c.Namespace, "{domain}", c.DNSDomain()).Replace(pattern)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
+
 )
 
 func TestChangeDescriptionsAreSingleLine(t *testing.T) {

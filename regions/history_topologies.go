@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-
-	"quorate.dev/quorate/internal/yamlnode"
 )
 
 // TopologyHistory holds the topologies of a cluster's latest runs, newest first, for rollbacks. It is gzip-compressed JSON, because a large
@@ -22,7 +20,7 @@ type TopologyHistory string
 const (
 	maxRecordedTopologies   = 10
 	maxTopologyHistoryBytes = 128 << 10 // compressed
-	maxDecompressedBytes    = maxRecordedTopologies * 2 * maxFileSize
+	maxDecompressedBytes    = maxRecordedTopologies * 2 * MaxFileSize
 )
 
 type topologyEntry struct {
@@ -65,16 +63,6 @@ func (k topologyEntry) idMatchesText() bool {
 
 // ParseFunc parses a recorded topology, even one that is no longer valid. It returns nil for other text. Package load implements it.
 type ParseFunc func(text string) *Topology
-
-// StripComments returns a topology file without its comments, which may contain things that should not be stored in a cluster.
-func StripComments(data []byte) (string, error) {
-	node := readSingleDocument(data, "", newProblemCollector())
-	if node == nil {
-		return "", errors.New("the file does not contain a topology")
-	}
-	yamlnode.DropComments(node)
-	return encodeYAMLNode(node)
-}
 
 // WithTopology prepends a redacted topology, and redacts the existing entries. With empty text it does only the latter. It drops the oldest
 // entries beyond the limits, and does not store a topology that alone exceeds them. Unreadable documents are handled as in
@@ -232,3 +220,6 @@ func decodeTopologyEntry(entry json.RawMessage) topologyEntry {
 	}
 	return out
 }
+
+// MaxFileSize is the size limit of a topology file, in bytes.
+const MaxFileSize = 1 << 20

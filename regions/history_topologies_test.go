@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+
 )
 
 func TestStripCommentsKeepsTopology(t *testing.T) {

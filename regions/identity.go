@@ -15,7 +15,7 @@ const (
 	IdentityDisabled = "disabled"
 )
 
-func identityModes() []string { return []string{IdentityEnabled, IdentityDisabled} }
+func IdentityModes() []string { return []string{IdentityEnabled, IdentityDisabled} }
 
 // IdentityVolume is the pod volume of the identity ConfigMap.
 const IdentityVolume = "quorate-identity"
@@ -45,8 +45,8 @@ func (t *Topology) HasReplicaIDVariable() bool {
 	return t.HasIdentity() && t.Spec.ReplicaIDVariable != IdentityDisabled
 }
 
-// replicaIDBaseOf returns the ID of a pool's first replica, or false if the cluster sets none.
-func (c Cluster) replicaIDBaseOf(pool string) (int, bool) {
+// ReplicaIDBaseOf returns the ID of a pool's first replica, or false if the cluster sets none.
+func (c Cluster) ReplicaIDBaseOf(pool string) (int, bool) {
 	if len(c.Pools) == 0 && c.ReplicaIDBase != nil {
 		return *c.ReplicaIDBase, true
 	}
@@ -58,7 +58,7 @@ func (c Cluster) replicaIDBaseOf(pool string) (int, bool) {
 // that of a replica that is being removed does. It returns false without spec.identity.
 func (t *Topology) NumericID(id ReplicaID) (int, bool) {
 	c, _ := t.ClusterByName(id.Cluster)
-	base, found := c.replicaIDBaseOf(id.Pool)
+	base, found := c.ReplicaIDBaseOf(id.Pool)
 	if !found || !t.HasIdentity() {
 		return 0, false
 	}

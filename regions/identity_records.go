@@ -65,7 +65,7 @@ func (t *Topology) ReplicaIDRanges() ReplicaIDRanges {
 	var out ReplicaIDRanges
 	for _, c := range WithoutRemovedClusters(t).OrderedClusters() {
 		for _, pool := range t.Pools(c) {
-			if base, found := c.replicaIDBaseOf(pool.Name); found && t.HasIdentity() && pool.Replicas > 0 {
+			if base, found := c.ReplicaIDBaseOf(pool.Name); found && t.HasIdentity() && pool.Replicas > 0 {
 				out = append(out, ReplicaIDRange{Cluster: c.Name, Pool: pool.Name, Base: base, Count: pool.Replicas})
 			}
 		}

@@ -3,6 +3,7 @@ package regions
 import (
 	"slices"
 	"testing"
+
 )
 
 func stateWithLockQuorum(version int, voters, previous []string) ClusterState {

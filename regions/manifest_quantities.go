@@ -154,7 +154,7 @@ func matchingItem(list []any, item any, index int) any {
 // or Gi. It rounds up because a volume cannot shrink. Both results are empty for any other value.
 func ExplainFractionalSize(size string) (problem, hint string) {
 	q, valid := parseQuantity(size)
-	if !valid || q.CmpInt64(minPlausibleBytes) < 0 || q.CmpInt64(q.Value()) >= 0 {
+	if !valid || q.CmpInt64(MinPlausibleBytes) < 0 || q.CmpInt64(q.Value()) >= 0 {
 		return "", "" // for a size below 1Mi, see ExplainWrongUnit
 	}
 	unit, suffix := int64(1<<20), "Mi"
@@ -163,3 +163,6 @@ func ExplainFractionalSize(size string) (problem, hint string) {
 	}
 	return fmt.Sprintf("%s is not a whole number of bytes", texts.SafeValue(size)), fmt.Sprintf("use %d%s", (q.Value()-1)/unit+1, suffix)
 }
+
+// MinPlausibleBytes is less than any container or volume needs.
+const MinPlausibleBytes = 1 << 20

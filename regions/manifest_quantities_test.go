@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
+
 )
 
 func TestQuantitiesCompareByValue(t *testing.T) {
@@ -70,7 +71,7 @@ func TestFractionalSizesInTopology(t *testing.T) {
 		assert.Equal(t, len(problems.Errors()), 0, problems)
 		var paths []string
 		for _, p := range problems {
-			if p.Code == CodeFractionalSize {
+			if p.Code == "fractional-size" {
 				paths = append(paths, p.Path)
 				assert.Check(t, p.Severity == SeverityWarning && strings.HasSuffix(p.Hint, " "+c.suggested), "%+v", p)
 			}

@@ -12,7 +12,7 @@ const (
 	MembershipDynamic = "dynamic"
 )
 
-func membershipModes() []string { return []string{MembershipStatic, MembershipDynamic} }
+func MembershipModes() []string { return []string{MembershipStatic, MembershipDynamic} }
 
 // UsesMemberList reports whether a replica with an empty volume needs a member list to start.
 func (t *Topology) UsesMemberList() bool {

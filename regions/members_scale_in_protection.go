@@ -8,7 +8,7 @@ const (
 	ScaleInProtectionDisabled = "disabled"
 )
 
-func scaleInProtectionModes() []string {
+func ScaleInProtectionModes() []string {
 	return []string{ScaleInProtectionEnabled, ScaleInProtectionDisabled}
 }
 

@@ -126,11 +126,3 @@ func ParseMemberList(data map[string]string, resourceVersion string) *MemberList
 	}
 	return list
 }
-
-// validateStartupState checks the topology of a profile with members.startupState.
-func (c profileValidator) validateStartupState() {
-	if s := c.t.Spec; c.t.HasStartupState() && s.Membership == MembershipStatic {
-		c.errorf("spec.membership", codeNotForProfile, "remove spec.membership",
-			"profile \"%s\" sets members.startupState, so its membership is always dynamic", s.Profile)
-	}
-}

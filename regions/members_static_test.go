@@ -3,6 +3,7 @@ package regions
 import (
 	"strings"
 	"testing"
+
 )
 
 // parseEtcdTopology parses a static five-member topology across three regions, with the given spec fields.
@@ -38,15 +39,15 @@ func TestEtcdTopologyValidation(t *testing.T) {
 		t.Errorf("survive is %+v", s)
 	}
 	for spec, want := range map[string]string{
-		"":                                  codeMissingImage,
-		"  image: example.com/etcd:v3.6.16": codeMissingStorageSize,
-		validEtcdSpec + "\n  base: ./base":  codeNotForProfile,
-		validEtcdSpec + "\n  container: db": codeNotForProfile,
-		validEtcdSpec + "\n  survive: {model: ranges}":                                       codeModelMismatch,
-		validEtcdSpec + "\n  survive: {voters: 3}":                                           codeVotersMismatch,
-		validEtcdSpec + "\n  survive: {failure: region, whileUpdating: region}":              codeUpdateGoalNotMet,
-		validEtcdSpec + "\n  survive: {failure: zone}\n  rollout: {maxUnavailable: 3}":       codeMaxUnavailableQuorum,
-		strings.Replace(validEtcdSpec, "  image: example.com/etcd:v3.6.16", "  image: A", 1): codeInvalidImage,
+		"":                                  "missing-image",
+		"  image: example.com/etcd:v3.6.16": "missing-storage-size",
+		validEtcdSpec + "\n  base: ./base":  "not-for-profile",
+		validEtcdSpec + "\n  container: db": "not-for-profile",
+		validEtcdSpec + "\n  survive: {model: ranges}":                                       "model-mismatch",
+		validEtcdSpec + "\n  survive: {voters: 3}":                                           "voters-mismatch",
+		validEtcdSpec + "\n  survive: {failure: region, whileUpdating: region}":              "update-promise-not-kept",
+		validEtcdSpec + "\n  survive: {failure: zone}\n  rollout: {maxUnavailable: 3}":       "max-unavailable-breaks-quorum",
+		strings.Replace(validEtcdSpec, "  image: example.com/etcd:v3.6.16", "  image: A", 1): "invalid-image",
 	} {
 		_, problems := parseEtcdTopology(spec)
 		found := false

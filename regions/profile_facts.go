@@ -15,42 +15,14 @@ func (t *Topology) ProfileFacts() profiles.Profile {
 	return facts
 }
 
-// needsUserManifests reports whether the topology has a user base, or a profile that requires one.
-func (t *Topology) needsUserManifests() bool {
+// NeedsUserManifests reports whether the topology has a user base, or a profile that requires one.
+func (t *Topology) NeedsUserManifests() bool {
 	facts := t.ProfileFacts()
 	return t.Spec.Base != "" || facts.Name != "" && !facts.HasBuiltinManifests()
 }
 
-// profileNamesWhere returns the sorted names of the profiles that match.
-func profileNamesWhere(has func(profiles.Profile) bool) []string {
-	var names []string
-	for _, facts := range profiles.All() {
-		if has(facts) {
-			names = append(names, facts.Name)
-		}
-	}
-	return names
-}
-
-// exampleImage returns a tagged database image for the schema's examples.
-func exampleImage() string {
-	for _, facts := range profiles.All() {
-		if facts.Topology.Image != "" {
-			return facts.Topology.Image
-		}
-	}
-	return "registry.example.com/database:v1"
-}
-
-func missingImageHint(database profiles.Profile) string {
-	if name := profiles.ParseImage(database.Topology.Image).Repository; name != "" {
-		return "set image: " + name + ":<version>"
-	}
-	return "set image to the registry, name and version of your " + database.Name + " image"
-}
-
-// defaultVoterCount returns the default number of voters for a survival goal, given the total number of replicas.
-func (t *Topology) defaultVoterCount(goal Failure, total int) int {
+// DefaultVoterCount returns the default number of voters for a survival goal, given the total number of replicas.
+func (t *Topology) DefaultVoterCount(goal Failure, total int) int {
 	if t.Spec.Survive.Model == ModelQuorumGroup {
 		return total
 	}

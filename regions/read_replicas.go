@@ -75,3 +75,13 @@ func (s ClusterState) unusedReadVolumes() (out []RetainedVolumeRef) {
 	}
 	return out
 }
+
+// SupportsNonVotingPools is false if the profile itself makes every replica a voter.
+func (t *Topology) SupportsNonVotingPools() bool {
+	return !t.ProfileFacts().HasBuiltinManifests() && !t.UsesMemberList()
+}
+
+// HasOnlyReadReplicas reports whether the region does not count towards the profile's layout.
+func (r Region) HasOnlyReadReplicas() bool {
+	return len(r.Clusters) > 0 && !slices.ContainsFunc(r.Clusters, func(c Cluster) bool { return !c.HasOnlyReadReplicas() })
+}

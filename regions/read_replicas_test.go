@@ -42,14 +42,14 @@ func TestReadReplicasDoNotVote(t *testing.T) {
 func TestInvalidReadReplicas(t *testing.T) {
 	t.Parallel()
 	for _, k := range []struct{ old, new, code string }{
-		{"readReplicas: 2", "readReplicas: -1", codeInvalidReplicas},
-		{"far1, readReplicas: 1", "far1, readReplicas: 0", CodeUnsupportedLayout},
-		{"north1, replicas: 1", "north1, readReplicas: 1", CodeUnsupportedLayout},
-		{`{cpu: "2"}`, "{memory: 2Gi}", codeRequestsOverLimits},
-		{`{cpu: "2"}`, "{memory: 2m}", codeInvalidQuantity},
-		{"  locality:", "  preferredLeaderRegions: [far]\n  locality:", codeInvalidLeaderRegion},
-		{"profile: postgres", "profile: etcd", codeNotForProfile},
-		{"{name: bank}", "{name: " + strings.Repeat("b", maxStatefulSetName-4) + "}", codeNameTooLong},
+		{"readReplicas: 2", "readReplicas: -1", "invalid-replicas"},
+		{"far1, readReplicas: 1", "far1, readReplicas: 0", "unsupported-layout"},
+		{"north1, replicas: 1", "north1, readReplicas: 1", "unsupported-layout"},
+		{`{cpu: "2"}`, "{memory: 2Gi}", "requests-over-limits"},
+		{`{cpu: "2"}`, "{memory: 2m}", "invalid-quantity"},
+		{"  locality:", "  preferredLeaderRegions: [far]\n  locality:", "invalid-leader-region"},
+		{"profile: postgres", "profile: etcd", "not-for-profile"},
+		{"{name: bank}", "{name: " + strings.Repeat("b", 52-4) + "}", "name-too-long"},
 	} {
 		_, problems := Parse([]byte(strings.Replace(topologyWithReadReplicas, k.old, k.new, 1)), "topology.yaml")
 		found := lists.Filter(problems.Errors(), func(p Problem) bool { return p.Code == k.code })

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+
 )
 
 const fourClusterTopology = `apiVersion: quorate.dev/v1alpha1

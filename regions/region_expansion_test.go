@@ -3,6 +3,7 @@ package regions
 import (
 	"slices"
 	"testing"
+
 )
 
 // With spec.base, a field that requires spec.spread or is unsupported is reported at its own path.
@@ -24,7 +25,7 @@ func TestRegionExpansionFieldValidation(t *testing.T) {
 			", image: db:v1, tls: {mode: disabled}, survive: {failure: none}, dns: {zone: db.example.com}, "+
 			"regions: [{name: us, clusters: [{name: one, replicas: 3}]}]}}"), "topology.yaml")
 		errs := problems.Errors()
-		found := slices.ContainsFunc(errs, func(p Problem) bool { return p.Code == codeNotForProfile && p.Path == path })
+		found := slices.ContainsFunc(errs, func(p Problem) bool { return p.Code == "not-for-profile" && p.Path == path })
 		if path == "" && len(errs) > 0 || path != "" && !found {
 			t.Errorf("%s: %v", spec, errs)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+
 )
 
 // Cluster d is recorded with context "far", namespace "money" and two pools, but is not in the file.

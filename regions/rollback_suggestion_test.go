@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
+
 )
 
 func TestRollbackIsSuggestedOnlyAfterFailure(t *testing.T) {

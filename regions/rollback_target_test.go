@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
+
 )
 
 // historyBuilder builds one cluster's run history, oldest run first.

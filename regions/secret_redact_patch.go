@@ -47,8 +47,8 @@ func (p Patch) RedactSecrets() (Patch, bool) {
 	return p, true
 }
 
-// hasRedactedValues reports whether the patch would write RedactedValue into a Secret.
-func (p Patch) hasRedactedValues() bool {
+// HasRedactedValues reports whether the patch would write RedactedValue into a Secret.
+func (p Patch) HasRedactedValues() bool {
 	if !strings.Contains(p.Patch, RedactedValue) {
 		return false
 	}
@@ -114,7 +114,7 @@ var errTooManyAliases = errors.New("the YAML aliases expand to too many values")
 
 // expandAliases returns a copy of a node with all aliases expanded, up to maxAliasedNodes.
 func expandAliases(n *yaml.Node) (*yaml.Node, error) {
-	budget := maxAliasedNodes
+	budget := MaxAliasedNodes
 	return copyExpandingAliases(n, 0, &budget)
 }
 
@@ -138,3 +138,6 @@ func copyExpandingAliases(n *yaml.Node, aliases int, budget *int) (*yaml.Node, e
 	}
 	return &out, nil
 }
+
+// MaxAliasedNodes limits the nodes reached through YAML aliases. More than this is a mistake or a "billion laughs" attack.
+const MaxAliasedNodes = 10_000

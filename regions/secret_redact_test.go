@@ -96,7 +96,7 @@ func TestPatchRedactsOnlySecretValues(t *testing.T) {
 			again, some := without.RedactSecrets()
 			assert.Assert(t, some)
 			assert.Equal(t, again, without)
-			problem, _ := without.ValidateText(without.Patch)
+			problem, _ := ValidatePatch(without, without.Patch)
 			assert.Equal(t, problem, "", without.Patch)
 		})
 	}
@@ -117,7 +117,7 @@ func topologyWithPatches(t *testing.T, all, one string) string {
 	spec := yamlnode.At(yamlnode.Root(&doc), "spec")
 	add(spec, all)
 	add(yamlnode.At(yamlnode.At(spec, "regions").Content[0], "clusters").Content[0], one)
-	text, err := encodeYAMLNode(&doc)
+	text, err := EncodeYAMLNode(&doc)
 	assert.NilError(t, err)
 	return text
 }

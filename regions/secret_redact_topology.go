@@ -33,7 +33,7 @@ func RedactSecrets(text string) (string, bool, error) {
 	if !hidden {
 		return text, false, nil
 	}
-	out, err := encodeYAMLNode(top.root)
+	out, err := EncodeYAMLNode(top.root)
 	return out, true, err
 }
 
@@ -71,7 +71,7 @@ func RestoreSecrets(text string, current []byte) (filled string, missing []strin
 			p.setText(p.parsed.encodeYAML())
 		}
 	}
-	filled, err = encodeYAMLNode(top.root)
+	filled, err = EncodeYAMLNode(top.root)
 	return filled, missing, err
 }
 
@@ -154,7 +154,7 @@ func (t *topologyPatches) forEachSecretValue(visit func(p inlinePatch, location 
 	}
 }
 
-func encodeYAMLNode(node *yaml.Node) (string, error) {
+func EncodeYAMLNode(node *yaml.Node) (string, error) {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2) //nolint:mnd // conventional YAML indentation

@@ -77,10 +77,10 @@ func (t *Topology) CustomizationsOf(cluster string) []Customization {
 	var components, patches []Customization
 	add := func(owner string, dirs []string, list []Patch) {
 		for i, dir := range dirs {
-			components = append(components, Customization{Path: indexPath(owner+".components", i), Component: dir})
+			components = append(components, Customization{Path: fmt.Sprintf("%s.components[%d]", owner, i), Component: dir})
 		}
 		for i, patch := range list {
-			patches = append(patches, Customization{Path: indexPath(owner+".patches", i), Patch: patch})
+			patches = append(patches, Customization{Path: fmt.Sprintf("%s.patches[%d]", owner, i), Patch: patch})
 		}
 	}
 	add("spec", t.Spec.Components, t.Spec.Patches)

@@ -2,12 +2,12 @@ package regions
 
 // Values of topology fields.
 const (
-	tlsDisabled                = "disabled"
-	localityPodLabel           = "podLabel"
-	localityStatefulSetPerZone = "statefulSetPerZone"
-	localityNoZone             = "none"
+	TLSDisabled                = "disabled"
+	LocalityPodLabel           = "podLabel"
+	LocalityStatefulSetPerZone = "statefulSetPerZone"
+	LocalityNoZone             = "none"
 
-	podDNSConfig     = "dnsConfig"
+	PodDNSConfig     = "dnsConfig"
 	podDNSStubDomain = "stubDomain"
 )
 
@@ -17,12 +17,12 @@ const (
 	DataChecksDisabled = "disabled"
 )
 
-func dataCheckModes() []string { return []string{DataChecksEnabled, DataChecksDisabled} }
+func DataCheckModes() []string { return []string{DataChecksEnabled, DataChecksDisabled} }
 
 // The values of spec.logicalReplication.
-const logicalEnabled, logicalDisabled = "enabled", "disabled"
+const logicalEnabled, LogicalDisabled = "enabled", "disabled"
 
-func logicalReplicationModes() []string { return []string{logicalEnabled, logicalDisabled} }
+func LogicalReplicationModes() []string { return []string{logicalEnabled, LogicalDisabled} }
 
 // UsesLogicalReplication reports whether spec.logicalReplication is enabled.
 func (t *Topology) UsesLogicalReplication() bool { return t.Spec.LogicalReplication == logicalEnabled }
@@ -33,7 +33,7 @@ const (
 	PodSecurityOpenShift  = "openshift"
 )
 
-func podSecurityModes() []string { return []string{PodSecurityRestricted, PodSecurityOpenShift} }
+func PodSecurityModes() []string { return []string{PodSecurityRestricted, PodSecurityOpenShift} }
 
 // The values of spec.tls.handOn.
 const (
@@ -41,7 +41,7 @@ const (
 	CertDistributionDisabled = "disabled"
 )
 
-func certDistributionModes() []string {
+func CertDistributionModes() []string {
 	return []string{CertDistributionEnabled, CertDistributionDisabled}
 }
 
@@ -51,21 +51,21 @@ const (
 	ForwarderLimitsDisabled = "disabled"
 )
 
-func forwarderLimitModes() []string { return []string{ForwarderLimitsEnabled, ForwarderLimitsDisabled} }
+func ForwarderLimitModes() []string { return []string{ForwarderLimitsEnabled, ForwarderLimitsDisabled} }
 
-func tlsModes() []string { return []string{TLSBuiltin, "cert-manager", "secret", tlsDisabled} }
-func certificateRequirements() []string {
+func TLSModes() []string { return []string{TLSBuiltin, "cert-manager", "secret", TLSDisabled} }
+func CertificateRequirements() []string {
 	return []string{CertificatesRequired, CertificatesOptional}
 }
-func podDNSModes() []string { return []string{podDNSConfig, podDNSStubDomain} }
-func localityZoneModes() []string {
-	return []string{localityPodLabel, localityStatefulSetPerZone, localityNoZone}
+func PodDNSModes() []string { return []string{PodDNSConfig, podDNSStubDomain} }
+func LocalityZoneModes() []string {
+	return []string{LocalityPodLabel, LocalityStatefulSetPerZone, LocalityNoZone}
 }
 
-func failureValues() []string {
+func FailureValues() []string {
 	return []string{string(FailureNone), string(FailureNode), string(FailureZone), string(FailureRegion)}
 }
 
-func quorumModelValues() []string {
+func QuorumModelValues() []string {
 	return []string{string(ModelNone), string(ModelQuorumGroup), string(ModelRanges)}
 }

@@ -1,11 +1,6 @@
 package regions
 
-import (
-	"fmt"
-	"time"
-
-	"k8s.io/apimachinery/pkg/util/validation"
-)
+import "time"
 
 // EvictionWebhook configures the admission webhook that coordinates node drains across the clusters.
 type EvictionWebhook struct {
@@ -16,7 +11,7 @@ type EvictionWebhook struct {
 	FailurePolicy string `yaml:"failurePolicy,omitempty" json:"failurePolicy,omitempty"`
 }
 
-func webhookFailurePolicies() []string { return []string{"Ignore", "Fail"} }
+func WebhookFailurePolicies() []string { return []string{"Ignore", "Fail"} }
 
 // EvictionWebhookComponent is the app.kubernetes.io/component label of the webhook's objects.
 const EvictionWebhookComponent = "eviction-webhook"
@@ -80,26 +75,4 @@ type WaitingEviction struct {
 func (v StateQuorum) NewestTopologyText(states []ClusterState) string {
 	text, _ := v.countVotes(states, func(r *StateConfigMap) string { return append(r.Topologies.Texts(), "")[0] }).majorityValue()
 	return text
-}
-
-func (c databaseValidator) validateEvictionWebhook() {
-	const path = "spec.evictionWebhook"
-	w := c.t.Spec.EvictionWebhook
-	if w == nil {
-		return
-	}
-	if c.t.Spec.Survive.Model == ModelNone {
-		c.errorf(path, codeNotForProfile, "set spec.survive.model, or remove the field", "without a quorum model, the webhook cannot "+
-			"tell which evictions are safe")
-	}
-	if w.Image == "" {
-		c.errorf(path+".image", codeMissingImage, "set it to an image of this quorate version", "%s.image is missing", path)
-	} else {
-		workloadValidator(c).validateImage(path+".image", w.Image)
-	}
-	c.validateEnum(path+".failurePolicy", w.FailurePolicy, webhookFailurePolicies())
-	if limit := validation.DNS1035LabelMaxLength - len(EvictionWebhookName("")); len(c.t.Metadata.Name) > limit {
-		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters", limit), "the eviction webhook's Service "+
-			"would have too long a name")
-	}
 }

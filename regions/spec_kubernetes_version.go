@@ -10,8 +10,8 @@ import (
 // OldestKubernetesVersion is the oldest supported minor version, and the only one that rejects preStop.sleep by default (KEP-3960).
 const OldestKubernetesVersion = "v1.29"
 
-// minKubernetesVersionPattern accepts a version as clusters print it, such as 1.31.5-gke.1023000.
-const minKubernetesVersionPattern = `^v?1\.(29|[3-9][0-9])([.+-][A-Za-z0-9.+-]*)?$`
+// MinKubernetesVersionPattern accepts a version as clusters print it, such as 1.31.5-gke.1023000.
+const MinKubernetesVersionPattern = `^v?1\.(29|[3-9][0-9])([.+-][A-Za-z0-9.+-]*)?$`
 
 // KubernetesMinorVersion returns a version such as v1.31, or "" for other text.
 func KubernetesMinorVersion(version string) string {
@@ -21,12 +21,4 @@ func KubernetesMinorVersion(version string) string {
 // RejectsPreStopSleep reports whether a server version is OldestKubernetesVersion.
 func RejectsPreStopSleep(version string) bool {
 	return KubernetesMinorVersion(version) == OldestKubernetesVersion
-}
-
-func (c profileValidator) validateMinKubernetesVersion() {
-	if version := c.t.Spec.MinKubernetesVersion; version != "" && !regexp.MustCompile(minKubernetesVersionPattern).MatchString(version) {
-		c.errorf("spec.minKubernetesVersion", codeUnknownValue, "write the oldest cluster's version, such as v1.31. quorate needs "+
-			OldestKubernetesVersion+" or newer",
-			"spec.minKubernetesVersion cannot be %q", truncateForMessage(version))
-	}
 }

@@ -13,7 +13,7 @@ const (
 	NetworkHost         = "hostNetwork"
 )
 
-func networkModes() []string { return []string{NetworkFlat, NetworkLoadBalancer, NetworkHost} }
+func NetworkModes() []string { return []string{NetworkFlat, NetworkLoadBalancer, NetworkHost} }
 
 // The values of spec.network.addresses.public.
 const (
@@ -21,7 +21,7 @@ const (
 	PublicAddressesAllowed = "allowed"
 )
 
-func publicAddressModes() []string { return []string{PublicAddressesRefused, PublicAddressesAllowed} }
+func PublicAddressModes() []string { return []string{PublicAddressesRefused, PublicAddressesAllowed} }
 
 // The values of loadBalancer.nodePorts.
 const (
@@ -29,7 +29,7 @@ const (
 	NodePortsDisabled = "disabled"
 )
 
-func nodePortModes() []string { return []string{NodePortsEnabled, NodePortsDisabled} }
+func NodePortModes() []string { return []string{NodePortsEnabled, NodePortsDisabled} }
 
 // Network describes how replicas in different clusters connect to each other.
 type Network struct {
@@ -95,14 +95,14 @@ func (t *Topology) IsPrivateAddress(address netip.Addr) bool {
 	if policy := t.Spec.Network.Addresses; policy != nil {
 		private = append(private, policy.PrivateCIDRs...)
 	}
-	return address.IsPrivate() || slices.ContainsFunc(parsePrefixes(private), func(p netip.Prefix) bool { return p.Contains(address) })
+	return address.IsPrivate() || slices.ContainsFunc(ParsePrefixes(private), func(p netip.Prefix) bool { return p.Contains(address) })
 }
 
 // HasOverlappingPodCIDRs reports whether the topology gives two clusters a common pod address.
 func (t *Topology) HasOverlappingPodCIDRs() bool {
 	var earlier []netip.Prefix
 	for _, c := range t.OrderedClusters() {
-		own := parsePrefixes(c.PodCIDRs)
+		own := ParsePrefixes(c.PodCIDRs)
 		if slices.ContainsFunc(own, func(p netip.Prefix) bool { return slices.ContainsFunc(earlier, p.Overlaps) }) {
 			return true
 		}
@@ -111,8 +111,8 @@ func (t *Topology) HasOverlappingPodCIDRs() bool {
 	return false
 }
 
-// parsePrefixes skips invalid ranges, which validation reports.
-func parsePrefixes(cidrs []string) []netip.Prefix {
+// ParsePrefixes skips invalid ranges, which validation reports.
+func ParsePrefixes(cidrs []string) []netip.Prefix {
 	var out []netip.Prefix
 	for _, text := range cidrs {
 		if prefix, err := netip.ParsePrefix(text); err == nil {
@@ -126,10 +126,10 @@ func parsePrefixes(cidrs []string) []netip.Prefix {
 func (t *Topology) LoadBalancerOf(c Cluster) LoadBalancer {
 	all, own := *cmp.Or(t.Spec.Network.LoadBalancer, &LoadBalancer{}), *cmp.Or(c.LoadBalancer, &LoadBalancer{})
 	out := LoadBalancer{Preset: cmp.Or(own.Preset, all.Preset), Ports: all.Ports, SourceRanges: all.SourceRanges}
-	preset := loadBalancerPresets()[out.Preset]
+	preset := LoadBalancerPresets()[out.Preset]
 	out.ClassName = cmp.Or(own.ClassName, all.ClassName, preset.className)
 	out.NodePorts = cmp.Or(own.NodePorts, all.NodePorts)
-	out.Annotations = mergeOverrides(mergeOverrides(preset.annotations, all.Annotations), own.Annotations)
+	out.Annotations = mergeOverrides(mergeOverrides(preset.Annotations, all.Annotations), own.Annotations)
 	if len(own.Ports) > 0 {
 		out.Ports = own.Ports
 	}

@@ -19,12 +19,12 @@ type PoolSize struct {
 // deployment, or, with HasStatefulSetPerZone, one per availability zone in the declared order. Its read replicas come last.
 func (t *Topology) Pools(c Cluster) []PoolSize {
 	if c.ReadReplicas > 0 && t.ReadPool() != "" {
-		return append(t.memberPools(c), PoolSize{Name: t.ReadPool(), Replicas: c.ReadReplicas})
+		return append(t.MemberPools(c), PoolSize{Name: t.ReadPool(), Replicas: c.ReadReplicas})
 	}
-	return t.memberPools(c)
+	return t.MemberPools(c)
 }
 
-func (t *Topology) memberPools(c Cluster) []PoolSize {
+func (t *Topology) MemberPools(c Cluster) []PoolSize {
 	if t.HasStatefulSetPerZone() && len(c.Zones) > 0 {
 		return t.poolsPerZone(c)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
 )
 
 func joinMemberIDs(members []Member) string {
@@ -36,59 +37,6 @@ func TestDeclaredReplicasOrderAndZones(t *testing.T) {
 	}
 }
 
-func TestAssignSeeds(t *testing.T) {
-	seeds := func(layout layoutShape, recorded ...string) string {
-		topology, problems := Parse([]byte(cockroachTopologyYAML("{failure: none}", layout)), "")
-		if topology == nil {
-			t.Fatal(problems)
-		}
-		var before []ReplicaID
-		for _, s := range recorded {
-			id, err := ParseReplicaID(s)
-			if err != nil {
-				t.Fatal(err)
-			}
-			before = append(before, id)
-		}
-		var out []string
-		for _, id := range AssignSeeds(topology, before) {
-			out = append(out, strings.Replace(id.String(), "/db", "", 1))
-		}
-		return strings.Join(out, " ")
-	}
-	three := layoutShape{{3}, {3}, {3}}
-	tests := []struct {
-		name, got, want string
-	}{
-		{"regions round-robin", seeds(three), "c0-0-0 c1-0-0 c2-0-0 c0-0-1 c1-0-1"},
-		{"clusters of a region round-robin", seeds(layoutShape{{2, 2}, {1}}), "c0-0-0 c1-0-0 c0-1-0 c0-0-1 c0-1-1"},
-		{"too few replicas", seeds(layoutShape{{1}, {1, 1}}), "c0-0-0 c1-0-0 c1-1-0 c0-0-0 c1-0-0"},
-		{"no replicas", seeds(layoutShape{{0}}), ""},
-		{
-			"recorded stay", seeds(three, "c2-0/db-2", "c0-0/db-0", "c1-0/db-1", "c1-0/db-0", "c0-0/db-1"),
-			"c2-0-2 c0-0-0 c1-0-1 c1-0-0 c0-0-1",
-		},
-		{
-			"a region is removed", seeds(layoutShape{{3}, {3}}, "c0-0/db-0", "c1-0/db-0", "c2-0/db-0", "c0-0/db-1", "c1-0/db-1"),
-			"c0-0-0 c1-0-0 c0-0-2 c0-0-1 c1-0-1",
-		},
-		{
-			"a repeated slot is freed", seeds(layoutShape{{2}, {2}, {1}}, "c1-0/db-0", "c0-0/db-0", "c1-0/db-0", "c0-0/db-0", "c1-0/db-0"),
-			"c1-0-0 c0-0-0 c2-0-0 c0-0-1 c1-0-1",
-		},
-		{
-			"repeats stay while nothing is new", seeds(layoutShape{{1}, {1}}, "c1-0/db-0", "c0-0/db-0", "c0-0/db-0", "c1-0/db-0",
-				"c1-0/db-0"),
-			"c1-0-0 c0-0-0 c0-0-0 c1-0-0 c1-0-0",
-		},
-		{"fewer recorded than slots", seeds(three, "c1-0/db-2"), "c1-0-2 c0-0-0 c1-0-0 c2-0-0 c0-0-1"},
-	}
-	for _, tt := range tests {
-		if tt.got != tt.want {
-			t.Errorf("%s: %s, want %s", tt.name, tt.got, tt.want)
-		}
-	}
-}
 
 // newObservedBankCluster returns the three-region topology, and the state of cluster use1 for tests to modify.
 func newObservedBankCluster(t *testing.T) (*Topology, ClusterState) {

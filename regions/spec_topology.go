@@ -1,7 +1,7 @@
-// Package regions owns the data model of a deployment: the topology file and its validation, the replicas that it declares, the observed
-// state of the clusters, the state ConfigMap, and the fault tolerance calculation.
+// Package regions owns the data model of a deployment: the topology, the replicas that it declares, the observed state of the clusters,
+// and the state ConfigMap. Package regions/load turns a file into a valid topology.
 //
-// Start with [Topology] in spec_topology.go and [Parse] in spec_parse.go, then [ClusterState] in observed.go and [Layout] in survival.go.
+// Start with [Topology] in spec_topology.go, then [ClusterState] in observed.go and [Layout] in survival.go.
 //
 // The package is pure: it uses no disk, network or clock.
 package regions

@@ -12,15 +12,15 @@ import (
 // statefulSetPerZone). This is for API servers that do not copy a node's zone label to its pods. Replicas are assigned to the zones
 // round-robin, in the declared order.
 func (t *Topology) HasStatefulSetPerZone() bool {
-	return t.Spec.Locality.Zone == localityStatefulSetPerZone && t.usesProfileManifests()
+	return t.Spec.Locality.Zone == LocalityStatefulSetPerZone && t.UsesProfileManifests()
 }
 
-// usesProfileManifests reports whether the StatefulSets come from the profile instead of spec.base.
-func (t *Topology) usesProfileManifests() bool {
+// UsesProfileManifests reports whether the StatefulSets come from the profile instead of spec.base.
+func (t *Topology) UsesProfileManifests() bool {
 	return t.Spec.Base == "" && t.ProfileFacts().HasBuiltinManifests()
 }
 
-func (t *Topology) zonePoolName(zone string) string { return t.Metadata.Name + "-" + zone }
+func (t *Topology) ZonePoolName(zone string) string { return t.Metadata.Name + "-" + zone }
 
 // poolsPerZone returns one pool per availability zone, in the declared order. The remainder of an uneven split goes to the first zones, so
 // that adding a replica changes only one pool.
@@ -31,7 +31,7 @@ func (t *Topology) poolsPerZone(c Cluster) []PoolSize {
 		if i < c.Replicas%len(c.Zones) {
 			size++
 		}
-		pools = append(pools, PoolSize{Name: t.zonePoolName(zone), Zone: zone, Replicas: size})
+		pools = append(pools, PoolSize{Name: t.ZonePoolName(zone), Zone: zone, Replicas: size})
 	}
 	return pools
 }
@@ -39,18 +39,18 @@ func (t *Topology) poolsPerZone(c Cluster) []PoolSize {
 // OtherLocalityPools returns the names that a cluster's StatefulSets would have with a different locality.zone. If one exists, it belongs
 // to this deployment, and its replicas would be abandoned. The result is empty with spec.base.
 func (t *Topology) OtherLocalityPools(c Cluster) []string {
-	if !t.usesProfileManifests() {
+	if !t.UsesProfileManifests() {
 		return nil
 	}
 	if t.HasStatefulSetPerZone() {
 		return []string{t.Metadata.Name}
 	}
-	return lists.Map(c.Zones, t.zonePoolName)
+	return lists.Map(c.Zones, t.ZonePoolName)
 }
 
 // IsOtherLocalityPool reports whether a StatefulSet's name is only possible with a different locality.zone, whatever the zones were then.
 func (t *Topology) IsOtherLocalityPool(name string) bool {
-	if !t.usesProfileManifests() {
+	if !t.UsesProfileManifests() {
 		return false
 	}
 	if t.HasStatefulSetPerZone() {

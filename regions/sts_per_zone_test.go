@@ -8,6 +8,7 @@ import (
 
 	"gotest.tools/v3/golden"
 	"pgregory.net/rapid"
+
 )
 
 // perZoneTopologyYAML returns good/bank.yaml with a StatefulSet per zone, and the given old/new replacements.
@@ -61,18 +62,18 @@ func TestInvalidPerZoneStatefulSetNames(t *testing.T) {
 		code  string
 		line  int
 	}{
-		{"upper case", []string{"[us-east1-b,", "[US-east1-b,"}, codeInvalidAvailabilityZone, 36},
-		{"a dot", []string{"[us-west1-a,", "[us.west1,"}, codeInvalidAvailabilityZone, 44},
-		{"too long by one", []string{"  name: bank\n", "  name: " + long[:42] + "\n"}, codeNameTooLong, 36},
+		{"upper case", []string{"[us-east1-b,", "[US-east1-b,"}, "invalid-zone", 36},
+		{"a dot", []string{"[us-west1-a,", "[us.west1,"}, "invalid-zone", 44},
+		{"too long by one", []string{"  name: bank\n", "  name: " + long[:42] + "\n"}, "name-too-long", 36},
 		{"generic", []string{
 			"  profile: cockroachdb", "  profile: generic\n  base: ./base", "  storage: {size: 100Gi, className: fast-ssd}\n", "",
 			"  resources:\n    requests: {cpu: \"4\", memory: 16Gi}\n    limits: {cpu: \"4\", memory: 16Gi}\n", "",
 			"{failure: region, voters: 5, whileUpdating: zone}", "{}",
-		}, codeNotSupportedYet, 13},
+		}, "not-supported-yet", 13},
 		{"a base of the user's own", []string{
 			"  profile: cockroachdb", "  profile: cockroachdb\n  base: ./base", "  storage: {size: 100Gi, className: fast-ssd}\n", "",
 			"  resources:\n    requests: {cpu: \"4\", memory: 16Gi}\n    limits: {cpu: \"4\", memory: 16Gi}\n", "",
-		}, codeNotSupportedYet, 13},
+		}, "not-supported-yet", 13},
 	}
 	var output strings.Builder
 	for _, tt := range tests {
@@ -102,7 +103,7 @@ func drawPerZoneCluster(r *rapid.T) (perZone, one *Topology, c Cluster) {
 			Profile: "cockroachdb", Locality: Locality{Zone: zoneSource}, Regions: []Region{{Name: "r", Clusters: []Cluster{c}}},
 		}}
 	}
-	return make(localityStatefulSetPerZone), make(localityPodLabel), c
+	return make(LocalityStatefulSetPerZone), make(LocalityPodLabel), c
 }
 
 // Names are unique, zones are balanced, a scale-up moves or renames no replica, and updates and scale-ups visit the zones in the same

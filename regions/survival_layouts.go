@@ -35,7 +35,7 @@ func (t *Topology) declaredMember(r Replica) Member {
 
 // zoneVisibleToDatabase returns "" if the database places its own voters but does not know its replicas' availability zones.
 func (t *Topology) zoneVisibleToDatabase(zone string) string {
-	if t.Spec.Locality.Zone == localityNoZone && t.Spec.Survive.Model == ModelRanges {
+	if t.Spec.Locality.Zone == LocalityNoZone && t.Spec.Survive.Model == ModelRanges {
 		return ""
 	}
 	return zone
@@ -214,4 +214,19 @@ func zoneOfNode(state ClusterState, node string) string {
 		}
 	}
 	return ""
+}
+
+// LayoutUnderDefaultGoal returns the layout of these members with the goal and the voters that they get if survive.failure is omitted.
+func (t *Topology) LayoutUnderDefaultGoal(members []Member) Layout {
+	l := t.emptyLayout()
+	l.Members = members
+	for _, l.Promise = range []Failure{FailureRegion, FailureZone, FailureNode, FailureNone} {
+		if t.Omitted.Voters {
+			l.Voters = t.DefaultVoterCount(l.Promise, len(members))
+		}
+		if len(members) >= l.Voters && l.Baseline().FaultTolerance(nil).Survives[l.Promise] {
+			break
+		}
+	}
+	return l
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+
 )
 
 func parseWithPools(settings string) (*Topology, Problems) {
@@ -20,21 +21,21 @@ func TestNonVotingPoolValidation(t *testing.T) {
 	t.Parallel()
 	const duringUpdates = "profile: generic, survive: {model: quorum-group, whileUpdating: region}"
 	for settings, want := range map[string]string{
-		genericQuorumGroup:                                    codePoolsShareQuorum,
+		genericQuorumGroup:                                    "pools-share-quorum",
 		genericQuorumGroup + ", nonVotingPools: []":           "",
 		genericQuorumGroup + ", nonVotingPools: [data]":       "",
-		genericQuorumGroup + ", nonVotingPools: [date]":       codeInvalidNonVotingPool,
-		genericQuorumGroup + ", nonVotingPools: [data, data]": codeInvalidNonVotingPool,
-		genericQuorumGroup + ", nonVotingPools: [data, meta]": codeInvalidNonVotingPool,
+		genericQuorumGroup + ", nonVotingPools: [date]":       "invalid-non-voting-pool",
+		genericQuorumGroup + ", nonVotingPools: [data, data]": "invalid-non-voting-pool",
+		genericQuorumGroup + ", nonVotingPools: [data, meta]": "invalid-non-voting-pool",
 		duringUpdates + ", nonVotingPools: []":                "",
-		duringUpdates + ", nonVotingPools: [data]":            codeUpdateGoalNotMet,
+		duringUpdates + ", nonVotingPools: [data]":            "update-promise-not-kept",
 
-		"profile: etcd, tls: {mode: disabled}, dns: {zone: db.example.com}, nonVotingPools: [data]": codeNotForProfile,
+		"profile: etcd, tls: {mode: disabled}, dns: {zone: db.example.com}, nonVotingPools: [data]": "not-for-profile",
 	} {
 		_, problems := parseWithPools(settings)
 		var codes []string
 		for _, p := range slices.Concat(problems.Errors(), problems.Warnings()) {
-			if p.Code != codeZonesNotDeclared {
+			if p.Code != "zones-not-declared" {
 				codes = append(codes, p.Code)
 			}
 		}

@@ -12,10 +12,10 @@ const (
 	OnFailureRollback = "rollback"
 )
 
-func onFailureModes() []string { return []string{OnFailureStop, OnFailureRollback} }
+func OnFailureModes() []string { return []string{OnFailureStop, OnFailureRollback} }
 
-// weekdayNames is indexed by time.Weekday.
-func weekdayNames() []string { return []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"} }
+// WeekdayNames is indexed by time.Weekday.
+func WeekdayNames() []string { return []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"} }
 
 // MaxBackupAge returns the maximum age of the latest backup, or 0 if backups are not checked. Valid after Parse.
 func (r Rollout) MaxBackupAge() time.Duration { return parseDurationOrZero(r.RequireBackup) }
@@ -46,7 +46,7 @@ func (w Window) nextStart(now time.Time) time.Time {
 	for day := -1; day <= week; day++ {
 		from, to := w.boundsOnDay(local.AddDate(0, 0, day))
 		over := !now.Before(to) || !from.Before(to) // the window is in the hour that daylight saving time skips
-		if over || !slices.Contains(w.effectiveDays(), weekdayNames()[from.Weekday()]) {
+		if over || !slices.Contains(w.effectiveDays(), WeekdayNames()[from.Weekday()]) {
 			continue
 		}
 		if now.Before(from) {
@@ -84,7 +84,7 @@ func (w Window) currentEnd(now time.Time) time.Time {
 	var last time.Time
 	for day := -1; day <= 0; day++ {
 		if from, to := w.boundsOnDay(noonOf(now.In(zone)).AddDate(0, 0, day)); !now.Before(from) && now.Before(to) &&
-			slices.Contains(w.effectiveDays(), weekdayNames()[from.Weekday()]) {
+			slices.Contains(w.effectiveDays(), WeekdayNames()[from.Weekday()]) {
 			last = to
 		}
 	}
@@ -93,8 +93,8 @@ func (w Window) currentEnd(now time.Time) time.Time {
 
 // boundsOnDay returns the start and end of the window that opens on the given day.
 func (w Window) boundsOnDay(day time.Time) (from, to time.Time) {
-	opens, _ := time.Parse(timeOfDayLayout, w.From) // validated by Parse
-	closes, _ := parseWindowEnd(w.To)
+	opens, _ := time.Parse(TimeOfDayLayout, w.From) // validated by Parse
+	closes, _ := ParseWindowEnd(w.To)
 	if !closes.After(opens) {
 		closes = closes.AddDate(0, 0, 1)
 	}
@@ -118,21 +118,21 @@ func noonOf(t time.Time) time.Time {
 	return time.Date(t.Year(), t.Month(), t.Day(), 12, 0, 0, 0, t.Location())
 }
 
-// parseWindowEnd parses the end of a window. 24:00 is the same as 00:00: an end that is not after the start is on the next day.
-func parseWindowEnd(clock string) (time.Time, error) {
-	if clock == midnightWindowEnd {
+// ParseWindowEnd parses the end of a window. 24:00 is the same as 00:00: an end that is not after the start is on the next day.
+func ParseWindowEnd(clock string) (time.Time, error) {
+	if clock == MidnightWindowEnd {
 		clock = "00:00"
 	}
-	return time.Parse(timeOfDayLayout, clock)
+	return time.Parse(TimeOfDayLayout, clock)
 }
 
-const midnightWindowEnd = "24:00"
+const MidnightWindowEnd = "24:00"
 
 func (w Window) effectiveDays() []string {
 	if len(w.Days) == 0 {
-		return weekdayNames()
+		return WeekdayNames()
 	}
 	return w.Days
 }
 
-const timeOfDayLayout = "15:04"
+const TimeOfDayLayout = "15:04"

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const maxKeyFileBytes = 1 << 20
@@ -105,7 +105,7 @@ func (r *keyFileReader) readAndParse(file string) error {
 	if err != nil {
 		return err
 	}
-	if found, ok := regions.DiagnoseText([]byte(text), 0); ok {
+	if found, ok := load.DiagnoseText([]byte(text), 0); ok {
 		r.encodingDiagnosis = fmt.Sprintf("%s: %v", file, found)
 	}
 	return r.parseAnyFormat(file, text)

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/dns/dnstest/servers"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // The test runs a real CoreDNS in front of the server. The zone's answers, including errors, pass through uncached. Other names go to the
@@ -92,7 +92,7 @@ func TestCoreDNSForwarderWithRenderedCorefile(t *testing.T) {
 // renderedCorefile returns the Corefile of cluster use1, for a topology like bankTopology.
 func renderedCorefile(t *testing.T) []byte {
 	t.Helper()
-	top, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+	top, problems := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:

@@ -11,7 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // CorefileSource is a Corefile, or a YAML or JSON manifest that contains its ConfigMap, possibly among other objects or in a List.
@@ -73,8 +73,8 @@ func readManifest(text, configMap string) (CorefileSource, error) {
 // explainYAMLError replaces a parser error with its cause, if that is the encoding, a Markdown code fence or an invisible character.
 func explainYAMLError(err error, text string) error {
 	data := texts.Decode([]byte(text))
-	if _, found := regions.DiagnoseText(data, 0); found {
-		return regions.ExplainYAMLError(err, data)
+	if _, found := load.DiagnoseText(data, 0); found {
+		return load.ExplainYAMLError(err, data)
 	}
 	return err
 }

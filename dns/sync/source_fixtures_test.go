@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const topologyYAML = `apiVersion: quorate.dev/v1alpha1
@@ -29,7 +30,7 @@ spec:
 
 func mustParseTopology(t testing.TB, replacements ...string) *regions.Topology {
 	t.Helper()
-	parsed, problems := regions.Parse([]byte(strings.NewReplacer(replacements...).Replace(topologyYAML)), "topology.yaml")
+	parsed, problems := load.Parse([]byte(strings.NewReplacer(replacements...).Replace(topologyYAML)), "topology.yaml")
 	if len(problems.Errors()) > 0 {
 		t.Fatal(problems)
 	}

@@ -11,7 +11,7 @@ import (
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/kustomize/adopt"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // liveObjectsYAML is one cluster's objects as an API server returns them, with defaults and bookkeeping annotations.
@@ -94,7 +94,7 @@ func TestGenerateFilesGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, problems := regions.Parse(result.Files["topology.yaml"], "topology.yaml"); len(problems.Errors()) > 0 {
+	if _, problems := load.Parse(result.Files["topology.yaml"], "topology.yaml"); len(problems.Errors()) > 0 {
 		t.Errorf("the topology is invalid: %v", problems.Errors())
 	}
 	for name, data := range result.Files {

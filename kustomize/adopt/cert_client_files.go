@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // findClientCertFiles returns the container's most likely client certificate files, or the reason why there are none.
@@ -12,7 +13,7 @@ func findClientCertFiles(s startup.Invocation) (files regions.TLSFiles, reason s
 	all := s.Known.Running.TLS.Client
 	for _, flags := range all {
 		files = regions.TLSFiles{CA: s.FlagOrEnvValue(flags.CA), Cert: s.FlagOrEnvValue(flags.Cert), Key: s.FlagOrEnvValue(flags.Key)}
-		if regions.IsSafeContainerPath(files.CA) && regions.IsSafeContainerPath(files.Cert) && regions.IsSafeContainerPath(files.Key) {
+		if load.IsSafeContainerPath(files.CA) && load.IsSafeContainerPath(files.Cert) && load.IsSafeContainerPath(files.Key) {
 			return files, ""
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/kustomize/adopt"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // adoptionResult is the parsed topology and the objects that its overlays build.
@@ -35,7 +36,7 @@ func mustAdopt(t *testing.T, cs []adopt.Cluster, o adopt.Options) adoptionResult
 
 func buildGeneratedTopology(t *testing.T, result adopt.Result, file string) adoptionResult {
 	t.Helper()
-	top, problems := regions.Parse(result.Files[file], file)
+	top, problems := load.Parse(result.Files[file], file)
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatalf("the topology is invalid: %v\n%s", errs, result.Files[file])
 	}

@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // generateTopology returns a commented topology with the strongest survival goal that the layout meets. The error lists the validation
@@ -19,7 +20,7 @@ import (
 func generateTopology(clusters []clusterInventory, statefulSets []string, db detectedDatabase, o Options) ([]byte, regions.Failure, error) {
 	name := cmp.Or(o.Name, statefulSets[0])
 	draft := formatTopology(clusters, statefulSets, db, o, name, "")
-	t, problems := regions.Parse([]byte(draft), "topology.yaml")
+	t, problems := load.Parse([]byte(draft), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		return nil, "", fmt.Errorf("cannot generate a valid topology from the running database: %w", errs)
 	}

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func overlayDirs(r kustomize.Rendering) []string {
@@ -77,7 +77,7 @@ func TestAllMatchesIndividualBuilds(t *testing.T) {
 
 func renderTopologyText(t rapid.TB, text string) kustomize.Rendering {
 	t.Helper()
-	top, problems := regions.Parse([]byte(text), "topology.yaml")
+	top, problems := load.Parse([]byte(text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatalf("%v\n%s", errs, text)
 	}
@@ -292,7 +292,7 @@ func renderManyClusters(t testing.TB, n int) kustomize.Rendering {
 	for i := range n {
 		fmt.Fprintf(&b, "  - name: region-%d\n    clusters: [{name: c%d, replicas: 3, zones: [zone-%d-a, zone-%d-b]}]\n", i, i, i, i)
 	}
-	top, problems := regions.Parse([]byte(b.String()), "many.yaml")
+	top, problems := load.Parse([]byte(b.String()), "many.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // renderTestdata renders ../testdata/<name>.yaml.
@@ -25,7 +25,7 @@ func renderTestdata(t *testing.T, name string) kustomize.Rendering {
 	if err != nil {
 		t.Fatal(err)
 	}
-	top, problems := regions.Parse(data, name)
+	top, problems := load.Parse(data, name)
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}

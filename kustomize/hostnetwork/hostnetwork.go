@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/addresses"
+	"quorate.dev/quorate/regions/load"
 )
 
 // The codes of findings that depend on the clusters. The others are problem codes of package regions.
@@ -83,7 +84,7 @@ func (c *checker) add(blocking bool, code, hint, format string, args ...any) {
 }
 
 func (c *checker) checkManifests() {
-	blocking := []string{regions.CodeHostNetworkOverridden, regions.CodeHostNetworkPodSecurity, regions.CodeHostPortConflict}
+	blocking := []string{load.CodeHostNetworkOverridden, load.CodeHostNetworkPodSecurity, load.CodeHostPortConflict}
 	var reported []manifest.Finding
 	for _, f := range manifest.CheckHostNetwork(c.t, c.spec, c.Objects) {
 		if !slices.ContainsFunc(reported, f.IsSameProblem) {
@@ -106,7 +107,7 @@ func (c *checker) readPools() {
 
 func (c *checker) checkPodSecurity() {
 	if level := c.State.PodSecurityLevel; manifest.ForbidsHostNetwork(level) {
-		c.add(true, regions.CodeHostNetworkPodSecurity, "label the namespace with pod-security.kubernetes.io/enforce=privileged, or use "+
+		c.add(true, load.CodeHostNetworkPodSecurity, "label the namespace with pod-security.kubernetes.io/enforce=privileged, or use "+
 			"`network.mode: loadBalancer`", "namespace %s enforces Pod Security level %s, which forbids the host network",
 			c.spec.Namespace, level)
 	}

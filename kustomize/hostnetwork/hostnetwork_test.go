@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const statefulSet = `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {template: {metadata: {labels: {app: db}}, spec: {
@@ -29,7 +30,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
+	topology, problems := load.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: generic, base: ./base, network: {mode: hostNetwork},
   dns: {zone: db.internal, publish: [{serve: {inCluster: {image: "example.com/quorate:1", forwarder: "example.com/dns:1"}}}]}, regions: [
     {name: r1, clusters: [{name: c1, replicas: 2, podCIDRs: [10.1.0.0/16], nodeCIDRs: [10.101.0.0/16], dnsServers: [10.96.0.53]}]},
@@ -181,7 +182,7 @@ func TestValidateWarnsOnceAndOnlyInHostNetworkMode(t *testing.T) {
 	f.topology.Spec.PodSecurity = regions.PodSecurityRestricted
 	built := map[string][]map[string]any{"c1": f.clusters[0].Objects, "c2": f.clusters[1].Objects}
 	warnings := manifest.HostNetworkWarnings(f.topology, built)
-	assert.Assert(t, len(warnings) == 1 && warnings[0].Code == regions.CodeHostNetworkNotRestricted, warnings)
+	assert.Assert(t, len(warnings) == 1 && warnings[0].Code == load.CodeHostNetworkNotRestricted, warnings)
 	f.topology.Spec.Network.Mode = regions.NetworkFlat
 	assert.Equal(t, len(manifest.HostNetworkWarnings(f.topology, built)), 0)
 }

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // systemConflict describes a port of the pool that a system component uses on the node, or returns "". The scheduler does not know
@@ -37,7 +38,7 @@ func (p pool) describeConflict(n regions.HostNode, used map[string]string, kind 
 
 func (c *checker) checkPortConflicts(p pool) {
 	if nodes := c.describeNodes(p.systemConflict); nodes != "" {
-		c.add(true, regions.CodeHostPortConflict, excludeNodesHint, "replicas of StatefulSet %s could be scheduled on nodes where they "+
+		c.add(true, load.CodeHostPortConflict, excludeNodesHint, "replicas of StatefulSet %s could be scheduled on nodes where they "+
 			"cannot bind their ports: %s", p.Name, nodes)
 		return
 	}
@@ -50,10 +51,10 @@ func (c *checker) checkPortConflicts(p pool) {
 		return ""
 	})
 	if occupied != "" {
-		c.add(true, regions.CodeHostPortConflict, hint, "replicas of StatefulSet %s could not restart on their current nodes: %s", p.Name,
+		c.add(true, load.CodeHostPortConflict, hint, "replicas of StatefulSet %s could not restart on their current nodes: %s", p.Name,
 			occupied)
 	} else if nodes := c.describeNodes(p.podConflict); nodes != "" {
-		c.add(false, regions.CodeHostPortConflict, "if you need these nodes, "+hint, "replicas of StatefulSet %s cannot be scheduled on "+
+		c.add(false, load.CodeHostPortConflict, "if you need these nodes, "+hint, "replicas of StatefulSet %s cannot be scheduled on "+
 			"some nodes: %s", p.Name, nodes)
 	}
 }

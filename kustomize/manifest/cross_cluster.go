@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // CheckCrossCluster warns about a user's own manifests that would work in one cluster, but keep the replicas of several clusters from
@@ -21,7 +22,7 @@ func CheckCrossCluster(t *regions.Topology, built map[string][]map[string]any) r
 	var out regions.Problems
 	if t.Spec.DNS.Zone == "" && !isSingleCluster {
 		out = append(out, regions.Problem{
-			Severity: regions.SeverityWarning, Code: regions.CodeNoDNSZone, Path: "spec.dns",
+			Severity: regions.SeverityWarning, Code: load.CodeNoDNSZone, Path: "spec.dns",
 			Message: "spec.dns.zone is not set, so the replicas have no DNS names that resolve in the other clusters",
 			Hint:    "set spec.dns.zone and configure a DNS server under spec.dns. `quorate apply` is refused without one",
 		})
@@ -30,7 +31,7 @@ func CheckCrossCluster(t *regions.Topology, built map[string][]map[string]any) r
 	peers := newPeerChecker(t, workloads)
 	for _, w := range workloads {
 		for _, f := range slices.Concat(peers.check(w), w.checkNetworkPolicies(), w.checkDisruptionBudgets()) {
-			if f.IsListedIn(reported) || isSingleCluster && f.Code != regions.CodePeerNamespaceMismatch {
+			if f.IsListedIn(reported) || isSingleCluster && f.Code != load.CodePeerNamespaceMismatch {
 				continue
 			}
 			reported = append(reported, f)

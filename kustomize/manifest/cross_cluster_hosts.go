@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // hostChecker finds the host names in one StatefulSet's settings that refer to replicas.
@@ -61,7 +62,7 @@ var (
 func (h hostChecker) check(text settingText) []peerProblem {
 	var out []peerProblem
 	if command := ownFQDNPattern.FindString(text.raw); command != "" && h.distinctNamespaces == nil && h.distinctDomains == nil {
-		out = append(out, peerProblem{regions.CodeClusterLocalPeers, "uses the output of `" + command + "`"})
+		out = append(out, peerProblem{load.CodeClusterLocalPeers, "uses the output of `" + command + "`"})
 	}
 	for line := range strings.Lines(text.expanded) {
 		for _, host := range hostPattern.FindAllString(line, -1) {
@@ -69,7 +70,7 @@ func (h hostChecker) check(text settingText) []peerProblem {
 		}
 		for _, match := range bareSeedPattern.FindAllStringSubmatch(line, -1) {
 			if slices.Contains(h.services, match[1]) {
-				out = append(out, peerProblem{regions.CodeClusterLocalPeers, "refers to Service " + match[1]})
+				out = append(out, peerProblem{load.CodeClusterLocalPeers, "refers to Service " + match[1]})
 			}
 		}
 	}
@@ -128,16 +129,16 @@ func (h hostChecker) checkHost(host, line string) []peerProblem {
 	if !isPeer || h.namesOneCluster(name) || name.pod == "" && !peerWordPattern.MatchString(line) {
 		return nil
 	}
-	out := []peerProblem{{regions.CodeClusterLocalPeers, "refers to " + host}}
+	out := []peerProblem{{load.CodeClusterLocalPeers, "refers to " + host}}
 	if ns := name.namespace; ns != "" && ns != h.cluster.Namespace && !strings.Contains(ns, unknownValue) {
 		out = append(out, peerProblem{
-			regions.CodePeerNamespaceMismatch,
+			load.CodePeerNamespaceMismatch,
 			fmt.Sprintf("refers to %s, but the deployment runs in namespace %s", host, h.cluster.Namespace),
 		})
 	}
 	_, ordinal := h.parsePodName(name.pod)
 	if ordinal >= 0 && !slices.ContainsFunc(h.replicas, func(id regions.ReplicaID) bool { return id.Pod() == name.pod }) {
-		out = append(out, peerProblem{regions.CodeUnknownPeer, "refers to " + host + ", but no cluster has a pod " + name.pod})
+		out = append(out, peerProblem{load.CodeUnknownPeer, "refers to " + host + ", but no cluster has a pod " + name.pod})
 	}
 	return out
 }
@@ -150,7 +151,7 @@ func (h hostChecker) checkNameInZone(host, relative string) []peerProblem {
 		slices.Contains(h.replicas, regions.ReplicaID{Cluster: cluster, Pool: pool, Ordinal: ordinal}) {
 		return nil
 	}
-	return []peerProblem{{regions.CodeUnknownPeer, "refers to " + host + ", which is not a replica of the topology"}}
+	return []peerProblem{{load.CodeUnknownPeer, "refers to " + host + ", which is not a replica of the topology"}}
 }
 
 // namesOneCluster reports whether a name identifies its cluster, so that it can be made to resolve everywhere: it has the domain of the

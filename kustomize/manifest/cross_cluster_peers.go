@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // peerChecker checks how the replicas find and identify each other.
@@ -53,12 +54,12 @@ func (p peerChecker) check(w *Workload) []Finding {
 	for _, text := range p.texts[w] {
 		add(text.source, hosts.check(text)...)
 		if apiDiscoveryPattern.MatchString(text.raw) {
-			add(text.source, peerProblem{regions.CodeAPIDiscovery, "configures peer discovery through the Kubernetes API"})
+			add(text.source, peerProblem{load.CodeAPIDiscovery, "configures peer discovery through the Kubernetes API"})
 		}
 		add(text.source, p.checkOrdinalUse(w, text)...)
 	}
 	if role := w.podListingRole(); role != "" && !p.usesIdentityPeers(w) {
-		add(role, peerProblem{regions.CodeAPIDiscovery, "lets the pods list pods or endpoints, probably to discover their peers"})
+		add(role, peerProblem{load.CodeAPIDiscovery, "lets the pods list pods or endpoints, probably to discover their peers"})
 	}
 	return lists.Map(slices.Sorted(maps.Keys(evidence)), func(code string) Finding {
 		effect, instruction := peerProblemAdvice(code)
@@ -82,12 +83,12 @@ func describeOtherSources(sources []string) string {
 func peerProblemAdvice(code string) (effect, instruction string) {
 	const usePeers = "use $(QUORATE_SEEDS) or $(QUORATE_PEERS) for the peers"
 	switch code {
-	case regions.CodeClusterLocalPeers:
+	case load.CodeClusterLocalPeers:
 		return "Such a name resolves only within one cluster, so the replicas would not form one database",
 			usePeers + " and $(QUORATE_HOST) for a replica's own address"
-	case regions.CodeAPIDiscovery:
+	case load.CodeAPIDiscovery:
 		return "An API server lists only its own cluster's pods, so the replicas would not form one database", usePeers
-	case regions.CodeIDFromOrdinal:
+	case load.CodeIDFromOrdinal:
 		return "Pod names and ordinals repeat in every cluster, so several replicas would get the same value",
 			"use $(QUORATE_REPLICA_ID) as a numeric ID, or $(QUORATE_HOST) as a name"
 	}
@@ -161,7 +162,7 @@ func (p peerChecker) checkOrdinalUse(w *Workload, text settingText) []peerProble
 	if evidence == "" || len(p.samePool(w)) < 2 {
 		return nil
 	}
-	return []peerProblem{{regions.CodeIDFromOrdinal, evidence}}
+	return []peerProblem{{load.CodeIDFromOrdinal, evidence}}
 }
 
 // samePool returns the workload's StatefulSet in every cluster in which it has replicas.

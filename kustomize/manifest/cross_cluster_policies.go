@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // policyRule is an ingress or egress rule of a NetworkPolicy.
@@ -41,7 +42,7 @@ func (w *Workload) checkNetworkPolicies() []Finding {
 		if policy, ports, blocked := w.findBlockedPorts(rules); blocked {
 			name := strings.ToLower(string(direction))
 			out = append(out, Finding{
-				Code: regions.CodePolicyBlocksPeers, Kind: "NetworkPolicy", Name: cmp.Or(policy, isolating[0].Name), Subject: name,
+				Code: load.CodePolicyBlocksPeers, Kind: "NetworkPolicy", Name: cmp.Or(policy, isolating[0].Name), Subject: name,
 				Message: texts.SafeLine(fmt.Sprintf("no %s rule allows traffic between StatefulSet %s and the replicas of other "+
 					"clusters%s. A podSelector matches only pods in the same cluster", name, objectName(w.statefulSet), ports)),
 				Hint: "add an " + name + " rule for the peer ports, with an ipBlock for the pod CIDR range of each other cluster",
@@ -152,7 +153,7 @@ func (w *Workload) checkDisruptionBudgets() []Finding {
 		required, err := intstr.GetScaledValueFromIntOrPercent(budget.Spec.MinAvailable, selected, true)
 		if err == nil && required >= selected {
 			out = append(out, Finding{
-				Code: regions.CodePDBBlocksDrains, Kind: "PodDisruptionBudget", Name: budget.Name,
+				Code: load.CodePDBBlocksDrains, Kind: "PodDisruptionBudget", Name: budget.Name,
 				Message: texts.SafeLine(fmt.Sprintf("minAvailable is %s, but a budget counts only the pods of its own cluster, "+
 					"which has %d. It blocks every node drain", budget.Spec.MinAvailable, selected)),
 				Hint: "replace minAvailable with `maxUnavailable: 1`",

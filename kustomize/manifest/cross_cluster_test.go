@@ -9,6 +9,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const crossClusterTopology = `{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
@@ -26,7 +27,7 @@ type crossClusterCase struct {
 
 func (c crossClusterCase) check(t *testing.T) regions.Problems {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(strings.NewReplacer(c.topology...).Replace(crossClusterTopology)), "")
+	topology, problems := load.Parse([]byte(strings.NewReplacer(c.topology...).Replace(crossClusterTopology)), "")
 	assert.Assert(t, len(problems.Errors()) == 0, problems)
 	documents := append([]string{
 		`{apiVersion: v1, kind: Service, metadata: {name: db}, spec: {clusterIP: None, selector: {app: db}}}`,
@@ -53,7 +54,7 @@ func (c crossClusterCase) check(t *testing.T) regions.Problems {
 }
 
 func peerNameCases() map[string]crossClusterCase {
-	local := []string{regions.CodeClusterLocalPeers}
+	local := []string{load.CodeClusterLocalPeers}
 	return map[string]crossClusterCase{
 		"pod in a variable":      {env: `{name: A, value: db-0.db.data.svc.cluster.local}`, want: local},
 		"own name":               {script: `--advertise=$(POD).db`, want: local},
@@ -62,10 +63,10 @@ func peerNameCases() map[string]crossClusterCase {
 		"Service in a ConfigMap": {config: "seeds: db.data.svc", want: local},
 		"unqualified Service":    {env: `{name: discovery.seed_hosts, value: db}`, want: local},
 		"own FQDN":               {script: `--name $(hostname -f)`, want: local},
-		"missing ordinal":        {config: "db-2.db:7000", want: append(local, regions.CodeUnknownPeer)},
-		"other namespace":        {config: "db-0.db.default.svc", want: append(local, regions.CodePeerNamespaceMismatch)},
-		"missing in the zone":    {config: "db-1.c2.db.internal", want: []string{regions.CodeUnknownPeer}},
-		"no zone":                {topology: []string{"dns: {zone: db.internal},", ""}, want: []string{regions.CodeNoDNSZone}},
+		"missing ordinal":        {config: "db-2.db:7000", want: append(local, load.CodeUnknownPeer)},
+		"other namespace":        {config: "db-0.db.default.svc", want: append(local, load.CodePeerNamespaceMismatch)},
+		"missing in the zone":    {config: "db-1.c2.db.internal", want: []string{load.CodeUnknownPeer}},
+		"no zone":                {topology: []string{"dns: {zone: db.internal},", ""}, want: []string{load.CodeNoDNSZone}},
 
 		"name from an annotation": {
 			env: `{name: SVC, valueFrom: {fieldRef: {fieldPath: "metadata.annotations['service']"}}}`, script: `$(POD).$(SVC)`, want: local,
@@ -86,7 +87,7 @@ func peerNameCases() map[string]crossClusterCase {
 }
 
 func discoveryAndIDCases() map[string]crossClusterCase {
-	api, id := []string{regions.CodeAPIDiscovery}, []string{regions.CodeIDFromOrdinal}
+	api, id := []string{load.CodeAPIDiscovery}, []string{load.CodeIDFromOrdinal}
 	const podIndex = `{fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}`
 	role := func(rule string) []string {
 		const head = `{apiVersion: rbac.authorization.k8s.io/v1, metadata: {name: db}, `
@@ -116,7 +117,7 @@ func discoveryAndIDCases() map[string]crossClusterCase {
 }
 
 func policyCases() map[string]crossClusterCase {
-	blocked, drains := []string{regions.CodePolicyBlocksPeers}, []string{regions.CodePDBBlocksDrains}
+	blocked, drains := []string{load.CodePolicyBlocksPeers}, []string{load.CodePDBBlocksDrains}
 	policy := func(spec string) []string {
 		return []string{`{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: db}, spec: {` + spec + `}}`}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // SkipDataChecksFlag overrides the findings of CheckDataOnPVC and DescribeDataMoves.
@@ -138,20 +138,20 @@ func (w *Workload) CheckDataOnPVC() []Finding {
 			mount, _, _ := w.findMount(w.database, dir)
 			switch {
 			case dir == inMemoryPath:
-				out = append(out, w.newFinding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "set it to a path on a PVC",
+				out = append(out, w.newFinding(load.CodeDataNotOnPVC, d.Name+" "+dir, "set it to a path on a PVC",
 					"a %s (%s) is in memory, so a restart loses its data", d.Name, d.Flags[0]))
 			case at < 0 && mount.ReadOnly:
-				out = append(out, w.newFinding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "remove \"readOnly\" from the volume mount",
+				out = append(out, w.newFinding(load.CodeDataNotOnPVC, d.Name+" "+dir, "remove \"readOnly\" from the volume mount",
 					"the %s %s of container %s is mounted read-only", d.Name, dir, w.database.Name))
 			case at >= 0:
 				shown := path.Join(dir, slices.Concat([]string{""}, d.Contains)[at])
-				out = append(out, w.newFinding(regions.CodeDataNotOnPVC, d.Name+" "+dir, hint,
+				out = append(out, w.newFinding(load.CodeDataNotOnPVC, d.Name+" "+dir, hint,
 					"the %s %s of container %s is not on a PVC, but on %s", d.Name, shown, w.database.Name, all[at].volume))
 			}
 		}
 		mountsPVC := slices.ContainsFunc(w.pvcMounts(), func(m pvcMount) bool { return m.container == w.database.Name })
 		if d.Required && !slices.ContainsFunc(d.paths, isResolvedPath) && !mountsPVC && w.database.Name != "" {
-			out = append(out, w.newFinding(regions.CodeDataNotOnPVC, d.Name, "mount a PVC where the database writes",
+			out = append(out, w.newFinding(load.CodeDataNotOnPVC, d.Name, "mount a PVC where the database writes",
 				"container %s mounts no PVC, so its %s is not on persistent storage", w.database.Name, d.Name))
 		}
 	}

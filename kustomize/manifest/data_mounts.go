@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const dataMountHint = "remove the mount, or move it out of that directory. If a flag sets the directory, point it at a subdirectory of " +
@@ -56,12 +56,12 @@ func (w *Workload) checkUnmountable(owner corev1.Container, dir string) (out []F
 			_, subPath, _ := w.findMount(c, m.MountPath)
 			switch {
 			case c.Name == owner.Name && isWithinDirectory(m.MountPath, dir):
-				out = append(out, w.newFinding(regions.CodeMountInDataDirectory, subject, dataMountHint, "container %s mounts volume %s "+
+				out = append(out, w.newFinding(load.CodeMountInDataDirectory, subject, dataMountHint, "container %s mounts volume %s "+
 					"at %s, but the database must be able to rename and delete %s, so a replica cannot be initialised", c.Name, m.Name,
 					m.MountPath, dir))
 			case isOnVolume && (m.Name == volume && isWithinDirectory(subPath, inVolume) ||
 				parent == volume && isWithinDirectory(mountPoint, inVolume)):
-				f := w.newFinding(regions.CodeMountInDataDirectory, subject, "mount the whole volume, without a subPath or a mount "+
+				f := w.newFinding(load.CodeMountInDataDirectory, subject, "mount the whole volume, without a subPath or a mount "+
 					"inside it", "the mount %s of container %s creates %s before the database does, so a replica with an empty volume "+
 					"may fail to initialise", m.MountPath, c.Name, dir)
 				f.Advisory = true
@@ -93,7 +93,7 @@ func (w *Workload) checkSplitDirectory(d dataDirectory, dir string) (out []Findi
 		if hidesData && !w.locateStorage(w.database, m.MountPath).onPVC {
 			continue // see CheckDataOnPVC
 		}
-		f := w.newFinding(regions.CodeMountInDataDirectory, w.database.Name+" "+m.MountPath, dataMountHint, "container %s mounts volume "+
+		f := w.newFinding(load.CodeMountInDataDirectory, w.database.Name+" "+m.MountPath, dataMountHint, "container %s mounts volume "+
 			"%s at %s, inside the %s %s. The database cannot move files between the two, and a copy of one volume is incomplete",
 			w.database.Name, m.Name, m.MountPath, d.Name, dir)
 		f.Advisory = true

@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // dataPath is a path from the profile's dataPaths, or a writable mount below one.
@@ -38,7 +38,7 @@ func (w *Workload) dataPaths() (out []dataPath) {
 
 func (w *Workload) checkDataPathsOnPVC() []Finding {
 	return lists.Map(lists.Filter(w.dataPaths(), func(p dataPath) bool { return !p.location.onPVC }), func(p dataPath) Finding {
-		return w.newFinding(regions.CodeDataNotOnPVC, p.String(), "mount a PVC at that path, or correct dataPaths in the profile",
+		return w.newFinding(load.CodeDataNotOnPVC, p.String(), "mount a PVC at that path, or correct dataPaths in the profile",
 			"the %s is not on a PVC, but on %s", p, p.location.volume)
 	})
 }

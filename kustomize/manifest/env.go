@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // resolveEnv returns the container with envFrom and configMapKeyRef replaced by plain variables. Variables from a Secret keep a valueFrom,
@@ -112,7 +113,7 @@ func (w *Workload) checkUndefinedVariables() []Finding {
 				default:
 					continue
 				}
-				f := w.newFinding(regions.CodeUndefinedVariable, c.Name+"/"+source+"/"+name, hint,
+				f := w.newFinding(load.CodeUndefinedVariable, c.Name+"/"+source+"/"+name, hint,
 					"%s of container %s uses $(%s), which %s, so Kubernetes does not expand it", source, c.Name, name, reason)
 				if !f.IsListedIn(out) {
 					out = append(out, f)

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/survival"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const nodeUpgradesGuide = "docs/guides/node-upgrades.md"
@@ -59,7 +60,7 @@ func checkUnhealthyPodPolicy(t *regions.Topology, built map[string][]map[string]
 			if policy := pdb.Spec.UnhealthyPodEvictionPolicy; pods.selectsOwnPods(pdb.Spec.Selector) &&
 				(policy == nil || *policy != policyv1.AlwaysAllow) {
 				return regions.Problems{{
-					Severity: regions.SeverityNote, Code: regions.CodeDrainsBlocked, Path: "spec.evictionWebhook",
+					Severity: regions.SeverityNote, Code: load.CodeDrainsBlocked, Path: "spec.evictionWebhook",
 					Message: "PodDisruptionBudget " + pdb.Name + " can block the eviction of a replica that is down",
 					Hint:    "set its unhealthyPodEvictionPolicy to AlwaysAllow, because the webhook protects a replica that is needed",
 				}}
@@ -71,7 +72,7 @@ func checkUnhealthyPodPolicy(t *regions.Topology, built map[string][]map[string]
 
 func evictionNote(message, hint string) regions.Problems {
 	return regions.Problems{{
-		Severity: regions.SeverityNote, Code: regions.CodeDrainsLoseQuorum, Path: "spec.regions", Message: message, Hint: hint,
+		Severity: regions.SeverityNote, Code: load.CodeDrainsLoseQuorum, Path: "spec.regions", Message: message, Hint: hint,
 	}}
 }
 

@@ -10,6 +10,7 @@ import (
 	"gotest.tools/v3/assert/cmp"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // evictionCase is a deployment with one cluster per region, each with the same pools and PodDisruptionBudgets.
@@ -27,7 +28,7 @@ func (c evictionCase) check(t *testing.T) regions.Problems {
 	for i := range c.clusters {
 		text += fmt.Sprintf("{name: r%d, clusters: [{name: c%[1]d, pools: {%s}}]},", i, c.pools)
 	}
-	topology, problems := regions.Parse([]byte(text+"]}}"), "")
+	topology, problems := load.Parse([]byte(text+"]}}"), "")
 	assert.Assert(t, len(problems.Errors()) == 0, problems)
 	built := map[string][]map[string]any{}
 	for _, cluster := range topology.OrderedClusters() {
@@ -81,7 +82,7 @@ func TestEvictionNote(t *testing.T) {
 				return
 			}
 			assert.Assert(t, cmp.Len(notes.Notes(), 1))
-			assert.Equal(t, notes[0].Code, regions.CodeDrainsLoseQuorum)
+			assert.Equal(t, notes[0].Code, load.CodeDrainsLoseQuorum)
 			assert.Assert(t, strings.Contains(notes[0].Message, c.want), notes[0].Message)
 		})
 	}

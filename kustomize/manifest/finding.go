@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Finding is one problem in the manifests of a cluster.
@@ -35,7 +36,7 @@ type Finding struct {
 
 // FindFile returns the name of the file from which the script at fault was generated, or "".
 func (f Finding) FindFile(files map[string][]byte) string {
-	if f.Code != regions.CodeScriptEncoding {
+	if f.Code != load.CodeScriptEncoding {
 		return ""
 	}
 	names := lists.Filter(slices.Sorted(maps.Keys(files)), func(name string) bool { return sha256.Sum256(files[name]) == f.content })

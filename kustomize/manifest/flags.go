@@ -12,7 +12,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // enablingSetting returns the setting that turns a Boolean flag on. always is false if that depends on a script's branch or an unknown
@@ -39,7 +39,7 @@ func (w *Workload) CheckDestructiveFlags() []Finding {
 	effects := w.command.rules.Checks.DestructiveFlags
 	for _, flag := range slices.Sorted(maps.Keys(effects)) {
 		if by, always := w.command.enablingSetting(flag); always {
-			out = append(out, w.newFinding(regions.CodeDestructiveFlag, flag, "remove this setting from the manifests; it is meant only "+
+			out = append(out, w.newFinding(load.CodeDestructiveFlag, flag, "remove this setting from the manifests; it is meant only "+
 				"for a single manual start. If replicas already run with the setting, the next `quorate apply` restarts them without "+
 				"it", "%s %s",
 				by.source, effects[flag]))
@@ -54,12 +54,12 @@ func (w *Workload) checkUnsafeFlags() []Finding {
 	checks := w.command.rules.Checks
 	for _, flag := range slices.Sorted(maps.Keys(checks.UnsafeFlags)) {
 		if by, _ := w.command.enablingSetting(flag); by.found {
-			out = append(out, w.newFinding(regions.CodeUnsafeFlag, flag, "remove it", "%s %s", by.source, checks.UnsafeFlags[flag]))
+			out = append(out, w.newFinding(load.CodeUnsafeFlag, flag, "remove it", "%s %s", by.source, checks.UnsafeFlags[flag]))
 		}
 	}
 	for _, flag := range slices.Sorted(maps.Keys(checks.DestructiveFlags)) {
 		if by, always := w.command.enablingSetting(flag); by.found && !always {
-			out = append(out, w.newFinding(regions.CodeUnsafeFlag, flag, "remove it", "%s may be set when a pod starts. If set, it %s",
+			out = append(out, w.newFinding(load.CodeUnsafeFlag, flag, "remove it", "%s may be set when a pod starts. If set, it %s",
 				by.source, checks.DestructiveFlags[flag]))
 		}
 	}
@@ -80,7 +80,7 @@ func (w *Workload) checkConflictingSettings() []Finding {
 		if _, isSet := line.env[variable]; !isSet || !strings.HasPrefix(word, "-") {
 			continue
 		}
-		f := w.newFinding(regions.CodeFlagAndVariable, flag, w.conflictHint(flag, variable),
+		f := w.newFinding(load.CodeFlagAndVariable, flag, w.conflictHint(flag, variable),
 			"container %s has both the flag %s and the variable %s, so %s exits at startup", w.database.Name, flag, variable,
 			line.rules.Title)
 		if !f.IsListedIn(out) {
@@ -114,7 +114,7 @@ func (w *Workload) checkArguments() []Finding {
 	var out []Finding
 	for _, word := range slices.Concat(line.invocations...) {
 		if match := flagWithSpacePattern.FindStringSubmatch(word); match != nil {
-			out = append(out, w.newFinding(regions.CodeInvalidArgument, match[1], "write "+match[1]+"=VALUE",
+			out = append(out, w.newFinding(load.CodeInvalidArgument, match[1], "write "+match[1]+"=VALUE",
 				"flag %s is separated from its value by a space inside a single argument, so %s exits at startup", match[1],
 				line.rules.Title))
 		}
@@ -141,7 +141,7 @@ func (w *Workload) checkFlagValues(flags []string, expected string, valid func(s
 		}
 		for _, s := range w.command.allSettings(flag) {
 			if !s.isUnresolved() && !valid(s.value) {
-				out = append(out, w.newFinding(regions.CodeInvalidArgument, flag, hint,
+				out = append(out, w.newFinding(load.CodeInvalidArgument, flag, hint,
 					"%s has the value %q, but must be %s, so %s exits at "+
 						"startup", s.source, s.value, expected, w.command.rules.Title))
 				break

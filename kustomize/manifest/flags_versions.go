@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/shellscript"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // flagChecker checks a command line against the flags and values that the profile lists for the image's version.
@@ -98,13 +98,13 @@ func (c flagChecker) exitFinding(subject, hint, format string, args ...any) Find
 	if !c.isKnown {
 		effect = ", so " + c.title + " may exit at startup. The profile does not describe the image's version"
 	}
-	f := c.newFinding(regions.CodeInvalidArgument, subject, hint, "%s", fmt.Sprintf(format, args...)+effect)
+	f := c.newFinding(load.CodeInvalidArgument, subject, hint, "%s", fmt.Sprintf(format, args...)+effect)
 	f.Advisory = !c.isKnown
 	return f
 }
 
 func (c flagChecker) unknownFlagFinding(flag, hint, format string, args ...any) Finding {
-	f := c.newFinding(regions.CodeUnknownFlag, flag, hint, format, args...)
+	f := c.newFinding(load.CodeUnknownFlag, flag, hint, format, args...)
 	f.Advisory = true
 	return f
 }

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // HostNetworkWarnings returns the problems of CheckHostNetwork for `quorate validate`, each for the first cluster that has it.
@@ -43,7 +44,7 @@ func CheckHostNetwork(t *regions.Topology, c regions.Cluster, objects []map[stri
 	for _, namespace := range decodeObjects[corev1.Namespace](objects, "Namespace") {
 		if level := namespace.Labels[podSecurityEnforceLabel]; namespace.Name == c.Namespace && ForbidsHostNetwork(level) {
 			out = append(out, Finding{
-				Code: regions.CodeHostNetworkPodSecurity, Kind: "Namespace", Name: namespace.Name,
+				Code: load.CodeHostNetworkPodSecurity, Kind: "Namespace", Name: namespace.Name,
 				Message: "the manifests enforce Pod Security level " + level + ", which forbids the host network",
 				Hint:    "set label " + podSecurityEnforceLabel + " to privileged in your manifests, or use `network.mode: loadBalancer`",
 			})
@@ -68,14 +69,14 @@ func (w *Workload) checkHostNetworkFields() []Finding {
 	var out []Finding
 	switch pod := w.pods.Spec; {
 	case !pod.HostNetwork:
-		out = append(out, w.newFinding(regions.CodeHostNetworkOverridden, "hostNetwork", hint,
+		out = append(out, w.newFinding(load.CodeHostNetworkOverridden, "hostNetwork", hint,
 			"hostNetwork is disabled, so other clusters could not reach the replicas"))
 	case cmp.Or(pod.DNSPolicy, corev1.DNSClusterFirst) == corev1.DNSClusterFirst:
-		out = append(out, w.newFinding(regions.CodeHostNetworkOverridden, "dnsPolicy", hint,
+		out = append(out, w.newFinding(load.CodeHostNetworkOverridden, "dnsPolicy", hint,
 			"with dnsPolicy ClusterFirst, pods in the host network use the node's resolver instead of the cluster DNS"))
 	}
 	if w.topology.Spec.PodSecurity != "" {
-		out = append(out, w.newFinding(regions.CodeHostNetworkNotRestricted, "", "keep podSecurity for its other settings, and allow "+
+		out = append(out, w.newFinding(load.CodeHostNetworkNotRestricted, "", "keep podSecurity for its other settings, and allow "+
 			"the host network in the namespace: with Pod Security level privileged or, on OpenShift, the SCC hostnetwork-v2",
 			"`podSecurity: %s` makes the pods run as a non-root user, but they do not meet the restricted level in the host network",
 			w.topology.Spec.PodSecurity))
@@ -92,7 +93,7 @@ func (w *Workload) checkForbiddenWithHostNetwork() []Finding {
 	}
 	var out []Finding
 	forbid := func(setting, hint string) {
-		out = append(out, w.newFinding(regions.CodeHostNetworkForbidden, setting, hint,
+		out = append(out, w.newFinding(load.CodeHostNetworkForbidden, setting, hint,
 			"Kubernetes rejects %s in the host network", setting))
 	}
 	for _, sysctl := range cmp.Or(pod.SecurityContext, &corev1.PodSecurityContext{}).Sysctls {
@@ -117,7 +118,7 @@ func (w *Workload) checkPortMappings() []Finding {
 		for _, p := range c.Ports {
 			port := fmt.Sprintf("%d/%s", p.ContainerPort, cmp.Or(p.Protocol, corev1.ProtocolTCP))
 			add := func(hint, problem string) {
-				f := w.newFinding(regions.CodeHostNetworkForbidden, c.Name+" "+port, hint, "port %s of container %s %s, which is not "+
+				f := w.newFinding(load.CodeHostNetworkForbidden, c.Name+" "+port, hint, "port %s of container %s %s, which is not "+
 					"possible in the host network", port, c.Name, problem)
 				f.Advisory = i >= len(w.pods.Spec.Containers) // the API server accepts it in a sidecar
 				out = append(out, f)
@@ -146,7 +147,7 @@ func (w *Workload) HostPorts() []string {
 func (w *Workload) checkHostPorts() []Finding {
 	ports := w.HostPorts()
 	if len(ports) == 0 {
-		return []Finding{w.newFinding(regions.CodeHostPortsUndeclared, "", "list every port that the containers listen on under \"ports\"",
+		return []Finding{w.newFinding(load.CodeHostPortsUndeclared, "", "list every port that the containers listen on under \"ports\"",
 			"no container declares a port, so neither quorate nor the scheduler can prevent port conflicts on a node")}
 	}
 	// kubernetes.io, "Ports and Protocols", and the default health and metrics ports of both programs.
@@ -155,7 +156,7 @@ func (w *Workload) checkHostPorts() []Finding {
 	}
 	var out []Finding
 	for _, port := range lists.Filter(ports, func(port string) bool { return reserved[port] != "" }) {
-		out = append(out, w.newFinding(regions.CodeHostPortConflict, port, "configure the container to use another port",
+		out = append(out, w.newFinding(load.CodeHostPortConflict, port, "configure the container to use another port",
 			"port %s is used by %s on every node", port, reserved[port]))
 	}
 	return out
@@ -170,7 +171,7 @@ func (w *Workload) checkHostnameUse() []Finding {
 	for _, text := range w.settingTexts() {
 		for _, use := range hostnamePattern.FindAllStringSubmatch(text.raw, -1) {
 			if isCommand := use[1] != ""; isCommand || !setsVariable {
-				return []Finding{w.newFinding(regions.CodeHostNetworkHostname, objectName(w.statefulSet), "read the pod's name from a "+
+				return []Finding{w.newFinding(load.CodeHostNetworkHostname, objectName(w.statefulSet), "read the pod's name from a "+
 					"variable with fieldRef metadata.name instead", "%s uses the host name, which is the node's name in the host network. "+
 					"A member name or ID that is derived from it would change", text.source)}
 			}
@@ -184,7 +185,7 @@ func (w *Workload) checkIgnoredPolicies() []Finding {
 	for _, policy := range decodeObjects[networkingv1.NetworkPolicy](w.objects, "NetworkPolicy") {
 		if schedulingRulesOf(w.statefulSet).selectsOwnPods(&policy.Spec.PodSelector) {
 			out = append(out, Finding{
-				Code: regions.CodeHostNetworkPolicy, Kind: "NetworkPolicy", Name: policy.Name, Subject: policy.Name,
+				Code: load.CodeHostNetworkPolicy, Kind: "NetworkPolicy", Name: policy.Name, Subject: policy.Name,
 				Message: texts.SafeLine("it selects the pods of StatefulSet " + objectName(w.statefulSet) + ", but most CNI plugins do " +
 					"not apply policies to pods in the host network"),
 				Hint: "restrict access with the nodes' firewall rules and TLS. Policies that admit the replicas must list the node CIDRs",

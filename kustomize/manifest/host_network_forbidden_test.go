@@ -5,12 +5,12 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestSettingsForbiddenInHostNetwork(t *testing.T) {
 	t.Parallel()
-	const code, db = regions.CodeHostNetworkForbidden, "containers: [{name: db, ports: [{containerPort: 7000}]}"
+	const code, db = load.CodeHostNetworkForbidden, "containers: [{name: db, ports: [{containerPort: 7000}]}"
 	for _, c := range [][2]string{
 		{"], securityContext: {sysctls: [{name: net.core.somaxconn, value: '1'}]}", code},
 		{"], securityContext: {sysctls: [{name: net/ipv4/tcp_syncookies, value: '1'}]}", code},

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // CheckKubernetesVersion warns about the first workload whose pods the version in spec.minKubernetesVersion rejects.
@@ -18,7 +19,7 @@ func CheckKubernetesVersion(t *regions.Topology, desired map[string][]map[string
 		if at := slices.IndexFunc(desired[c.Name], hasPreStopSleep); at >= 0 {
 			object := unstructured.Unstructured{Object: desired[c.Name][at]}
 			return regions.Problems{{
-				Severity: regions.SeverityWarning, Code: regions.CodeKubernetesTooOld, Path: "spec.minKubernetesVersion",
+				Severity: regions.SeverityWarning, Code: load.CodeKubernetesTooOld, Path: "spec.minKubernetesVersion",
 				Message: object.GetKind() + " " + texts.SafeValue(object.GetName()) + " needs Kubernetes v1.30 or newer, because " +
 					regions.OldestKubernetesVersion + " rejects its preStop.sleep hook",
 				Hint: "upgrade the clusters, and remove spec.minKubernetesVersion",

@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // jsonPatchOperation is one operation of a JSON patch (RFC 6902).
@@ -90,7 +91,7 @@ func (w *Workload) checkPatchTarget(patch []jsonPatchOperation) []Finding {
 		hint := fmt.Sprintf("use a strategic merge patch, which selects the container by name. If you need a JSON patch, use index %d "+
 			"and start the patch with {op: test, path: %s%d/name, value: %s}. If you meant to patch the sidecar, start the patch with a "+
 			"\"test\" operation for the sidecar's name", database, containersPath, database, w.database.Name)
-		out = append(out, w.newFinding(regions.CodePatchTargetsSidecar, op.Path, hint,
+		out = append(out, w.newFinding(load.CodePatchTargetsSidecar, op.Path, hint,
 			"the patch of containers/%s/%s changes container %v, not the database container %s", index, field,
 			valueAtPointer(containers[at], "name"), w.database.Name))
 	}

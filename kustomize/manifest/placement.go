@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // schedulingRules holds the scheduling constraints of a pod template.
@@ -119,19 +120,19 @@ func (w *Workload) checkPlacement() []Finding {
 	p := placementGuaranteeOf(w.topology, w.cluster, w.statefulSet)
 	var out []Finding
 	if !p.separatesNodes {
-		out = append(out, w.newFinding(regions.CodePlacementWeakened, "nodes", "keep the required podAntiAffinity on "+
+		out = append(out, w.newFinding(load.CodePlacementWeakened, "nodes", "keep the required podAntiAffinity on "+
 			corev1.LabelHostname+". In a JSON patch, add \"affinity/nodeAffinity\", because adding \"affinity\" replaces all affinity "+
 			"rules",
 			"it has no required pod anti-affinity, so replicas may share a node"))
 	}
 	if !p.spreadsZones {
-		out = append(out, w.newFinding(regions.CodePlacementWeakened, "spread", "keep the constraint on "+corev1.LabelTopologyZone+
+		out = append(out, w.newFinding(load.CodePlacementWeakened, "spread", "keep the constraint on "+corev1.LabelTopologyZone+
 			" with maxSkew 1. To add a constraint, append to \"topologySpreadConstraints/-\" in a JSON patch",
 			"it has no enforced zone spread constraint, so replicas may share an availability zone"))
 	}
 	if len(p.zones) < len(w.cluster.Zones) {
 		excluded := slices.DeleteFunc(slices.Clone(w.cluster.Zones), func(zone string) bool { return slices.Contains(p.zones, zone) })
-		out = append(out, w.newFinding(regions.CodePlacementWeakened, "zones", "allow all zones in the pod template, or remove the "+
+		out = append(out, w.newFinding(load.CodePlacementWeakened, "zones", "allow all zones in the pod template, or remove the "+
 			"excluded zones from the cluster's zones in the topology", "its nodeSelector or node affinity excludes %s, which the "+
 			"topology lists under \"zones\"", strings.Join(excluded, ", ")))
 	}

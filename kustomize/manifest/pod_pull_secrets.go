@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // pullSecretGap is a registry from which some workloads of a cluster pull with Secrets, and others without.
@@ -86,7 +87,7 @@ func (g pullSecretGap) warning(t *regions.Topology) regions.Problem {
 		where, owner = "cluster "+strings.Join(g.clusters, ", "), "each of those clusters"
 	}
 	return regions.Problem{
-		Severity: regions.SeverityWarning, Code: regions.CodePullSecretMissing, Path: "spec.patches",
+		Severity: regions.SeverityWarning, Code: load.CodePullSecretMissing, Path: "spec.patches",
 		Message: fmt.Sprintf("in %s, some pods pull from %s with the Secret %s, but these have no imagePullSecrets: %s", where,
 			g.registry, texts.SafeValue(strings.Join(g.secrets, ", ")), strings.Join(workloads, ", ")),
 		Hint: texts.SafeLine("unless their images are public, add to the patches of " + owner + ", which restarts those pods: " +

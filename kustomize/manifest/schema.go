@@ -20,7 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // SchemaVersion is the Kubernetes release whose fields and enum values CheckSchema knows. A newer API server may accept more.
@@ -81,7 +81,7 @@ func (s *schemaValidator) validateValue(value any, typ reflect.Type) {
 		}
 	case string:
 		if allowed := enumValues()[typ]; v != "" && allowed != nil && !slices.Contains(allowed, v) {
-			s.addFinding(regions.CodeInvalidEnum, "write one of "+strings.Join(allowed, ", "), "has the invalid value %q", v)
+			s.addFinding(load.CodeInvalidEnum, "write one of "+strings.Join(allowed, ", "), "has the invalid value %q", v)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func (s *schemaValidator) validateObject(object map[string]any, typ reflect.Type
 		field, known := fields[key]
 		switch items, isList := value.([]any); {
 		case !known:
-			s.addFinding(regions.CodeUnknownManifestField, unknownFieldHint(key, fields), "is not a field of %s in Kubernetes %s",
+			s.addFinding(load.CodeUnknownManifestField, unknownFieldHint(key, fields), "is not a field of %s in Kubernetes %s",
 				typ.Name(),
 				SchemaVersion)
 		case isList && field.Type.Kind() == reflect.Slice:
@@ -120,7 +120,7 @@ func (s *schemaValidator) validateList(items []any, field reflect.StructField) {
 			key := [3]string{fmt.Sprint(entry[mergeKey]), cmp.Or(protocol, string(corev1.ProtocolTCP)), unsatisfiable}
 			s.pushPath("[" + mergeKey + "=" + key[0] + "]")
 			if slices.Contains(seen, key) {
-				s.addFinding(regions.CodeDuplicateEntry, "remove the duplicate. To change an existing entry, use a strategic merge patch",
+				s.addFinding(load.CodeDuplicateEntry, "remove the duplicate. To change an existing entry, use a strategic merge patch",
 					"is listed twice, which server-side apply rejects")
 			}
 			seen = append(seen, key)

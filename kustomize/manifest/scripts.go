@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/shellscript"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // The ways in which an editor or a checkout on Windows breaks a script.
@@ -110,7 +111,7 @@ func checkScriptFiles(object map[string]any, reported []Finding) []Finding {
 		subject := f.key + " " + cause
 		if cause != "" && !slices.ContainsFunc(reported, func(r Finding) bool { return r.Subject == subject }) {
 			out = append(out, Finding{
-				Code: regions.CodeScriptEncoding, Kind: f.kind, Name: f.name, Subject: subject, Advisory: true, Hint: hintScriptEncoding,
+				Code: load.CodeScriptEncoding, Kind: f.kind, Name: f.name, Subject: subject, Advisory: true, Hint: hintScriptEncoding,
 				Message: texts.SafeLine("script " + subject + ", so it may not run"), content: sha256.Sum256([]byte(f.content)),
 			})
 		}
@@ -163,7 +164,7 @@ func (s *scriptWalker) visitCommand(argv []string, by launcher) {
 	script, isInline := shellscript.Inline(argv)
 	switch argv = shellscript.WithoutWrappers(argv); {
 	case isInline && shellscript.HasStrayCarriageReturn(script):
-		s.findings = append(s.findings, s.newFinding(regions.CodeScriptEncoding, s.container.Name, `remove every \r from the script`,
+		s.findings = append(s.findings, s.newFinding(load.CodeScriptEncoding, s.container.Name, `remove every \r from the script`,
 			"an inline script of container %s %s, so it cannot run", s.container.Name, causeLineEndings))
 	case isInline:
 		s.visitScript(script)
@@ -198,7 +199,7 @@ func (s *scriptWalker) visitFile(file string, by launcher) {
 		}
 	}
 	if cause, fatal := f.diagnose(by); fatal {
-		finding := s.newFinding(regions.CodeScriptEncoding, f.key+" "+cause, hintScriptEncoding,
+		finding := s.newFinding(load.CodeScriptEncoding, f.key+" "+cause, hintScriptEncoding,
 			"script %s of %s %s %s, so container %s cannot run it", f.key, f.kind, f.name, cause, s.container.Name)
 		finding.content = sha256.Sum256([]byte(f.content))
 		s.findings = append(s.findings, finding)

@@ -7,7 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const (
@@ -51,7 +51,7 @@ func checkSize(object map[string]any) []Finding {
 	kind, _ := object["kind"].(string)
 	finding := func(subject, format string, size, limit int, hint string) []Finding {
 		return []Finding{{
-			Code: regions.CodeObjectTooLarge, Kind: kind, Name: objectName(object), Subject: subject, Advisory: true, Hint: hint,
+			Code: load.CodeObjectTooLarge, Kind: kind, Name: objectName(object), Subject: subject, Advisory: true, Hint: hint,
 			Message: fmt.Sprintf(format, size, limit),
 		}}
 	}

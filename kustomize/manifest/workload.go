@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Workload is a StatefulSet together with the ConfigMaps and Secrets that its pods read.
@@ -102,7 +103,7 @@ func (w *Workload) checkStorageOverrides() []Finding {
 		hint := fmt.Sprintf("set storage.%s in the topology instead (under spec, or for one cluster). To change other fields of the "+
 			"volume claim template, use a JSON patch on /spec/volumeClaimTemplates/0/. A strategic merge patch would replace the whole "+
 			"list", field)
-		return w.newFinding(regions.CodeStorageOverridden, field, hint, "volume claim template \"%s\" has %s, which overrides the "+
+		return w.newFinding(load.CodeStorageOverridden, field, hint, "volume claim template \"%s\" has %s, which overrides the "+
 			"topology's setting `storage.%s: %s`", name, built, field, wanted)
 	}
 	var out []Finding
@@ -121,7 +122,7 @@ func (w *Workload) checkFractionalSizes() []Finding {
 	for _, v := range regions.VolumeTemplatesOf(w.statefulSet) {
 		problem, hint := regions.ExplainFractionalSize(v.Size)
 		if problem != "" && !regions.SameQuantity(v.Size, w.topology.StorageOf(w.cluster).Size) {
-			out = append(out, w.newFinding(regions.CodeFractionalSize, v.Name+" "+v.Size, hint, "claim template %s: %s", v.Name, problem))
+			out = append(out, w.newFinding(load.CodeFractionalSize, v.Name+" "+v.Size, hint, "claim template %s: %s", v.Name, problem))
 		}
 	}
 	return out

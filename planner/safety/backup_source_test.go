@@ -7,11 +7,12 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func parseThreeMemberTopology(t *testing.T) *regions.Topology {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+	topology, problems := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: ledger}
 spec:

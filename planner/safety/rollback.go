@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // AutoRollback is what a failed run rolls back to under rollout.onFailure.
@@ -120,7 +121,7 @@ func FindInterruptedRollback(in planner.Input) *regions.RollbackTarget {
 	if run == nil || run.Doubt != "" || run.Outcome == regions.OutcomeDone {
 		return nil
 	}
-	target, err := votes.FindRollbackTarget(states, "", in.Now, regions.ParseRecorded)
+	target, err := votes.FindRollbackTarget(states, "", in.Now, load.ParseRecorded)
 	if err != nil || target.To.ID != run.ID {
 		return nil // the plan reports what to do
 	}

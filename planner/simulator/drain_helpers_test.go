@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/planner/rollout/journal"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/load"
 )
 
 func (w testTopology) withWebhook() testTopology {
@@ -115,7 +116,7 @@ func (d *drainSimulator) newJudge(cluster string, p *webhookProcess) evictions.J
 		Observe: func(_ context.Context, text string, _ bool) (seen evictions.Observation, _ error) {
 			d.mutateLocked(func() {
 				if d.topologies[text] == nil {
-					d.topologies[text], _ = regions.ParseWithProfile([]byte(text), "topology.yaml", openTestProfile)
+					d.topologies[text], _ = load.ParseWithProfile([]byte(text), "topology.yaml", openTestProfile)
 				}
 				seen.Input = d.observeClusters(planner.Input{Topology: d.topologies[text], Profile: d.file.profileFor(d.topologies[text])})
 			})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // The failures that a rehearsal reports depend on this placement.
@@ -15,7 +16,7 @@ func TestEachReplicaHasOwnNodeInItsZone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		topology, problems := regions.Parse(data, file)
+		topology, problems := load.Parse(data, file)
 		if len(problems.Errors()) > 0 {
 			t.Fatal(problems)
 		}

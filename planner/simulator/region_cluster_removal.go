@@ -7,11 +7,12 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // observeRemovedClusters adds the clusters that are being removed to an observed input, as a session does.
 func observeRemovedClusters(f *Simulator, in planner.Input) planner.Input {
-	return observeOtherClusters(f, in, regions.ClustersToRemove(in.Topology, planner.ReachableStates(in.Observed), regions.ParseRecorded))
+	return observeOtherClusters(f, in, regions.ClustersToRemove(in.Topology, planner.ReachableStates(in.Observed), load.ParseRecorded))
 }
 
 // observeOtherClusters adds clusters that the input's topology lacks, as clusters that are being removed.
@@ -40,7 +41,7 @@ func observeClustersToCleanUp(f *Simulator, in planner.Input) planner.Input {
 		}
 		o, own := f.clusters[c.Name].observeForPlan(nil), in
 		own.Topology = regions.WithRemovedClusters(in.Topology, []regions.RemovedCluster{c.AsRemovedCluster(o.State.Record,
-			regions.ParseRecorded)})
+			load.ParseRecorded)})
 		in.Tombstoned[i].Observed = o
 		in.Tombstoned[i].Reports = f.databaseClient(own).ReplicaReports(context.Background(), in.Profile, []regions.ClusterState{o.State})
 	}
@@ -97,6 +98,6 @@ func (p clusterRemovalPort) EndAccess(ctx context.Context, cluster, removed stri
 }
 
 func recordedTopologyText(t *regions.Topology) string {
-	text, _ := regions.CanonicalYAML(regions.WithoutRemovedClusters(t)) // a parsed topology always marshals
+	text, _ := load.CanonicalYAML(regions.WithoutRemovedClusters(t)) // a parsed topology always marshals
 	return string(text)
 }

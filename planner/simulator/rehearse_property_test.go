@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/planner/simulator"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // topologyParams are the parameters of a generated topology file.
@@ -63,7 +63,7 @@ spec:
 
 // plannerInput parses, renders and builds the topology as the CLI does. It returns false if validation fails.
 func (l topologyParams) plannerInput(t testing.TB) (planner.Input, bool) {
-	topology, problems := regions.Parse([]byte(l.topologyYAML()), "topology.yaml")
+	topology, problems := load.Parse([]byte(l.topologyYAML()), "topology.yaml")
 	if len(problems.Errors()) > 0 {
 		return planner.Input{}, false
 	}

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // PlanRecovery observes the simulator as `quorate backup restore` and `quorate recover` observe real clusters, and returns the input and
@@ -29,7 +30,7 @@ func PlanRecovery(ctx context.Context, f *Simulator, in planner.Input, file *reg
 	}
 	isLost := func(cluster, _ string) bool { return slices.Contains(request.Lost, cluster) }
 	in = observeOtherClusters(f, in, regions.ClustersOutside(in.Topology, file, planner.ReachableStates(in.Observed), isLost,
-		regions.ParseRecorded))
+		load.ParseRecorded))
 	selectCurrentDatabase(f)
 	in = f.newCollector(in).Collect(ctx, in, nil, evidence.Reports)
 	in, plan := f.newCollector(in).Plan(ctx, in, func(in planner.Input) *planner.Plan { return planner.BuildRecovery(in, request) })

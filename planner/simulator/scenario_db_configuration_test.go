@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // These tests use the manifests and declarations of the postgres profile. The container tests run its commands.
@@ -189,7 +190,7 @@ func TestProfileDeclarationsLimitChanges(t *testing.T) {
 			f.assertRefused(f.prepareApply(w, "back"), "sidecar-downgrade")
 		},
 		"a fourth region can join, but not be installed": func(f *testSimulator) {
-			f.assertRefused(f.prepareApply(withFourthRegion(w, 1), "four"), regions.CodeUnsupportedLayout)
+			f.assertRefused(f.prepareApply(withFourthRegion(w, 1), "four"), load.CodeUnsupportedLayout)
 			f.mustApply(w, "install")
 			f.mustApply(withFourthRegion(w, 1), "add")
 			f.mustApply(w, "remove")

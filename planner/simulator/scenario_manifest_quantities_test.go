@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func (f *testSimulator) inputWithMemoryRequest(w testTopology, memory string) planner.Input {
@@ -114,9 +115,9 @@ func TestNewFractionalSizesAreRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			runSimulation(t, optionsWithExpansionMode(expandOnline), func(f *testSimulator) {
-				f.assertRefused(prepareApplyWithManifestChecks(f, c.after, "install"), regions.CodeFractionalSize)
+				f.assertRefused(prepareApplyWithManifestChecks(f, c.after, "install"), load.CodeFractionalSize)
 				f.mustApply(c.before, "install")
-				f.assertRefused(prepareApplyWithManifestChecks(f, c.after, "change"), regions.CodeFractionalSize)
+				f.assertRefused(prepareApplyWithManifestChecks(f, c.after, "change"), load.CodeFractionalSize)
 			})
 		})
 	}
@@ -130,7 +131,7 @@ func TestDeploymentWithFractionalSizesStaysOperable(t *testing.T) {
 		assert.Check(f.t, prepareApplyWithManifestChecks(f, w, "again").plan.Empty())
 		w.image = etcdImageV2
 		f.mustRun(prepareApplyWithManifestChecks(f, w, "update"))
-		f.assertRefused(prepareApplyWithManifestChecks(f, w.withVolumeSize("0.2Ti"), "expand"), regions.CodeFractionalSize)
+		f.assertRefused(prepareApplyWithManifestChecks(f, w.withVolumeSize("0.2Ti"), "expand"), load.CodeFractionalSize)
 		f.mustRun(prepareApplyWithManifestChecks(f, w.withVolumeSize("103Gi"), "correct"))
 	})
 }

@@ -18,12 +18,13 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // readDirectoryProfile returns a topology with the profile, or nil if the profile is invalid.
 func readDirectoryProfile(text []byte) *regions.Topology {
 	const topology = "{kind: Topology, spec: {profile: ./copy, tls: {mode: disabled}}}"
-	t, _ := regions.ParseWithProfile([]byte(topology), "", func(string) (fs.FS, error) {
+	t, _ := load.ParseWithProfile([]byte(topology), "", func(string) (fs.FS, error) {
 		return fstest.MapFS{profiles.FileName: {Data: text}}, nil
 	})
 	if t.ProfileSource == nil {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // runAndCrashAfterWrite crashes the run after its first write of kind op, and waits for its Leases to expire.
@@ -266,7 +267,7 @@ func TestHistoryOfCrashedRun(t *testing.T) {
 			states := planner.ReachableStates(f.observeInput(w, "history").Observed)
 			runs, err := regions.KnownRuns(states, f.now())
 			assert.NilError(t, err)
-			regions.FillRunChanges(states, runs, regions.ParseRecorded)
+			regions.FillRunChanges(states, runs, load.ParseRecorded)
 			run := runs[slices.IndexFunc(runs, func(r regions.KnownRun) bool { return r.ID == id })]
 			for _, change := range run.Changes {
 				out = append(out, fmt.Sprint(change.Kind, " ", run.Progress[change]))

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // hasRenamedMembers returns a condition that holds once n members are registered under names in the DNS zone. Evaluate it with the mutex
@@ -60,7 +61,7 @@ func TestRollbackDuringRegionExpansion(t *testing.T) {
 			f.installAdoptedDatabase(w.from)
 			latest, _ := regions.LatestTopology(reachableClusterStates(f.observeInput(w.from, "look")), f.now())
 			f.runAndCrashWhen(f.prepareApply(w.to, "spread"), f.hasRenamedMembers(renamed))
-			_, err := regions.FindRollbackTarget(reachableClusterStates(f.observeInput(w.to, "look")), "", f.now(), regions.ParseRecorded)
+			_, err := regions.FindRollbackTarget(reachableClusterStates(f.observeInput(w.to, "look")), "", f.now(), load.ParseRecorded)
 			assert.ErrorContains(f.t, err, "run "+latest.To.ID+" is the candidate")
 			return latest.To.ID
 		}

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func marshalTopology(t testing.TB, topology *regions.Topology) string {
@@ -25,11 +26,11 @@ func marshalTopology(t testing.TB, topology *regions.Topology) string {
 func (f *testSimulator) prepareRollback(w testTopology, to, id string) *preparedRun {
 	f.t.Helper()
 	in := f.observeInput(w, id)
-	target, err := regions.FindRollbackTarget(reachableClusterStates(in), to, f.now(), regions.ParseRecorded)
+	target, err := regions.FindRollbackTarget(reachableClusterStates(in), to, f.now(), load.ParseRecorded)
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	previous, problems := regions.Parse([]byte(target.Text), "")
+	previous, problems := load.Parse([]byte(target.Text), "")
 	if len(problems.Errors()) > 0 {
 		f.t.Fatal(problems)
 	}
@@ -58,7 +59,7 @@ func TestRecordedTopologyRoundTrips(t *testing.T) {
 	t.Parallel()
 	for _, w := range []testTopology{cockroachTopology(imageV1), etcdTopology(etcdImageV1)} {
 		topology := w.buildTopology(t)
-		again, problems := regions.Parse([]byte(marshalTopology(t, topology)), "")
+		again, problems := load.Parse([]byte(marshalTopology(t, topology)), "")
 		again.Omitted = topology.Omitted // the recorded form spells out the computed values
 		if len(problems.Errors()) > 0 || !reflect.DeepEqual(again, topology) {
 			t.Errorf("%v\n%+v\n%+v", problems, again, topology)

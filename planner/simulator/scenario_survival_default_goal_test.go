@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const codeLowersTolerance = "lowers-fault-tolerance"
@@ -17,7 +18,7 @@ const codeLowersTolerance = "lowers-fault-tolerance"
 func (w testTopology) withSurvive(survive regions.Survive) testTopology {
 	return w.withEdit(func(t *regions.Topology) {
 		t.Spec.Survive = survive
-		parsed, problems := regions.Parse(mustValue(regions.CanonicalYAML(t)), "topology.yaml")
+		parsed, problems := load.Parse(mustValue(load.CanonicalYAML(t)), "topology.yaml")
 		if errs := problems.Errors(); len(errs) > 0 {
 			panic(errs)
 		}

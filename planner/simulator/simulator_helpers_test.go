@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func desiredObjects(topology *regions.Topology, opts simulatorOptions) map[string][]map[string]any {
@@ -149,7 +150,7 @@ func (f *testSimulator) recordedTemplates(in planner.Input) (templates planner.P
 	if !found {
 		return nil, false
 	}
-	topology, problems := regions.ParseWithProfile([]byte(latest.Text), "topology.yaml", openTestProfile)
+	topology, problems := load.ParseWithProfile([]byte(latest.Text), "topology.yaml", openTestProfile)
 	if errs := problems.Errors(); len(errs) > 0 {
 		f.t.Fatalf("the recorded topology is invalid: %v", errs)
 	}

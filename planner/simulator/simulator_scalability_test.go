@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // manyClusterInput returns the planner's input for a deployment with one replica in each of the given number of clusters.
@@ -32,7 +32,7 @@ spec:
 	for i := range clusters {
 		fmt.Fprintf(&text, "  - {name: r%d, clusters: [{name: c%d, replicas: 1, zones: [z%d]}]}\n", i, i, i)
 	}
-	topology, problems := regions.Parse([]byte(text.String()), "topology.yaml")
+	topology, problems := load.Parse([]byte(text.String()), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // testTopology describes the topology file of a test.
@@ -86,7 +87,7 @@ func (w testTopology) parseAndEdit(t testing.TB, text string) *regions.Topology 
 	t.Helper()
 	parsed, found := topologyCache.Load(text)
 	if !found {
-		topology, problems := regions.ParseWithProfile([]byte(text), "topology.yaml", openTestProfile)
+		topology, problems := load.ParseWithProfile([]byte(text), "topology.yaml", openTestProfile)
 		if errs := problems.Errors(); len(errs) > 0 {
 			t.Fatalf("topology: %v", errs)
 		}

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/collector"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // StatusReader returns the code and the summary of `quorate status`.
@@ -129,7 +130,7 @@ func (f *testSimulator) readStatus(w testTopology, read StatusReader) (state, se
 		collected = c.ForStatus(f.t.Context(), in, limits)
 	})
 	rollback, _ := regions.NewStateQuorum(in.Topology, nil).SuggestRollback(planner.ReachableStates(in.Observed),
-		planner.RollbackDigest(in.Topology, in.Desired), in.Now, regions.ParseRecorded)
+		planner.RollbackDigest(in.Topology, in.Desired), in.Now, load.ParseRecorded)
 	state, sentence, err := read(collected, rollback)
 	assert.NilError(f.t, err)
 	return state, sentence

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
+	"quorate.dev/quorate/regions/load"
 )
 
 const topologyTemplate = `
@@ -33,7 +34,7 @@ spec:
 
 func mustParseTopology(t *testing.T, profile string) (*regions.Topology, profiles.Profile) {
 	t.Helper()
-	parsed, problems := regions.Parse([]byte(fmt.Sprintf(topologyTemplate, profile)), "topology.yaml")
+	parsed, problems := load.Parse([]byte(fmt.Sprintf(topologyTemplate, profile)), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestProposedClusterNamesFitTheMembersNames(t *testing.T) {
@@ -18,7 +19,7 @@ func TestProposedClusterNamesFitTheMembersNames(t *testing.T) {
 		p := Propose(newTestChoices(func(c *Choices) {
 			c.Name, c.Profile, c.Image, c.Replicas = strings.Repeat("n", length), "postgres", "example.com/postgres-patroni:17", 1
 		}), facts, nil)
-		topology, _ := regions.Parse(p.Text, "topology.yaml")
+		topology, _ := load.Parse(p.Text, "topology.yaml")
 		assert.Equal(t, len(lists.SortedUnique(regions.ClusterNames(topology))), len(facts))
 		for _, r := range topology.Replicas() {
 			assert.Check(t, len(r.ID.Pod()+"."+r.ID.Cluster) <= 63, "%s", r.ID)

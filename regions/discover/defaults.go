@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // survivalGoal has zero values for the fields to omit.
@@ -58,7 +59,7 @@ func (b *proposalBuilder) withoutDefaults(goal survivalGoal) survivalGoal {
 	} {
 		shorter := goal
 		omit(&shorter)
-		if t, _ := regions.ParseWithProfile(b.renderTopology(shorter), "", b.choices.OpenProfile); t != nil &&
+		if t, _ := load.ParseWithProfile(b.renderTopology(shorter), "", b.choices.OpenProfile); t != nil &&
 			t.Spec.Survive.Failure == want.failure && t.Spec.Survive.Voters == want.voters &&
 			t.Spec.Survive.WhileUpdating == want.whileUpdating {
 			goal = shorter
@@ -79,9 +80,9 @@ func (b *proposalBuilder) regionSurvivalHint(p survivalGoal) string {
 	if p.failure == regions.FailureRegion {
 		return ""
 	}
-	_, problems := regions.ParseWithProfile(b.renderTopology(survivalGoal{failure: regions.FailureRegion}), "", b.choices.OpenProfile)
+	_, problems := load.ParseWithProfile(b.renderTopology(survivalGoal{failure: regions.FailureRegion}), "", b.choices.OpenProfile)
 	for _, problem := range problems {
-		if _, change, known := strings.Cut(problem.Hint, regions.SurvivalHintPrefix(regions.FailureRegion)); known &&
+		if _, change, known := strings.Cut(problem.Hint, load.SurvivalHintPrefix(regions.FailureRegion)); known &&
 			problem.Path == "spec.survive.failure" {
 			return "To tolerate the loss of one region, " + change + "."
 		}

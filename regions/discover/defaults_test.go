@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // assertRepeatsNoDefault checks that the file parses to another topology without any one of its fields. The CLI's tests cover the
@@ -18,11 +19,11 @@ func assertRepeatsNoDefault(t *testing.T, p Proposal) {
 	t.Helper()
 	var file map[string]any
 	assert.NilError(t, yaml.Unmarshal(p.Text, &file))
-	whole, _ := regions.Parse(p.Text, "")
+	whole, _ := load.Parse(p.Text, "")
 	withoutEachField(file["spec"], "spec", func(path string) {
 		text, err := yaml.Marshal(file)
 		assert.NilError(t, err)
-		got, problems := regions.Parse(text, "")
+		got, problems := load.Parse(text, "")
 		assert.Check(t, len(problems.Errors()) > 0 || !reflect.DeepEqual(got.Spec, whole.Spec), "%s only repeats its default", path)
 	})
 }
@@ -72,7 +73,7 @@ func TestWebhookIsEnabledWhereItCanWork(t *testing.T) {
 		}, nil},
 	} {
 		p := ProposeExample(newTestChoices(withTestRegistry, test.change))
-		topology, problems := regions.Parse(p.Text, "")
+		topology, problems := load.Parse(p.Text, "")
 		assert.Assert(t, len(problems.Errors()) == 0, "%s: %v", name, problems)
 		assert.DeepEqual(t, topology.Spec.EvictionWebhook, test.want)
 		assert.Equal(t, len(p.Ahead) > 0, test.want != nil, name)

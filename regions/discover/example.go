@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const exampleHeader = "An example from `quorate init --example`. Simulate it with `quorate rehearse`. The clusters, their addresses, " +
@@ -15,7 +15,7 @@ const exampleHeader = "An example from `quorate init --example`. Simulate it wit
 // Choices.Class to a placeholder.
 func ProposeExample(c Choices) Proposal {
 	b := &proposalBuilder{choices: c, example: true}
-	b.profile, _ = regions.ReadProfileFacts(c.Profile, c.OpenProfile) // Proposal.Problems reports an invalid profile
+	b.profile, _ = load.ReadProfileFacts(c.Profile, c.OpenProfile) // Proposal.Problems reports an invalid profile
 	if b.profile.HasBuiltinManifests() {
 		b.choices.Image = cmp.Or(c.Image, b.profile.Topology.Image, "registry.example.com/"+b.profile.Name+":v1.0.0")
 		b.choices.Class = cmp.Or(c.Class, "fast-ssd")

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // The values of locality.zone.
@@ -76,7 +77,7 @@ func (b *proposalBuilder) statefulSetPerZoneProblem() string {
 	before := b.locality
 	defer func() { b.locality = before }()
 	b.locality = localityChoice{mode: zoneModeStatefulSetPerZone}
-	_, problems := regions.ParseWithProfile(b.renderTopology(survivalGoal{}), "", b.choices.OpenProfile)
+	_, problems := load.ParseWithProfile(b.renderTopology(survivalGoal{}), "", b.choices.OpenProfile)
 	for _, p := range problems.Errors() {
 		if strings.Contains(p.Path, ".zones") && (p.Code == "invalid-zone" || p.Code == "name-too-long" || p.Code == "zones-required") {
 			return p.Message

@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestNodesThatCanRunNoReplica(t *testing.T) {
@@ -24,7 +24,7 @@ func TestNodesThatCanRunNoReplica(t *testing.T) {
 	} {
 		choices := newTestChoices(func(c *Choices) { c.Authorities = []string{"10.0.0.53:53"} })
 		p := Propose(choices, []Facts{newClusterFacts("a", "r1", func(f *Facts) { f.Nodes = append(f.Nodes, test.node) })}, nil)
-		top, problems := regions.Parse(p.Text, "")
+		top, problems := load.Parse(p.Text, "")
 		assert.Assert(t, len(problems.Errors()) == 0, "%s: %v", name, problems)
 		assert.Check(t, top.Spec.Locality.Zone == test.locality && len(top.Spec.Patches) == test.patches, name)
 		assert.Check(t, len(p.Clusters[0].Zones) == 3, name)

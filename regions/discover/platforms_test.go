@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestRegionOfClusterWithoutNodes(t *testing.T) {
@@ -62,7 +63,7 @@ func TestAPIServerAddress(t *testing.T) {
 			f.Kubeconfig, f.Sandbox = test.entry, test.sandbox
 			f.APIEndpoints = lists.Map(strings.Fields(test.endpoints), netip.MustParseAddrPort)
 		})}, nil)
-		topology, problems := regions.Parse(p.Text, "")
+		topology, problems := load.Parse(p.Text, "")
 		assert.Assert(t, is.Len(problems.Errors(), 0), name)
 		assert.Check(t, is.Equal(topology.Spec.Regions[0].Clusters[0].APIServer, test.want), name)
 		assert.Check(t, is.Equal(strings.Contains(strings.Join(p.Ahead, " "), "--api-server"), test.needsUser), name)
@@ -95,7 +96,7 @@ func TestStorageClassNeedsItsDriver(t *testing.T) {
 		choices := newTestChoices(func(c *Choices) { c.Class, c.Authorities = test.flag, []string{"192.0.2.53:53"} })
 		facts := newClusterFacts("a", "r1", func(f *Facts) { f.Platform, f.Classes = test.platform, test.classes })
 		p := Propose(choices, []Facts{facts}, nil)
-		topology, problems := regions.Parse(p.Text, "")
+		topology, problems := load.Parse(p.Text, "")
 		assert.Check(t, is.Equal(topology.Spec.Storage.ClassName, test.want), name)
 		assert.Check(t, is.Equal(len(problems.Errors()) > 0, test.want == ""), name)
 		assert.Check(t, is.Contains(strings.Join(p.Ahead, " "), test.mention), name)
@@ -121,7 +122,7 @@ func TestLoadBalancersResolveOverlapOnOpenShift(t *testing.T) {
 		nil)
 	assert.DeepEqual(t, lists.Map(p.Problems.Errors(), func(p regions.Problem) string { return p.Code }), []string{"overlapping-pod-cidrs"})
 	assert.Check(t, is.Contains(strings.Join(p.Ahead, " "), "spec.network.loadBalancer.preset"))
-	_, problems := regions.Parse(append(p.Text, "  network: {mode: loadBalancer, loadBalancer: {preset: azure}}\n"...), "")
+	_, problems := load.Parse(append(p.Text, "  network: {mode: loadBalancer, loadBalancer: {preset: azure}}\n"...), "")
 	assert.Check(t, is.Len(problems.Errors(), 0))
 }
 

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Propose generates an initial topology. Of several contexts for one cluster, it keeps the first. The result can be invalid if the
@@ -18,7 +18,7 @@ import (
 func Propose(c Choices, facts []Facts, unreachable []UnreachableContext) Proposal {
 	p := propose(c, facts, unreachable, nil)
 	// The pods' names depend on the locality mode, which is chosen after the clusters are named.
-	if t, _ := regions.ParseWithProfile(p.Text, "", c.OpenProfile); t != nil {
+	if t, _ := load.ParseWithProfile(p.Text, "", c.OpenProfile); t != nil {
 		if limits := clusterNameLimits(t); len(limits) > 0 {
 			return propose(c, facts, unreachable, limits)
 		}
@@ -28,7 +28,7 @@ func Propose(c Choices, facts []Facts, unreachable []UnreachableContext) Proposa
 
 func propose(c Choices, facts []Facts, unreachable []UnreachableContext, nameLimits map[string]int) Proposal {
 	b := &proposalBuilder{choices: c, nameLimits: nameLimits}
-	b.profile, _ = regions.ReadProfileFacts(c.Profile, c.OpenProfile) // Proposal.Problems reports an invalid profile
+	b.profile, _ = load.ReadProfileFacts(c.Profile, c.OpenProfile) // Proposal.Problems reports an invalid profile
 	for _, s := range unreachable {
 		b.skipContext(s.Context, s.Reason)
 	}
@@ -155,10 +155,10 @@ func describeNodes(f ProposedCluster) string {
 
 // buildProposal renders the file twice: first without survival goals and the eviction webhook, to compute which ones apply.
 func (b *proposalBuilder) buildProposal() Proposal {
-	draft, _ := regions.ParseWithProfile(b.renderTopology(survivalGoal{}), "", b.choices.OpenProfile)
+	draft, _ := load.ParseWithProfile(b.renderTopology(survivalGoal{}), "", b.choices.OpenProfile)
 	b.hasWebhook = b.canUseWebhook(draft)
 	text := b.renderTopology(b.strongestSurvivalGoal(draft))
-	_, problems := regions.ParseWithProfile(text, "", b.choices.OpenProfile)
+	_, problems := load.ParseWithProfile(text, "", b.choices.OpenProfile)
 	return Proposal{
 		Text: text, Profile: b.choices.Profile, Clusters: b.clusters, LeftOut: b.skipped, Problems: problems, Ahead: b.preApplyTasks(),
 		MissingFlags: b.missingFlags(),

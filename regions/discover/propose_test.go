@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // newClusterFacts describes a cluster with one node in each of three zones.
@@ -165,7 +166,7 @@ func TestLocalityModeChoice(t *testing.T) {
 		}
 		test.choices.Regions = regionNamed
 		p := Propose(test.choices, test.facts, nil)
-		top, problems := regions.Parse(p.Text, "")
+		top, problems := load.Parse(p.Text, "")
 		if top == nil || len(problems.Errors()) > 0 || top.Spec.Locality.Zone != test.mode {
 			t.Errorf("%s: not the valid way %s: %v\n%s", test.name, test.mode, problems.Errors(), p.Text)
 		}
@@ -179,7 +180,7 @@ func TestOldestKubernetesVersionIsWritten(t *testing.T) {
 		choices := newTestChoices()
 		choices.Authorities = []string{"10.0.0.53:53"}
 		facts := []Facts{newClusterFacts("a", "r1"), newClusterFacts("b", "r2", func(f *Facts) { f.Version = version })}
-		top, problems := regions.Parse(Propose(choices, facts, nil).Text, "")
+		top, problems := load.Parse(Propose(choices, facts, nil).Text, "")
 		if len(problems.Errors()) > 0 || top.Spec.MinKubernetesVersion != want {
 			t.Errorf("%s: want %q, problems %v", version, want, problems.Errors())
 		}
@@ -203,7 +204,7 @@ func commentAboveLine(text, line string) string {
 func TestContextNamesRoundTripThroughYAML(t *testing.T) {
 	for _, text := range []string{"\u2028", "a\u0085b", "a\nb", "\x00", "\ufeff", "plain", "a: b", "#", "~", "3"} {
 		p := Propose(newTestChoices(), []Facts{newClusterFacts(text, "r1")}, nil)
-		if parsed, problems := regions.Parse(p.Text, ""); parsed == nil || parsed.Spec.Regions[0].Clusters[0].Context != text {
+		if parsed, problems := load.Parse(p.Text, ""); parsed == nil || parsed.Spec.Regions[0].Clusters[0].Context != text {
 			t.Errorf("context %q is not read back: %v\n%s", text, problems.Errors(), p.Text)
 		}
 	}
@@ -252,7 +253,7 @@ func TestGeneratedNamesAreValidAndUnique(t *testing.T) {
 		if len(facts) > 0 && len(p.Clusters) == len(facts) && len(p.Problems.Errors()) > 0 {
 			t.Fatalf("%v\n%s", p.Problems.Errors(), p.Text)
 		}
-		parsed, _ := regions.Parse(p.Text, "")
+		parsed, _ := load.Parse(p.Text, "")
 		if parsed == nil {
 			t.Fatalf("not YAML:\n%s", p.Text)
 		}
@@ -274,7 +275,7 @@ func TestProposedGoalCountsSystemRanges(t *testing.T) {
 		facts = append(facts, newClusterFacts(fmt.Sprint("c", i), "east", func(f *Facts) { f.Nodes = f.Nodes[node : node+1] }))
 	}
 	proposal := Propose(newTestChoices(func(c *Choices) { c.Replicas = 1 }), facts, nil)
-	topology, problems := regions.Parse(proposal.Text, "")
+	topology, problems := load.Parse(proposal.Text, "")
 	if len(problems.Errors()) > 0 || topology.Spec.Survive.Failure != regions.FailureNode {
 		t.Errorf("proposed:\n%s\n%v", proposal.Text, problems)
 	}

@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestReplicaDistribution(t *testing.T) {
@@ -59,7 +59,7 @@ func TestRequiredLayoutSetsReplicas(t *testing.T) {
 func TestPostgresGetsSizedParameters(t *testing.T) {
 	p := Propose(newTestChoices(func(c *Choices) { c.Profile, c.PreferProfileReplicas, c.Size = "postgres", true, "200Gi" }),
 		[]Facts{newClusterFacts("a1", "a"), newClusterFacts("b1", "b"), newClusterFacts("c1", "c")}, nil)
-	topology, problems := regions.Parse(p.Text, "topology.yaml")
+	topology, problems := load.Parse(p.Text, "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	assert.Equal(t, topology.Spec.Resources.Requests["memory"], "16Gi")
 	assert.DeepEqual(t, topology.Spec.Parameters, map[string]string{

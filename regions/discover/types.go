@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/addresses"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Facts describes the cluster of one kubeconfig context.
@@ -121,7 +122,7 @@ type Choices struct {
 	// LeaderRegion is the preferred leader region. If it is empty and the profile can move the leader, it is the largest region.
 	LeaderRegion string
 	// OpenProfile opens Profile, if that is a directory.
-	OpenProfile regions.ProfileOpener
+	OpenProfile load.ProfileOpener
 }
 
 // ProposedCluster is a cluster in the proposal.

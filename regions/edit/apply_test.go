@@ -7,11 +7,11 @@ import (
 
 	"gotest.tools/v3/golden"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func applyTargets(text string, targets ...string) (string, error) {
-	t, _ := regions.Parse([]byte(text), "topology.yaml")
+	t, _ := load.Parse([]byte(text), "topology.yaml")
 	if t == nil {
 		return "", errUnsafeEdit
 	}

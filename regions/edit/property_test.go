@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // generatedTopology is a topology file with the position of every replica count.
@@ -123,7 +124,7 @@ func FuzzApply(f *testing.F) {
 	f.Add([]byte(topologyWithRegions("  - name: r1\n    clusters: [{name: use1, replicas: &n 3}, {name: use2, replicas: *n}]\n")), 5)
 	f.Add([]byte(topologyWithRegions("  - name: r1\n    clusters:\n    - name: use1\n      pools: {a: 1}\n")), 5)
 	f.Fuzz(func(t *testing.T, data []byte, n int) {
-		before, _ := regions.Parse(data, "")
+		before, _ := load.Parse(data, "")
 		if before == nil || n < 0 || n > 5000 {
 			return
 		}
@@ -136,7 +137,7 @@ func FuzzApply(f *testing.F) {
 			if err != nil {
 				continue
 			}
-			after, problems := regions.Parse(out, "")
+			after, problems := load.Parse(out, "")
 			if after == nil {
 				t.Fatalf("the result is no topology: %v\n%s", problems, out)
 			}

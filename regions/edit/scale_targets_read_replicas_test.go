@@ -7,11 +7,11 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestOnlyAnExplicitTargetAddsAMemberToReadReplicas(t *testing.T) {
-	topology, _ := regions.Parse([]byte(strings.Replace(topologyWithRegions(`    - {name: far, clusters: [{name: f1, readReplicas: 2}]}
+	topology, _ := load.Parse([]byte(strings.Replace(topologyWithRegions(`    - {name: far, clusters: [{name: f1, readReplicas: 2}]}
     - {name: mixed, clusters: [{name: m1, readReplicas: 1}, {name: m2, replicas: 0}]}
 `), "cockroachdb", "postgres", 1)), "topology.yaml")
 	for target, want := range map[string]string{

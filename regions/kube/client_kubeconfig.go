@@ -24,6 +24,7 @@ import (
 
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const defaultRequestTimeout = 15 * time.Second
@@ -79,7 +80,7 @@ func withKubeconfigHint(err error, files []string) error {
 		if _, loadErr := parseKubeconfig(data); loadErr == nil {
 			continue
 		}
-		if found, ok := regions.DiagnoseText(texts.Decode(data), 0); ok {
+		if found, ok := load.DiagnoseText(texts.Decode(data), 0); ok {
 			return fmt.Errorf("%w; %s: %w", err, file, found)
 		}
 		if texts.IsUTF16(data) {

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Finding is an annotation with which a cluster's load balancers cannot work.
@@ -49,7 +50,7 @@ func Warnings(t *regions.Topology) regions.Problems {
 		if path := annotationPath(t, f); !slices.ContainsFunc(reported[path], f.IsSameProblem) {
 			reported[path] = append(reported[path], f)
 			out = append(out, regions.Problem{
-				Severity: regions.SeverityWarning, Code: regions.CodeLoadBalancerAnnotation, Path: path,
+				Severity: regions.SeverityWarning, Code: load.CodeLoadBalancerAnnotation, Path: path,
 				Message: "cluster " + f.Cluster + ": " + f.String(), Hint: f.Hint,
 			})
 		}

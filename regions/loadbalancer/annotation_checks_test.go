@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestAnnotationChecks(t *testing.T) {
@@ -47,7 +47,7 @@ func TestAnnotationChecks(t *testing.T) {
 		{"azure", azure + "load-balancer-internal-subnet: db", valid},
 		{"metallb", "metallb.io/address-pool: db", valid},
 	} {
-		topology, problems := regions.Parse(fmt.Appendf(nil, `apiVersion: quorate.dev/v1alpha1
+		topology, problems := load.Parse(fmt.Appendf(nil, `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: db}
 spec:

@@ -14,7 +14,7 @@ import (
 
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // benchmarkRenderAndBuild compares rendering and building all overlays with in-process kustomize and with kubectl, for increasing numbers
@@ -73,7 +73,7 @@ type builtOverlays struct {
 
 // renderAndBuildAll turns a topology's text into the objects of every cluster, as every command does.
 func renderAndBuildAll(text string) (builtOverlays, error) {
-	t, problems := regions.Parse([]byte(text), "topology.yaml")
+	t, problems := load.Parse([]byte(text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		return builtOverlays{}, problems
 	}

@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func main() {
@@ -42,7 +42,7 @@ such as a computed default. Each problem is reported with its line number, its f
 func renderProblemsPage() string {
 	var out strings.Builder
 	out.WriteString(pageHeader)
-	for _, c := range regions.ProblemCodes() {
+	for _, c := range load.ProblemCodes() {
 		fmt.Fprintf(&out, "| `%s` | %s | %s |\n", c.Code, c.Severity, strings.ReplaceAll(c.Meaning, "|", `\|`))
 	}
 	return out.String()

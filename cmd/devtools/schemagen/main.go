@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func main() {
@@ -39,9 +39,9 @@ func run(args []string) error {
 			}
 		}
 	}
-	generate := regions.JSONSchema
+	generate := load.JSONSchema
 	if filepath.Base(args[0]) == "profile.schema.json" {
-		generate = regions.ProfileJSONSchema
+		generate = load.ProfileJSONSchema
 	}
 	out, err := generate(func(typeName, fieldName string) string { return comments[typeName+"."+fieldName] })
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 type fakeCertificateStore struct {
@@ -90,7 +91,7 @@ type testDeployment struct {
 
 func newTestDeployment(t *testing.T) *testDeployment {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`
+	topology, problems := load.Parse([]byte(`
 apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // backupClusterLabel selects one cluster's objects in the output of `quorate backup schedule`.
@@ -109,7 +110,7 @@ func (c *backupScheduleCmd) printSchedule(ctx context.Context) error {
 func (c *backupScheduleCmd) withoutPatches(declared session.TopologyFile, d *session.Deployment) (session.TopologyFile,
 	*session.Deployment,
 ) {
-	text, err := regions.CanonicalYAML(d.Topology.WithCustomizations("", nil))
+	text, err := load.CanonicalYAML(d.Topology.WithCustomizations("", nil))
 	if err != nil {
 		return declared, d
 	}

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // registerCompletions adds shell completion to cmd and its subcommands. Completions are derived from the help text, so a new command
@@ -182,7 +183,7 @@ func (a shellCompleter) loadPartialTopology(cmd *cobra.Command) *regions.Topolog
 	if err != nil {
 		return &regions.Topology{}
 	}
-	if t, _ := regions.Parse(data, file); t != nil {
+	if t, _ := load.Parse(data, file); t != nil {
 		return t
 	}
 	return &regions.Topology{}

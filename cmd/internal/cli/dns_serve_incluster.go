@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // inClusterOptions holds the flags of `dns serve --in-cluster`.
@@ -65,10 +66,10 @@ func (a *app) loadTopologyLeniently(ctx context.Context) (*regions.Topology, err
 	if err != nil {
 		return nil, err
 	}
-	t, problems := regions.Parse(data, a.session.File)
+	t, problems := load.Parse(data, a.session.File)
 	// `quorate profile test` runs all replicas in one cluster, whatever layout the profile requires.
-	problems = slices.DeleteFunc(problems, func(p regions.Problem) bool { return p.Code == regions.CodeUnsupportedLayout })
-	if len(problems.Errors()) > 0 && (t == nil || !problems.OnlyUnknownFields()) {
+	problems = slices.DeleteFunc(problems, func(p regions.Problem) bool { return p.Code == load.CodeUnsupportedLayout })
+	if len(problems.Errors()) > 0 && (t == nil || !load.OnlyUnknownFields(problems)) {
 		return nil, session.InvalidTopologyError{File: a.session.File, Problems: problems}
 	}
 	for _, p := range problems.Errors() {

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // resolveDrillArg returns the drill type for an argument that is a type or a drill file. A file's fields set the flags that are not on the
@@ -136,7 +136,7 @@ func setFlagFromField(flags *pflag.FlagSet, name string, value yaml.Node) error 
 func flagValueHint(flag *pflag.Flag, value string) string {
 	switch flag.Value.Type() {
 	case "duration":
-		return regions.DurationHint(value)
+		return load.DurationHint(value)
 	case "bool":
 		return "use true or false"
 	case "int":

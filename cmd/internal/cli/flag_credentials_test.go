@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/edit"
+	"quorate.dev/quorate/regions/load"
 )
 
 func runWithInput(t *testing.T, stdin string, args ...string) (code int, output string) {
@@ -133,7 +134,7 @@ func TestOnlyNewMembersWithLongNamesAreRefused(t *testing.T) {
 	short := writeExample(t, "postgres")
 	text, err := os.ReadFile(short)
 	assert.NilError(t, err)
-	topology, _ := regions.Parse(text, short)
+	topology, _ := load.Parse(text, short)
 	name := "- name: " + topology.OrderedClusters()[0].Name + "\n"
 	assert.Assert(t, strings.Count(string(text), name) == 1, string(text))
 	longText := strings.Replace(string(text), name, "- name: "+strings.Repeat("c", 62)+"\n", 1)
@@ -149,6 +150,6 @@ func TestOnlyNewMembersWithLongNamesAreRefused(t *testing.T) {
 		{[]string{"--from", long, "-f", updated}, 0},
 	} {
 		code, output := runWithInput(t, "", append([]string{"rehearse"}, c.args...)...)
-		assert.Check(t, code == c.want && strings.Contains(output, regions.CodeMemberNameTooLong), "%q: %d %s", c.args, code, output)
+		assert.Check(t, code == c.want && strings.Contains(output, load.CodeMemberNameTooLong), "%q: %d %s", c.args, code, output)
 	}
 }

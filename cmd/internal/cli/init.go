@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/discover"
+	"quorate.dev/quorate/regions/load"
 )
 
 type initOptions struct {
@@ -244,7 +244,7 @@ func (a initCmd) noteMissingPermissions(facts []discover.Facts) {
 
 // readProfile checks --profile or --example, and the flags that depend on it.
 func (f initOptions) readProfile() (profiles.Profile, error) {
-	facts, problems := regions.ReadProfileFacts(f.Profile, f.OpenProfile)
+	facts, problems := load.ReadProfileFacts(f.Profile, f.OpenProfile)
 	flag := "--profile"
 	if f.example {
 		flag = "--example"

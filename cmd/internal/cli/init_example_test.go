@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // The commands run on a terminal without input, so a prompt would fail the test.
@@ -45,7 +46,7 @@ func TestInitReplicaCounts(t *testing.T) {
 	} {
 		term := newTerminalFixture(t, "v1.37.2")
 		term.runWithInput(ExitOK, "", strings.Fields("init --name db --dns-zone db.internal --image i:1 --registry= "+flags)...)
-		topology, _ := regions.Parse([]byte(term.readFile("topology.yaml")), "topology.yaml")
+		topology, _ := load.Parse([]byte(term.readFile("topology.yaml")), "topology.yaml")
 		assert.DeepEqual(t, lists.Map(topology.Spec.Regions, func(r regions.Region) int { return r.Clusters[0].Replicas }), want)
 	}
 }

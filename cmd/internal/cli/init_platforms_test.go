@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // platformAPIServer is an emptyAPIServer with other responses for some paths.
@@ -125,7 +126,7 @@ func runInit(t *testing.T, kubeconfig string, want int, flags ...string) initRes
 	result := initResult{stderr: stderr.String() + string(stdout)}
 	if text, err := os.ReadFile(filepath.Join(cmd.Dir, "topology.yaml")); err == nil {
 		assert.NilError(t, json.Unmarshal(stdout, &result))
-		result.topology, _ = regions.Parse(text, "topology.yaml")
+		result.topology, _ = load.Parse(text, "topology.yaml")
 	}
 	return result
 }

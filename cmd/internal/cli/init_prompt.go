@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/discover"
+	"quorate.dev/quorate/regions/load"
 )
 
 // initPrompt is a prompt for a value that cannot be detected from the clusters.
@@ -155,7 +155,7 @@ func describeInvalidAnswer(field, value string) string {
 	values[field] = string(quoted)
 	text := fmt.Sprintf("{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: %s}, spec: {profile: %s, image: %s, "+
 		"dns: {zone: %s}}}", values["metadata.name"], profiles.Names()[0], values["spec.image"], values["spec.dns.zone"])
-	_, problems := regions.Parse([]byte(text), "topology.yaml")
+	_, problems := load.Parse([]byte(text), "topology.yaml")
 	for _, p := range problems.Errors() {
 		if p.Path == field {
 			return p.Message + ": " + p.Hint

@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const featuresDir = "testdata/features"
@@ -173,7 +174,7 @@ func TestEveryTopologyFieldHasAFeatureExample(t *testing.T) {
 		}
 	}
 	settings = slices.Compact(slices.Sorted(slices.Values(settings)))
-	text, err := regions.JSONSchema(func(_, _ string) string { return "" })
+	text, err := load.JSONSchema(func(_, _ string) string { return "" })
 	assert.NilError(t, err)
 	var schema fieldSchema
 	assert.NilError(t, json.Unmarshal(text, &schema))

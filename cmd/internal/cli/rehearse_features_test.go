@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // featureTrial runs commands on the variants of one deployment of the catalog.
@@ -127,7 +128,7 @@ func (f featureTrial) areCompatible(set, larger []string) bool {
 	if len(lists.Difference(own, settingsOf(f.spec(f.deployment, larger...), ""))) > 0 {
 		return false
 	}
-	_, problems := regions.Parse(f.topology(f.t, f.deployment, larger...), "topology.yaml")
+	_, problems := load.Parse(f.topology(f.t, f.deployment, larger...), "topology.yaml")
 	return len(problems.Errors()) == 0
 }
 

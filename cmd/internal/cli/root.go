@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // app is the state of one invocation: the process, its settings and its session.
@@ -67,7 +67,7 @@ func (a *app) rootCommand() *cobra.Command {
 		}
 		advice := fmt.Sprintf("see `%s --help`", cmd.CommandPath())
 		if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && invalid.GetFlag().Value.Type() == "duration" {
-			advice = regions.DurationHint(invalid.GetValue())
+			advice = load.DurationHint(invalid.GetValue())
 			err = fmt.Errorf("--%s: %q is not a valid duration", invalid.GetFlag().Name, invalid.GetValue())
 		}
 		return failure.WithHint(failure.InvalidInput(err), advice)

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/edit"
+	"quorate.dev/quorate/regions/load"
 )
 
 type scaleCmd struct{ *app }
@@ -119,7 +119,7 @@ func (a scaleCmd) editReplicaCounts(ctx context.Context, targets []string) (topo
 	if e.before, err = session.ReadFile(ctx, e.file, a.session.AlsoRead...); err != nil {
 		return e, nil, err
 	}
-	current, problems := regions.ParseWithProfile(e.before, e.file, session.ProfileOpener(e.file, a.session.AlsoRead))
+	current, problems := load.ParseWithProfile(e.before, e.file, session.ProfileOpener(e.file, a.session.AlsoRead))
 	if current == nil {
 		return e, nil, session.InvalidTopologyError{File: e.file, Problems: problems}
 	}

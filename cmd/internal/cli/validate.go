@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 type validateCmd struct{ *app }
@@ -74,7 +75,7 @@ func (a validateCmd) checkOverlays(declared session.TopologyFile) (regions.Probl
 	problems := slices.Clone(declared.Problems)
 	for _, line := range session.FlattenErrorMessages(err) {
 		problems = append(problems, regions.Problem{
-			Severity: regions.SeverityError, Code: regions.CodeOverlay, Path: path, Line: regions.LineOfPath(declared.Data,
+			Severity: regions.SeverityError, Code: load.CodeOverlay, Path: path, Line: load.LineOfPath(declared.Data,
 				declared.File, path),
 			Message: line, Hint: "fix this error, then re-run `quorate validate`",
 		})

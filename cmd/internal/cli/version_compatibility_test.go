@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // withChangesSinceRelease edits one cluster's released objects into today's. It lists every intended difference, and the changelog has
@@ -141,7 +142,7 @@ func TestOutputMatchesReleasedVersion(t *testing.T) {
 	forEachReleasedTopology(t, "testdata/released", func(t *testing.T, name string, d *session.Deployment) {
 		assertOnlyIntendedChanges(t, name, d)
 		released := readReleasedOutput(t, name)
-		canonical, err := regions.CanonicalYAML(d.Topology)
+		canonical, err := load.CanonicalYAML(d.Topology)
 		assert.NilError(t, err)
 		assert.Equal(t, string(canonical), released.Canonical)
 

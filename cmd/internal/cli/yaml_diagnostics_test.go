@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const (
@@ -134,7 +135,7 @@ func TestEveryYAMLFileGetsTheSameDiagnosis(t *testing.T) {
 			t.Run(name+" in "+file, func(t *testing.T) {
 				files := maps.Clone(valid)
 				files[file] = damage(files[file])
-				want, found := regions.DiagnoseText([]byte(files[file]), 0)
+				want, found := load.DiagnoseText([]byte(files[file]), 0)
 				assert.Assert(t, found)
 				command, special := commands[file]
 				if !special {
@@ -195,7 +196,7 @@ func TestHelmChartErrorsSuggestHelmTemplate(t *testing.T) {
 		globals         = "helmGlobals: {chartHome: charts}\n"
 		own             = "resources: [db.yaml]\n"
 		generator       = "{apiVersion: builtin, kind: HelmChartInflationGenerator, metadata: {name: db}, name: db}"
-		overlay, added  = regions.CodeOverlay, regions.CodeInvalidComponent
+		overlay, added  = load.CodeOverlay, load.CodeInvalidComponent
 	)
 	for name, test := range map[string]struct {
 		files map[string]string

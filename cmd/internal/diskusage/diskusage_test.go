@@ -11,12 +11,13 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // newThreeClusterFixture returns a deployment with one replica in each of three clusters, and no usage data yet.
 func newThreeClusterFixture(t *testing.T, profile string) (*regions.Topology, profiles.Hooks, []ClusterObservation) {
 	t.Helper()
-	topology, problems := regions.Parse(fmt.Appendf(nil, `apiVersion: quorate.dev/v1alpha1
+	topology, problems := load.Parse(fmt.Appendf(nil, `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: store}
 spec:

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Unusable certificates are refused before a replica starts, and renewed ones are loaded without a restart.
@@ -93,7 +94,7 @@ func (d *testDeployment) provideCertificates(ca *certificates.CA, cluster string
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	t, problems := regions.Parse(text, d.topologyPath())
+	t, problems := load.Parse(text, d.topologyPath())
 	if errs := problems.Errors(); len(errs) > 0 {
 		d.t.Fatal(errs)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Neither kind nor Docker runs here. The containers' TestFirstDeploymentScriptForKind tests cover the network and the installation.
@@ -29,7 +29,7 @@ func TestGuideScriptForKind(t *testing.T) {
 	file := filepath.Join(demo.Dir, "topology.yaml")
 	text, err := os.ReadFile(file)
 	assert.NilError(t, err)
-	topology, problems := regions.Parse(text, file)
+	topology, problems := load.Parse(text, file)
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	for cluster, region := range map[string]string{"usw1": "us-west1", "use1": "us-east1", "euw1": "europe-west1"} {
 		assert.Equal(t, topology.RegionOf(cluster), region)

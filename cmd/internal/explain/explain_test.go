@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/docs/schema"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 type schemaNode struct {
@@ -52,7 +52,7 @@ func TestEveryCodeAndFieldHasAnEntry(t *testing.T) {
 	assert.Assert(t, slices.Contains(root.paths(""), ".spec.regions[0].clusters[0].storage.size"))
 	for kind, queries := range map[string][]string{
 		kindField:            append(root.paths(""), "rollout.soak", "maxUnavailable"),
-		"validation problem": lists.Map(regions.ProblemCodes(), func(c regions.CodeDoc) string { return c.Code }),
+		"validation problem": lists.Map(load.ProblemCodes(), func(c load.CodeDoc) string { return c.Code }),
 		"state":              append(lists.Map(condition.CodesByPriority(), func(c condition.Code) string { return string(c) }), "Healthy"),
 		"safety check":       planner.CheckNames(),
 		"refusal":            {"[breaks-promise]", "ca-lost", "ca-keyless", "target-lagging"},

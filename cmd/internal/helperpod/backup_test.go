@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 const backedUpData = "snapshot data"
@@ -99,7 +100,7 @@ func newBackupOfRemovedCluster(t *testing.T) (Backup, *backupCluster) {
 	t.Helper()
 	data, err := os.ReadFile("../../../docs/examples/etcd/topology.yaml")
 	assert.NilError(t, err)
-	topology, _ := regions.Parse(data, "topology.yaml")
+	topology, _ := load.Parse(data, "topology.yaml")
 	profile, err := kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
 	token := &corev1.ProjectedVolumeSource{

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // These tests check the etcd profile's flag rules against the real programs.
@@ -90,7 +91,7 @@ func TestEtcdExitsExactlyIfTheFlagChecksPredictIt(t *testing.T) {
 			sts := map[string]any{"spec": map[string]any{"template": template}}
 			workload := manifest.NewWorkload(&regions.Topology{Spec: regions.Spec{Profile: "etcd"}}, regions.Cluster{}, sts, nil)
 			predicted := slices.ContainsFunc(workload.Findings(), func(f manifest.Finding) bool {
-				return f.Code == regions.CodeInvalidArgument && !f.Advisory
+				return f.Code == load.CodeInvalidArgument && !f.Advisory
 			})
 			assert.Check(t, etcdStarts(t, bin, flags) != predicted, "%s %s: predicted to exit: %t", container["image"], flags, predicted)
 		}

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 const testTopology = `
@@ -78,7 +79,7 @@ func desiredObjects(t *testing.T, dataDir, subPath string) []map[string]any {
 
 func parseTestTopology(t *testing.T) *regions.Topology {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(testTopology), "topology.yaml")
+	topology, problems := load.Parse([]byte(testTopology), "topology.yaml")
 	assert.Assert(t, topology != nil, problems)
 	return topology
 }

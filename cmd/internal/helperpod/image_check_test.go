@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func postgresExampleWith(t *testing.T, part string) *regions.Topology {
@@ -30,7 +31,7 @@ func postgresExampleWith(t *testing.T, part string) *regions.Topology {
 	whole["metadata"] = map[string]any{"name": "bank"}
 	text, err := yaml.Marshal(whole)
 	assert.NilError(t, err)
-	topology, problems := regions.Parse(text, "")
+	topology, problems := load.Parse(text, "")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	return topology
 }

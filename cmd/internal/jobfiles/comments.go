@@ -13,14 +13,15 @@ import (
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/internal/yamlnode"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // withoutComments returns the topology as a run records it, because comments may contain former secrets. It keeps them if re-encoding
 // would change a value, or the ID under which the Job records the topology.
 func withoutComments(parsed session.TopologyFile) []byte {
-	text, err := regions.StripComments(parsed.Data)
-	if again, _ := regions.StripComments([]byte(text)); err == nil && again == text {
-		if t, _ := regions.Parse([]byte(text), parsed.File); t != nil && isSameSpec(t, parsed) {
+	text, err := load.StripComments(parsed.Data)
+	if again, _ := load.StripComments([]byte(text)); err == nil && again == text {
+		if t, _ := load.Parse([]byte(text), parsed.File); t != nil && isSameSpec(t, parsed) {
 			return []byte(text)
 		}
 	}
@@ -29,7 +30,7 @@ func withoutComments(parsed session.TopologyFile) []byte {
 
 // isSameSpec compares without reading a profile directory.
 func isSameSpec(t *regions.Topology, parsed session.TopologyFile) bool {
-	original, _ := regions.Parse(parsed.Data, parsed.File)
+	original, _ := load.Parse(parsed.Data, parsed.File)
 	return reflect.DeepEqual(t, original)
 }
 

@@ -25,6 +25,7 @@ import (
 	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
+	"quorate.dev/quorate/regions/load"
 )
 
 func sampleTime() time.Time { return time.Unix(1_800_000_000, 0).UTC() }
@@ -85,7 +86,7 @@ func newSampleState(t *testing.T, name string, others []string) regions.ClusterS
 // newSnapshot returns three members in the clusters a, b and c, after edit has changed the observation of each.
 func newSnapshot(t *testing.T, edit func(*planner.Observation)) Snapshot {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+	topology, problems := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: db}
 spec:

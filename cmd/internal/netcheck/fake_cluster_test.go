@@ -31,6 +31,7 @@ import (
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 // fakeNetwork is two clusters, c1 and c2, whose API servers support what the probes use. Cluster cN has the pod address 10.N.0.5, the
@@ -62,7 +63,7 @@ type fakeCluster struct {
 
 func newFakeNetwork(t *testing.T, settings string) *fakeNetwork {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
+	topology, problems := load.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: cockroachdb, base: ./base, tls: {mode: disabled}, helperImage: "example.com/quorate:1", `+settings+`, regions: [
     {name: r1, clusters: [{name: c1, replicas: 2, podCIDRs: [10.1.0.0/16], nodeCIDRs: [10.101.0.0/16], dnsServers: [10.96.0.53]}]},
     {name: r2, clusters: [{name: c2, replicas: 1, podCIDRs: [10.2.0.0/16], nodeCIDRs: [10.102.0.0/16], dnsServers: [10.96.0.53]}]}]}}`), "")

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // namePrefix starts the name of every scratch deployment and namespace.
@@ -46,13 +47,13 @@ func (s scratchSpec) parse(file string, allowedDirs []string, extra int) (sessio
 	if err != nil {
 		return session.TopologyFile{}, err
 	}
-	data, err := regions.CanonicalYAML(topology)
+	data, err := load.CanonicalYAML(topology)
 	if err != nil {
 		return session.TopologyFile{}, err
 	}
 	parsed, _ := session.ParseTopology(data, file, allowedDirs...) // the problems are reported below, without misleading line numbers
 	// One cluster cannot have a layout that the profile requires.
-	problems := lists.Filter(parsed.Problems.Errors(), func(p regions.Problem) bool { return p.Code != regions.CodeUnsupportedLayout })
+	problems := lists.Filter(parsed.Problems.Errors(), func(p regions.Problem) bool { return p.Code != load.CodeUnsupportedLayout })
 	if len(problems) > 0 {
 		return parsed, failure.WithHint(failure.InvalidInput(fmt.Errorf("the scratch topology is invalid: %s: %s", problems[0].Path,
 			problems[0].Message)), "check the flags of `quorate profile test`. If they are correct, report this bug in quorate")

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 // ReadExistingObjects reads the objects in each cluster's namespace, in parallel. The error names every cluster that failed.
@@ -82,7 +83,7 @@ func readClusterDomain(ctx context.Context, c *kube.Cluster) string {
 // DiagnoseProfileHooks explains why the profile's commands fail in a database that is being adopted: its container may lack the client or
 // a client certificate. It returns "" if they work, or if the database binary is the client and needs no certificate.
 func (s *Session) DiagnoseProfileHooks(ctx context.Context, clusters []adopt.Cluster, topology []byte) string {
-	t, problems := regions.Parse(topology, "topology.yaml")
+	t, problems := load.Parse(topology, "topology.yaml")
 	if len(problems.Errors()) > 0 || t.Spec.TLS.Mode != regions.TLSSecret && !t.UsesMemberList() {
 		return ""
 	}

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/kustomize/adopt"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/preflight"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 // PreflightRegionExpansion reads the resources of the clusters of a multi-region expansion, and refuses overlapping pod CIDRs.
@@ -60,7 +60,7 @@ func lookUpClasses(ctx context.Context, c *kube.Cluster, classes []adopt.ClassRe
 // ProbeClusterConnectivity starts a temporary pod in each cluster of a topology that is not saved yet, and tests the connections between
 // them on the database's ports.
 func (s *Session) ProbeClusterConnectivity(ctx context.Context, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
-	t, problems := regions.Parse(topology, adopt.RegionExpansionFile)
+	t, problems := load.Parse(topology, adopt.RegionExpansionFile)
 	if errs := problems.Errors(); len(errs) > 0 {
 		return errs
 	}

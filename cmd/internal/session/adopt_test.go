@@ -13,11 +13,12 @@ import (
 	"quorate.dev/quorate/kustomize/adopt"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 // An adopted etcd gets its profile only if a ready member accepts the profile's commands, including reads of data.
 func TestAdoptedEtcdMustAcceptProfileHooks(t *testing.T) {
-	top, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
+	top, problems := load.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: etcd, base: ./base, advertised: "{pod}.db", tls: {mode: disabled}, dns: {zone: db.example.com},
   regions: [{name: r, clusters: [{name: c, replicas: 3}]}]}}`), "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, problems)

@@ -22,6 +22,7 @@ import (
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 // newFakeExecServer returns an API server that supports only exec. Exec is forbidden in pods that are not in the map.
@@ -74,7 +75,7 @@ func newClustersForServer(t *testing.T, server *httptest.Server) *Clusters {
 	assert.NilError(t, clientcmd.WriteToFile(*config, kubeconfig))
 	clusters, err := kube.Open(kubeconfig, contexts, kube.Options{Logger: slog.New(slog.DiscardHandler)})
 	assert.NilError(t, err)
-	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+	topology, problems := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 type webhookPort struct{ w *Clusters }
@@ -106,7 +107,7 @@ func (e *Evictor) attemptPorts(ctx context.Context, w *Clusters, observed []plan
 }
 
 func (e *Evictor) openClusters(text string) (*Clusters, error) {
-	t, problems := regions.ParseWithProfile([]byte(text), "topology", func(string) (fs.FS, error) { return e.Profile, nil })
+	t, problems := load.ParseWithProfile([]byte(text), "topology", func(string) (fs.FS, error) { return e.Profile, nil })
 	if errs := problems.Errors(); len(errs) > 0 {
 		return nil, fmt.Errorf("the webhook cannot read the recorded topology, so spec.evictionWebhook.image may be too old: %s", errs[0])
 	}

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // History lists a deployment's recent runs, newest first, as recorded in the reachable clusters.
@@ -51,7 +52,7 @@ func (s *Session) HistoryOf(w *Clusters, observed []planner.Observation) (_ Hist
 	if err != nil {
 		fmt.Fprintf(s.Narration, "some recorded runs could not be read:\n%v\n", err)
 	}
-	regions.FillRunChanges(planner.ReachableStates(observed), out.Runs, regions.ParseRecorded)
+	regions.FillRunChanges(planner.ReachableStates(observed), out.Runs, load.ParseRecorded)
 	for i := range out.Runs { // its Lease may not have expired yet
 		out.Runs[i].Alive = out.Runs[i].Alive && !s.HasLocalRunExited(out.Deployment, out.Runs[i].ID)
 	}

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const identityTopologyYAML = `apiVersion: quorate.dev/v1alpha1
@@ -159,7 +160,7 @@ func TestIdentityOmitsUnavailableVariables(t *testing.T) {
 	got := startContainer(t, d, id, builtPodSpec(t, d.Desired["two"], "db").Containers[0])
 	assert.Equal(t, got["/etc/quorate/replica-id"], "106")
 	assert.Equal(t, got["QUORATE_REPLICA_ID"]+got["QUORATE_ZONE"], "")
-	assert.Assert(t, slices.ContainsFunc(d.Problems, func(p regions.Problem) bool { return p.Code == regions.CodeUndefinedVariable }))
+	assert.Assert(t, slices.ContainsFunc(d.Problems, func(p regions.Problem) bool { return p.Code == load.CodeUndefinedVariable }))
 }
 
 func TestIdentityConflictsWithTheManifests(t *testing.T) {

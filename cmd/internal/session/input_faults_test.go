@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const (
@@ -75,14 +76,14 @@ func TestCertainFaultIsRefusedOnlyIfNew(t *testing.T) {
 			"profile-command", "profile.yaml:5", storeTopology, storeTopology,
 			[]string{"profile/profile.yaml", strings.Replace(storeProfile, "sh, /scripts/check", "sh, -c, echo, ping", 1)},
 		},
-		{regions.CodeScriptEncoding, "bin/health.sh", storeTopology, storeTopology, []string{"base/bin/health.sh", "dbctl ping\r\n"}},
-		{regions.CodeInvalidArgument, "topology.yaml:14", etcd, topologyWithPatches("etcd", addArgPatch("--enable-v2")), nil},
-		{regions.CodeInvalidArgument, "--old", storeTopology, storeTopology, []string{
+		{load.CodeScriptEncoding, "bin/health.sh", storeTopology, storeTopology, []string{"base/bin/health.sh", "dbctl ping\r\n"}},
+		{load.CodeInvalidArgument, "topology.yaml:14", etcd, topologyWithPatches("etcd", addArgPatch("--enable-v2")), nil},
+		{load.CodeInvalidArgument, "--old", storeTopology, storeTopology, []string{
 			"base/db.yaml", strings.Replace(storeManifests, "args: []", "command: [sh, -c, 'exec db --old']", 1), "profile/profile.yaml",
 			storeProfile + "commandLine: {start: 'db( |$)', checks: {versions: [v1.2], flags: [{removedIn: v1.1, names: [--old]}]}}\n",
 		}},
 		{
-			regions.CodeLoadBalancerAnnotation, "azure-load-balancer-internal", balanced,
+			load.CodeLoadBalancerAnnotation, "azure-load-balancer-internal", balanced,
 			strings.Replace(balanced, "{}", "{service.beta.kubernetes.io/azure-load-balancer-internal: 'True'}", 1), nil,
 		},
 	} {
@@ -115,7 +116,7 @@ func TestFaultyScriptMustBeFixedWhenItChanges(t *testing.T) {
 		return mustBuildDeployment(t, storeTopology, storeFiles("base/bin/health.sh", script)...)
 	}
 	running := simulateDeployed(t, build("dbctl ping\necho ok\r\n"))
-	assertRefusals(t, planner.Build(running.Observe(build("dbctl ping\r\necho ok\r\n").OfflinePlanInput())), regions.CodeScriptEncoding)
+	assertRefusals(t, planner.Build(running.Observe(build("dbctl ping\r\necho ok\r\n").OfflinePlanInput())), load.CodeScriptEncoding)
 }
 
 func TestInstallationPlanHasExpandedAnnotations(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const codeDataMoved = "data-volume-changed"
@@ -50,8 +51,8 @@ func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 			jsonPatchAdd(mount+"/subPath", "data"):                         {codeDataMoved},
 			jsonPatchAdd(mount+"/subPathExpr", "$(POD_NAME)"):              {codeDataMoved},
 			jsonPatchAdd(mount+"/mountPath", "/cockroach"):                 {codeDataMoved},
-			jsonPatchAdd(mount+"/mountPath", "/data"):                      {regions.CodeDataNotOnPVC, codeDataMoved},
-			jsonPatchAdd(firstContainerPath+"/volumeMounts", "[]"):         {regions.CodeDataNotOnPVC, codeDataMoved},
+			jsonPatchAdd(mount+"/mountPath", "/data"):                      {load.CodeDataNotOnPVC, codeDataMoved},
+			jsonPatchAdd(firstContainerPath+"/volumeMounts", "[]"):         {load.CodeDataNotOnPVC, codeDataMoved},
 			addArgPatch("--store=/cockroach/cockroach-data/two"):           nil,
 			jsonPatchAdd(mount+"/mountPath", "/cockroach/cockroach-data/"): nil,
 			mountEmptyDirPatch("/tmp"):                                     nil,
@@ -60,7 +61,7 @@ func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 			addArgPatch("--wal-dir=/var/lib/etcd/wal"):             {codeDataMoved},
 			jsonPatchAdd(mount+"/mountPath", "/var/lib/etcd/data"): {codeDataMoved},
 			jsonPatchAdd(firstContainerPath+"/volumeMounts/-", "{name: datadir, mountPath: /var/lib/etcd/data/member/wal, subPath: "+
-				"wal}"): {codeDataMoved, regions.CodeMountInDataDirectory},
+				"wal}"): {codeDataMoved, load.CodeMountInDataDirectory},
 			jsonPatchAdd(mount+"/mountPath", "/var/lib/etcd/data") + jsonPatchAdd(mount+"/subPath",
 				"data"): nil,
 		},
@@ -73,7 +74,7 @@ func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 				in.SkipDataVolumeChecks = true
 				plan := planner.Build(in)
 				// The flag permits a move. It does not permit a mount that prevents a replica from being initialised.
-				assertRefusals(t, plan, lists.Filter(codes, func(code string) bool { return code == regions.CodeMountInDataDirectory })...)
+				assertRefusals(t, plan, lists.Filter(codes, func(code string) bool { return code == load.CodeMountInDataDirectory })...)
 				assert.DeepEqual(t, planner.Save(plan, in).Basis.OverrideFlags(), []string{"--skip-data-volume-checks"})
 			})
 		}
@@ -96,7 +97,7 @@ func TestExistingManifestFaultDoesNotBlockOperations(t *testing.T) {
 	assert.Assert(t, plan(topology).Empty())
 	assertRefusals(t, planner.BuildRestart(clusters.Observe(deployed.OfflinePlanInput()), planner.Restart{}))
 	assertRefusals(t, plan(topologyWithPatches("cockroachdb", append(faults, addArgPatch("--store=/mnt/three"))...)),
-		regions.CodeDataNotOnPVC)
+		load.CodeDataNotOnPVC)
 	for _, change := range sampling.Subset(t, 2, [][2]string{
 		{"v25.4.1", "v25.4.2"},
 		{"replicas: 3", "replicas: 4"},
@@ -114,7 +115,7 @@ func TestManifestFaultCannotSpreadToOtherClusters(t *testing.T) {
 	clusters := simulateDeployed(t, mustBuildDeployment(t, inOne, "p.yaml", addArgPatch("--unsafe-no-fsync")))
 	in := clusters.Observe(mustBuildDeployment(t, topologyWithPatches("etcd", addArgPatch("--unsafe-no-fsync"))).OfflinePlanInput())
 	plan := planner.Build(in)
-	assertRefusals(t, plan, regions.CodeUnsafeFlag)
+	assertRefusals(t, plan, load.CodeUnsafeFlag)
 	assert.Equal(t, len(plan.Refusals), 2)
 	in.GoesBack = true // a rollback may restore a fault that ran before
 	assertRefusals(t, planner.Build(in))
@@ -131,13 +132,13 @@ func TestNoReplicaStartsWithADestructiveFlag(t *testing.T) {
 		return planner.Build(clusters.Observe(mustBuildDeployment(t, topology).OfflinePlanInput()))
 	}
 	assertRefusals(t, plan(flagged))
-	assertRefusals(t, plan(strings.Replace(flagged, "v3.6.16", "v3.6.17", 1)), regions.CodeDestructiveFlag)
-	assertRefusals(t, plan(strings.Replace(flagged, "replicas: 1", "replicas: 2", 2)), regions.CodeDestructiveFlag)
+	assertRefusals(t, plan(strings.Replace(flagged, "v3.6.16", "v3.6.17", 1)), load.CodeDestructiveFlag)
+	assertRefusals(t, plan(strings.Replace(flagged, "replicas: 1", "replicas: 2", 2)), load.CodeDestructiveFlag)
 	// A restart uses the running template, so it is refused even after the flag has been removed from the topology.
 	corrected := clusters.Observe(mustBuildDeployment(t, dynamic()).OfflinePlanInput())
-	assertRefusals(t, planner.BuildRestart(corrected, planner.Restart{}), regions.CodeDestructiveFlag)
+	assertRefusals(t, planner.BuildRestart(corrected, planner.Restart{}), load.CodeDestructiveFlag)
 	_, replacement := clusters.Replace(deployed.OfflinePlanInput(), regions.ReplicaID{Cluster: "one", Pool: "db"})
-	assertRefusals(t, replacement, regions.CodeDestructiveFlag)
+	assertRefusals(t, replacement, load.CodeDestructiveFlag)
 
 	removal := planner.Build(corrected)
 	assertRefusals(t, removal)
@@ -202,21 +203,21 @@ func TestManifestFaultsInScriptsAndConfigMaps(t *testing.T) {
 		"script": {etcdContainerWithScript(etcdStartCommand + dataDir), "", ""},
 		"directory in a script": {
 			etcdContainerWithScript("D=/var/etcd; " + etcdStartCommand + " --data-dir $D"), "",
-			regions.CodeDataNotOnPVC,
+			load.CodeDataNotOnPVC,
 		},
 		"unknown directory": {etcdContainerWithScript(etcdStartCommand + " --data-dir $(cat /etc/dir)"), "", ""},
 		"no directory, no PVC": {
 			"command: [sh, -c, '" + etcdStartCommand + "']}, {name: other, image: 'a:1', volumeMounts: [{name: data, mountPath: " +
 				"/data}]", "",
-			regions.CodeDataNotOnPVC,
+			load.CodeDataNotOnPVC,
 		},
 		"directory from envFrom": {
 			etcdContainerWithScript(etcdStartCommand) + envFrom,
-			configMapGeneratorYAML("ETCD_DATA_DIR=/var/etcd"), regions.CodeDataNotOnPVC,
+			configMapGeneratorYAML("ETCD_DATA_DIR=/var/etcd"), load.CodeDataNotOnPVC,
 		},
 		"conflict from envFrom": {
 			etcdContainerWithScript(etcdStartCommand+dataDir) + envFrom, configMapGeneratorYAML("ETCD_DATA_DIR=/data"),
-			regions.CodeFlagAndVariable,
+			load.CodeFlagAndVariable,
 		},
 		"variable unset": {
 			etcdContainerWithScript("unset ETCD_DATA_DIR; "+etcdStartCommand+dataDir) + envFrom,
@@ -226,29 +227,29 @@ func TestManifestFaultsInScriptsAndConfigMaps(t *testing.T) {
 			" --data-dir $ETCD_DATA_DIR"), "", ""},
 		"variable exported": {
 			etcdContainerWithScript("export ETCD_DATA_DIR=/data; " + etcdStartCommand + dataDir), "",
-			regions.CodeFlagAndVariable,
+			load.CodeFlagAndVariable,
 		},
 		"inline variable": {
 			etcdContainerWithScript("ETCD_FORCE_NEW_CLUSTER=true " + etcdStartCommand + dataDir), "",
-			regions.CodeDestructiveFlag,
+			load.CodeDestructiveFlag,
 		},
 		"env command": {
 			etcdContainerWithScript("exec env ETCD_FORCE_NEW_CLUSTER=1 etcd" + dataDir), "",
-			regions.CodeDestructiveFlag,
+			load.CodeDestructiveFlag,
 		},
 		"variable of another program": {etcdContainerWithScript("ETCD_DATA_DIR=/x prepare; " + etcdStartCommand + dataDir), "", ""},
-		"default directory":           {etcdContainerWithScript(etcdStartCommand) + ", workingDir: /tmp", "", regions.CodeDataNotOnPVC},
+		"default directory":           {etcdContainerWithScript(etcdStartCommand) + ", workingDir: /tmp", "", load.CodeDataNotOnPVC},
 		"default directory after cd":  {etcdContainerWithScript("cd /data && "+etcdStartCommand) + ", workingDir: /tmp", "", ""},
 		"flag in one branch": {
 			etcdContainerWithScript("if [ -f /data/recover ]; then " + etcdStartCommand + dataDir + " --force-new-cluster; fi; " +
 				etcdStartCommand + dataDir), "",
-			regions.CodeUnsafeFlag,
+			load.CodeUnsafeFlag,
 		},
 		"file":              {fromFile, configMapGeneratorYAML("etcd.yaml=data-dir: /data/etcd"), ""},
-		"directory in file": {fromFile, configMapGeneratorYAML("etcd.yaml=data-dir: /var/etcd"), regions.CodeDataNotOnPVC},
+		"directory in file": {fromFile, configMapGeneratorYAML("etcd.yaml=data-dir: /var/etcd"), load.CodeDataNotOnPVC},
 		"flag in file": {
 			fromFile, configMapGeneratorYAML("etcd.yaml={data-dir: /data, force-new-cluster: true}"),
-			regions.CodeDestructiveFlag,
+			load.CodeDestructiveFlag,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -324,7 +325,7 @@ func TestStoragePatchIsRefusedOnlyWhenNew(t *testing.T) {
 	size := jsonPatchAdd("/spec/volumeClaimTemplates/0/spec/resources/requests/storage", "150Gi")
 	clusters := simulateDeployed(t, mustBuildDeployment(t, topologyWithPatches("etcd")))
 	both := strings.Replace(topologyWithPatches("etcd", size), "100Gi", "200Gi", 1)
-	assertRefusals(t, planner.Build(clusters.Observe(mustBuildDeployment(t, both).OfflinePlanInput())), regions.CodeStorageOverridden)
+	assertRefusals(t, planner.Build(clusters.Observe(mustBuildDeployment(t, both).OfflinePlanInput())), load.CodeStorageOverridden)
 
 	// With one replica in three zones, two StatefulSets of the patched cluster have none.
 	perZone := strings.Replace(topologyWithPatches("etcd"), "name: one,", "name: one, patches: [{target: {kind: StatefulSet}, path: "+
@@ -338,5 +339,5 @@ func TestRollbackOfExpansionReportsNoStorageOverride(t *testing.T) {
 	in := simulateDeployed(t, expanded).Observe(mustBuildDeployment(t, topologyWithPatches("etcd")).OfflinePlanInput())
 	in.GoesBack = true
 	notes := strings.Join(planner.Build(in).Notes, "\n")
-	assert.Check(t, strings.Contains(notes, "200Gi") && !strings.Contains(notes, regions.CodeStorageOverridden), notes)
+	assert.Check(t, strings.Contains(notes, "200Gi") && !strings.Contains(notes, load.CodeStorageOverridden), notes)
 }

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // findingWithSource is a fault in the built objects of a cluster, with the topology entry that causes it, such as spec.patches[0].
@@ -30,7 +31,7 @@ func (d *Deployment) checkManifests() {
 		c, _ := d.Topology.ClusterByName(overlay.Cluster)
 		for _, f := range slices.Concat(d.traceFindingSources(c, reported), d.findMisdirectedPatches(c, overlay)) {
 			if _, known := lines[f.source]; !known {
-				lines[f.source] = regions.LineOfPath(d.topologyFile.Data, d.File, f.source)
+				lines[f.source] = load.LineOfPath(d.topologyFile.Data, d.File, f.source)
 			}
 			d.findingSources[f.Key(c.Name)] = fmt.Sprintf("%s at %s:%d", f.source, d.File, lines[f.source])
 			if _, file, found := strings.Cut(f.FindFile(d.Rendering.Files), "/"); found { // below base/ or topology/
@@ -63,8 +64,8 @@ func (d *Deployment) isReportedElsewhere(c regions.Cluster, f findingWithSource)
 	if f.source != specBaseField {
 		return false
 	}
-	return f.Code == regions.CodePlacementWeakened ||
-		f.Code == regions.CodeDataNotOnPVC && slices.ContainsFunc(d.Desired[c.Name], func(set map[string]any) bool {
+	return f.Code == load.CodePlacementWeakened ||
+		f.Code == load.CodeDataNotOnPVC && slices.ContainsFunc(d.Desired[c.Name], func(set map[string]any) bool {
 			ref := planner.RefOf(set)
 			return ref.IsBuiltinKind(f.Kind) && ref.Name == f.Name && !manifest.MountsPersistentVolume(set)
 		})

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const (
@@ -103,7 +104,7 @@ type manifestCase struct {
 }
 
 func dataVolumeCases() []manifestCase {
-	const crdb, code = "cockroachdb", regions.CodeDataNotOnPVC
+	const crdb, code = "cockroachdb", load.CodeDataNotOnPVC
 	one := func(patch string) []string { return []string{patch} }
 	return []manifestCase{
 		{"replaced volumeMounts", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts", "[]")), code, false},
@@ -141,22 +142,22 @@ func flagCases() []manifestCase {
 	}
 	fromSecret := jsonPatchAdd(firstContainerPath+"/env/-", "{name: ETCD_FORCE_NEW_CLUSTER, valueFrom: {secretKeyRef: {name: s, key: k}}}")
 	return []manifestCase{
-		etcd("force-new-cluster", addArgPatch("--force-new-cluster"), regions.CodeDestructiveFlag),
-		etcd("with one dash", addArgPatch("-force-new-cluster=true"), regions.CodeDestructiveFlag),
-		etcd("by variable", addEnvPatch("ETCD_FORCE_NEW_CLUSTER", "1"), regions.CodeDestructiveFlag),
+		etcd("force-new-cluster", addArgPatch("--force-new-cluster"), load.CodeDestructiveFlag),
+		etcd("with one dash", addArgPatch("-force-new-cluster=true"), load.CodeDestructiveFlag),
+		etcd("by variable", addEnvPatch("ETCD_FORCE_NEW_CLUSTER", "1"), load.CodeDestructiveFlag),
 		etcd("turned off", addArgPatch("--force-new-cluster=false"), ""),
 		etcd("turned off again", addArgPatch("--force-new-cluster")+addArgPatch("--force-new-cluster=false"), ""),
-		etcd("with an unknown value", fromSecret, regions.CodeUnsafeFlag),
-		etcd("no fsync", addArgPatch("--unsafe-no-fsync"), regions.CodeUnsafeFlag),
-		etcd("quota twice", addEnvPatch("ETCD_QUOTA_BACKEND_BYTES", "8589934592"), regions.CodeFlagAndVariable),
-		etcd("retention twice", addEnvPatch("ETCD_AUTO_COMPACTION_RETENTION", "5m"), regions.CodeFlagAndVariable),
-		etcd("data directory twice", addEnvPatch("ETCD_DATA_DIR", "/var/lib/etcd/data"), regions.CodeFlagAndVariable),
-		etcd("empty variable", addEnvPatch("ETCD_NAME", ""), regions.CodeFlagAndVariable),
+		etcd("with an unknown value", fromSecret, load.CodeUnsafeFlag),
+		etcd("no fsync", addArgPatch("--unsafe-no-fsync"), load.CodeUnsafeFlag),
+		etcd("quota twice", addEnvPatch("ETCD_QUOTA_BACKEND_BYTES", "8589934592"), load.CodeFlagAndVariable),
+		etcd("retention twice", addEnvPatch("ETCD_AUTO_COMPACTION_RETENTION", "5m"), load.CodeFlagAndVariable),
+		etcd("data directory twice", addEnvPatch("ETCD_DATA_DIR", "/var/lib/etcd/data"), load.CodeFlagAndVariable),
+		etcd("empty variable", addEnvPatch("ETCD_NAME", ""), load.CodeFlagAndVariable),
 		etcd("variable without a flag", addEnvPatch("ETCD_LOG_LEVEL", "warn"), ""),
-		etcd("quota with a unit", addArgPatch("--quota-backend-bytes=8G"), regions.CodeInvalidArgument),
-		etcd("duration without a unit", addEnvPatch("ETCD_GRPC_KEEPALIVE_TIMEOUT", "20"), regions.CodeInvalidArgument),
+		etcd("quota with a unit", addArgPatch("--quota-backend-bytes=8G"), load.CodeInvalidArgument),
+		etcd("duration without a unit", addEnvPatch("ETCD_GRPC_KEEPALIVE_TIMEOUT", "20"), load.CodeInvalidArgument),
 		etcd("value as the next argument", addArgPatch("--snapshot-count")+addArgPatch("5000"), ""),
-		{"flag and value as one argument", "cockroachdb", []string{addArgPatch("--cache 35%")}, regions.CodeInvalidArgument, false},
+		{"flag and value as one argument", "cockroachdb", []string{addArgPatch("--cache 35%")}, load.CodeInvalidArgument, false},
 		{"flag and variable where the flag wins", "cockroachdb", []string{addEnvPatch("COCKROACH_INSECURE", "true")}, "", false},
 	}
 }
@@ -165,7 +166,7 @@ func topologyOverrideCases() []manifestCase {
 	crdb := func(name, patch, code string) manifestCase {
 		return manifestCase{name, "cockroachdb", []string{patch}, code, false}
 	}
-	const storage, placement = regions.CodeStorageOverridden, regions.CodePlacementWeakened
+	const storage, placement = load.CodeStorageOverridden, load.CodePlacementWeakened
 	const zone, spread = "topology.kubernetes.io/zone", podSpecPath + "/topologySpreadConstraints"
 	nodeAffinity := "{requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [%s]}]}}"
 	return []manifestCase{
@@ -194,7 +195,7 @@ func topologyOverrideCases() []manifestCase {
 
 func schemaCases() []manifestCase {
 	crdb := func(name, code string, patches ...string) manifestCase {
-		onlyWarns := code == regions.CodePatchTargetsSidecar || code == regions.CodeUndefinedVariable
+		onlyWarns := code == load.CodePatchTargetsSidecar || code == load.CodeUndefinedVariable
 		return manifestCase{name, "cockroachdb", patches, code, onlyWarns}
 	}
 	sidecar := podSpecMergePatch("{containers: [{name: agent, image: 'agent:1', args: [-v]}]}")
@@ -202,20 +203,20 @@ func schemaCases() []manifestCase {
 		return "- {op: test, path: " + firstContainerPath + "/name, value: " + name + "}\n"
 	}
 	return []manifestCase{
-		crdb("misplaced field", regions.CodeUnknownManifestField, jsonPatchAdd("/spec/tolerations", "[]")),
-		crdb("misspelt field", regions.CodeUnknownManifestField, jsonPatchAdd(firstContainerPath+"/Resources", "{}")),
-		crdb("duplicate variable", regions.CodeDuplicateEntry, addEnvPatch("TZ", "UTC")+addEnvPatch("TZ", "CET")),
-		crdb("duplicate port", regions.CodeDuplicateEntry, jsonPatchAdd(firstContainerPath+"/ports/-", "{containerPort: 8080}")),
+		crdb("misplaced field", load.CodeUnknownManifestField, jsonPatchAdd("/spec/tolerations", "[]")),
+		crdb("misspelt field", load.CodeUnknownManifestField, jsonPatchAdd(firstContainerPath+"/Resources", "{}")),
+		crdb("duplicate variable", load.CodeDuplicateEntry, addEnvPatch("TZ", "UTC")+addEnvPatch("TZ", "CET")),
+		crdb("duplicate port", load.CodeDuplicateEntry, jsonPatchAdd(firstContainerPath+"/ports/-", "{containerPort: 8080}")),
 		crdb("same port, other protocol", "", jsonPatchAdd(firstContainerPath+"/ports/-", "{containerPort: 8080, protocol: UDP}")),
-		crdb("toleration effect", regions.CodeInvalidEnum, jsonPatchAdd(podSpecPath+"/tolerations", "[{key: a, effect: noSchedule}]")),
-		crdb("access mode", regions.CodeInvalidEnum, jsonPatchAdd("/spec/volumeClaimTemplates/0/spec/accessModes", "[RWO]")),
-		crdb("index after a sidecar", regions.CodePatchTargetsSidecar, sidecar, addArgPatch("--cache=35%")),
-		crdb("new field after a sidecar", regions.CodePatchTargetsSidecar, sidecar, jsonPatchAdd(firstContainerPath+"/workingDir", "/x")),
+		crdb("toleration effect", load.CodeInvalidEnum, jsonPatchAdd(podSpecPath+"/tolerations", "[{key: a, effect: noSchedule}]")),
+		crdb("access mode", load.CodeInvalidEnum, jsonPatchAdd("/spec/volumeClaimTemplates/0/spec/accessModes", "[RWO]")),
+		crdb("index after a sidecar", load.CodePatchTargetsSidecar, sidecar, addArgPatch("--cache=35%")),
+		crdb("new field after a sidecar", load.CodePatchTargetsSidecar, sidecar, jsonPatchAdd(firstContainerPath+"/workingDir", "/x")),
 		crdb("index before a sidecar", "", addArgPatch("--cache=35%"), sidecar),
 		crdb("index with a test", "", sidecar, testName("agent")+addArgPatch("--cache=35%")),
-		crdb("variable inserted first", regions.CodeUndefinedVariable,
+		crdb("variable inserted first", load.CodeUndefinedVariable,
 			podSpecMergePatch("{containers: [{name: cockroachdb, env: [{name: LOG, value: /$(POD_NAME)}]}]}")),
-		crdb("undefined variable", regions.CodeUndefinedVariable, addArgPatch("--attrs=$(RACK)")),
+		crdb("undefined variable", load.CodeUndefinedVariable, addArgPatch("--attrs=$(RACK)")),
 		crdb("variable appended", "", addEnvPatch("LOG", "/$(POD_NAME)")),
 		crdb("escaped reference", "", addEnvPatch("LOG", "$$(RACK)")),
 	}
@@ -302,7 +303,7 @@ func TestPatchesInHintsWork(t *testing.T) {
 		"livenessProbe": "{exec: {command: [UTC]}}",
 		"affinity":      "{nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 77}]}}",
 	} {
-		_, problems := regions.Parse([]byte(topologyWithPatches("cockroachdb")+"  "+field+": x\n"), "topology.yaml")
+		_, problems := load.Parse([]byte(topologyWithPatches("cockroachdb")+"  "+field+": x\n"), "topology.yaml")
 		_, patches, _ := strings.Cut(problems.Errors()[0].Hint, "patches: ")
 		plain, err := buildDeployment(t, topologyWithPatches("cockroachdb"))
 		assert.NilError(t, err)

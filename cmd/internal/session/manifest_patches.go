@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // invalidTopologyError returns the problems, with their line numbers, as an error, or nil if there are none.
@@ -28,7 +29,7 @@ func (d TopologyFile) invalidTopologyError(problems regions.Problems) error {
 
 func (d TopologyFile) withLineNumbers(problems regions.Problems) regions.Problems {
 	for i := range problems {
-		problems[i].Line = regions.LineOfPath(d.Data, d.File, problems[i].Path)
+		problems[i].Line = load.LineOfPath(d.Data, d.File, problems[i].Path)
 	}
 	return problems
 }
@@ -141,10 +142,10 @@ func (a *patchChecker) explainFailure(cluster string, addition regions.Customiza
 func (a *patchChecker) recordProblem(addition regions.Customization, err error) {
 	a.faultyPaths[addition.Path] = true
 	p := regions.Problem{
-		Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: addition.Path,
+		Severity: regions.SeverityError, Code: load.CodeInvalidPatch, Path: addition.Path,
 	}
 	if addition.Component != "" {
-		p.Code = regions.CodeInvalidComponent
+		p.Code = load.CodeInvalidComponent
 	}
 	if explained, ok := errors.AsType[patchOperationError](err); ok {
 		p.Hint = explained.hint

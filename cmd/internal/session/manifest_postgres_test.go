@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const postgresWithProxies = `apiVersion: quorate.dev/v1alpha1
@@ -75,9 +76,9 @@ func TestMountsInDataDirectories(t *testing.T) {
 		}
 		d, err := buildDeployment(t, topology)
 		assert.NilError(t, err, "%v", c)
-		warnings, refusals := warningsWithCode(d, regions.CodeMountInDataDirectory), strings.Join(refusalCodes(installationPlan(d)), " ")
+		warnings, refusals := warningsWithCode(d, load.CodeMountInDataDirectory), strings.Join(refusalCodes(installationPlan(d)), " ")
 		assert.Check(t, (len(warnings) > 0) == (c.want != accepted), "%v: %v", c, warnings)
-		assert.Check(t, refusals == map[int]string{refused: regions.CodeMountInDataDirectory}[c.want], "%v: %s", c, refusals)
+		assert.Check(t, refusals == map[int]string{refused: load.CodeMountInDataDirectory}[c.want], "%v: %s", c, refusals)
 	}
 }
 
@@ -100,7 +101,7 @@ func TestConnectionStringFollowsTheBuiltService(t *testing.T) {
 		assert.NilError(t, err, "%v", c)
 		_, rest, _ := strings.Cut(endpoints.ConnectionString(d.Topology, d.Desired), ".svc:")
 		port, _, _ := strings.Cut(rest, "/")
-		assert.Check(t, port == c.port && len(warningsWithCode(d, regions.CodeEndpointNotServed)) == c.warnings,
+		assert.Check(t, port == c.port && len(warningsWithCode(d, load.CodeEndpointNotServed)) == c.warnings,
 			"%v: %s %v", c, port, d.Problems)
 	}
 }

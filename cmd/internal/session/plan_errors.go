@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // VerifyClusterIdentities returns an error if a context points to a different cluster than the recorded one. In an evacuated region, it
@@ -151,7 +152,7 @@ func (w *Clusters) ValidateExcludedRegions(observed []planner.Observation) error
 	for _, region := range w.PartialInput.Without {
 		clusters := planner.ClustersInRegions(w.Topology, []string{region})
 		switch {
-		case len(clusters) == 0 && regions.WasRegionRecorded(planner.ReachableStates(observed), region, regions.ParseRecorded):
+		case len(clusters) == 0 && regions.WasRegionRecorded(planner.ReachableStates(observed), region, load.ParseRecorded):
 			w.PartialInput.Without = slices.DeleteFunc(slices.Clone(w.PartialInput.Without),
 				func(name string) bool { return name == region })
 		case len(clusters) == 0:

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // placedTopologyYAML has every kind of workload. Each <PLACE> is where a test can add a field.
@@ -105,7 +106,7 @@ func TestHintsSuggestNoPatchThatFails(t *testing.T) {
 	for place, tt := range map[string]struct{ field, want string }{
 		"etcd": {"env: []", "/initContainers/"}, "spec": {"extraArgs: []", "spec.parameters"},
 	} {
-		_, problems := regions.Parse([]byte(placedTopology(place, tt.field)), "")
+		_, problems := load.Parse([]byte(placedTopology(place, tt.field)), "")
 		hint := problems.Errors()[0].Hint
 		assert.Assert(t, strings.Contains(hint, tt.want) && !strings.Contains(hint, "patches: ["), hint)
 	}
@@ -132,7 +133,7 @@ func TestPullSecretWarning(t *testing.T) {
 			for round := 0; ; round++ { // a workload that gets the Secret can reveal another registry
 				d, err := buildDeployment(t, placedTopology("spec", "patches: ["+tt.patches+"]"))
 				assert.NilError(t, err)
-				warnings := lists.Filter(d.Problems, func(p regions.Problem) bool { return p.Code == regions.CodePullSecretMissing })
+				warnings := lists.Filter(d.Problems, func(p regions.Problem) bool { return p.Code == load.CodePullSecretMissing })
 				if len(warnings) == 0 {
 					assert.Equal(t, round == 0, tt.fixed == "")
 					if round > 0 {

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 // removedClusterSet holds the clusters that the state ConfigMaps list but the topology file does not. They remain part of the topology
@@ -57,7 +58,7 @@ func (w *Clusters) observeRemovedClusters(ctx context.Context, remaining []plann
 	if w.removedClusters.rediscover {
 		file := regions.WithoutRemovedClusters(cmp.Or(w.PartialInput.FileTopology, w.Topology))
 		voters := planner.SeparateTombstonedClusters(planner.Input{Topology: w.Topology, Observed: remaining}).Observed
-		if err := w.setRemovedClusters(regions.ClustersToRemove(file, planner.ReachableStates(voters), regions.ParseRecorded)); err != nil {
+		if err := w.setRemovedClusters(regions.ClustersToRemove(file, planner.ReachableStates(voters), load.ParseRecorded)); err != nil {
 			return nil, err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 // tombstoneTimeout is how long a command waits for a tombstoned cluster that it does not need. Most of them never return.
@@ -182,7 +183,7 @@ func (c tombstonedCluster) observe(ctx context.Context, giveUp <-chan struct{}) 
 			return planner.Observation{Cluster: name, Unreachable: kube.WithoutClusterName(err).Error()}
 		}
 	}
-	removed := c.tombstone.AsRemovedCluster(record, regions.ParseRecorded)
+	removed := c.tombstone.AsRemovedCluster(record, load.ParseRecorded)
 	c.Topology = regions.WithRemovedClusters(regions.WithoutClusters(c.Topology, c.ClusterNames()), []regions.RemovedCluster{removed})
 	scope := c.newRemovedClusterScope(removed.Cluster)
 	for _, ref := range record.Inventory {
@@ -282,7 +283,7 @@ func (w *Clusters) withClustersToCleanUp(plan *planner.Plan, observed []planner.
 	var added []regions.RemovedCluster
 	for _, c := range w.PartialInput.ClustersToCleanUp() {
 		observed, added = append(slices.Clone(observed), c.Observed), append(added,
-			c.AsRemovedCluster(c.Observed.State.Record, regions.ParseRecorded))
+			c.AsRemovedCluster(c.Observed.State.Record, load.ParseRecorded))
 	}
 	return regions.WithRemovedClusters(w.Topology, added), observed
 }

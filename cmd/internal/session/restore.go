@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // LostClusterSelection is how the user names the clusters that a restore or recovery continues without.
@@ -122,7 +123,7 @@ func (w *Clusters) addLostClusters(ctx context.Context, file *regions.Topology, 
 ) (observed []planner.Observation, selected []string, err error) {
 	kept := w.Topology
 	isOnOtherSide := func(s regions.ClusterState) bool { return kept.RegionOf(s.Cluster) == "" }
-	others := regions.ClustersOutside(kept, file, planner.ReachableStates(remaining), selection.selects, regions.ParseRecorded)
+	others := regions.ClustersOutside(kept, file, planner.ReachableStates(remaining), selection.selects, load.ParseRecorded)
 	for found := true; found; {
 		if err := w.setRemovedClusters(others); err != nil {
 			return nil, nil, err
@@ -131,7 +132,7 @@ func (w *Clusters) addLostClusters(ctx context.Context, file *regions.Topology, 
 			return nil, nil, err
 		}
 		otherSide := lists.Filter(planner.ReachableStates(observed), isOnOtherSide)
-		added := regions.ClustersToRemove(w.Topology, otherSide, regions.ParseRecorded)
+		added := regions.ClustersToRemove(w.Topology, otherSide, load.ParseRecorded)
 		if found = len(selection.Keep) > 0 && len(added) > 0; found {
 			others = slices.Concat(others, added)
 		}

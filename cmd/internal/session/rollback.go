@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // PrepareRollback observes the clusters against an earlier run's topology. If run is empty, it picks the latest successful run with
@@ -29,7 +30,7 @@ func (s *Session) PrepareRollback(
 	if len(planner.ReachableStates(observed)) == 0 {
 		return fail(UnreachableError(observed))
 	}
-	target, err := w.votingClusters().FindRollbackTarget(planner.ReachableStates(observed), run, s.Now(), regions.ParseRecorded)
+	target, err := w.votingClusters().FindRollbackTarget(planner.ReachableStates(observed), run, s.Now(), load.ParseRecorded)
 	if err != nil {
 		return fail(failure.WithHint(failure.InvalidInput(err), "pick a run ID from `quorate history`, then run `quorate rollback --to "+
 			"RUN`. "+

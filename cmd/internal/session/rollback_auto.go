@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // votingClusters omits the clusters of excluded regions.
@@ -89,7 +90,7 @@ func (s *Session) ObserveForRollback(ctx context.Context, current *Clusters, tar
 // never suggests a command that would be refused. It changes nothing.
 func (s *Session) SuggestRollback(ctx context.Context, w *Clusters, observed []planner.Observation) *regions.RollbackSuggestion {
 	out, target := w.votingClusters().SuggestRollback(planner.ReachableStates(observed), planner.RollbackDigest(w.Topology,
-		w.Desired), s.Now(), regions.ParseRecorded)
+		w.Desired), s.Now(), load.ParseRecorded)
 	if out == nil {
 		return nil
 	}

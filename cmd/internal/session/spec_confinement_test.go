@@ -11,6 +11,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // secretMarker is in every file outside the work tree, and must never appear in output.
@@ -238,7 +239,7 @@ func TestBaseOutsideWorkTreeIsRejected(t *testing.T) {
 		assert.Assert(t, err != nil)
 		assert.Assert(t, errors.As(err, &invalid), errText)
 		p := invalid.Problems[0]
-		assert.Assert(t, p.Code == regions.CodeInvalidBase && p.Path == "spec.base" && p.Line == 6 &&
+		assert.Assert(t, p.Code == load.CodeInvalidBase && p.Path == "spec.base" && p.Line == 6 &&
 			p.Severity == regions.SeverityError, errText)
 	}
 }

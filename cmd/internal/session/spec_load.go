@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/kustomize/manifest"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Deployment is a topology with everything that can be derived from it offline.
@@ -61,7 +62,7 @@ type TopologyFile struct {
 
 // recordedText returns the topology as a run records it.
 func (d TopologyFile) recordedText() (string, error) {
-	text, err := regions.StripComments(d.Data)
+	text, err := load.StripComments(d.Data)
 	if err == nil {
 		text, _, err = regions.RedactSecrets(text)
 	}
@@ -79,7 +80,7 @@ func (s *Session) ReadTopology(ctx context.Context) (TopologyFile, error) {
 }
 
 // ProfileOpener opens the profile directory of a topology file, if it is in the git work tree or in one of allowedDirs.
-func ProfileOpener(file string, allowedDirs []string) regions.ProfileOpener {
+func ProfileOpener(file string, allowedDirs []string) load.ProfileOpener {
 	return func(profile string) (fs.FS, error) {
 		root, dir, err := confinedfs.ReferencedDirFS(file, filepath.Join(filepath.Dir(file), profile), allowedDirs)
 		if err != nil {
@@ -91,7 +92,7 @@ func ProfileOpener(file string, allowedDirs []string) regions.ProfileOpener {
 
 // ParseTopology parses and validates a topology. Its profile may be in the git work tree or in one of allowedDirs.
 func ParseTopology(data []byte, file string, allowedDirs ...string) (TopologyFile, error) {
-	t, problems := regions.ParseWithProfile(data, file, ProfileOpener(file, allowedDirs))
+	t, problems := load.ParseWithProfile(data, file, ProfileOpener(file, allowedDirs))
 	d := TopologyFile{File: file, Data: data, Topology: t, Problems: problems}
 	if len(problems.Errors()) > 0 {
 		return d, InvalidTopologyError{file, problems}
@@ -193,7 +194,7 @@ func completeRendering(r kustomize.Rendering, t *regions.Topology, p profiles.Pr
 
 func (d TopologyFile) replicaSourceLines() map[string]string {
 	out := map[string]string{}
-	for cluster, line := range regions.ReplicaCountLines(d.Data, d.File) {
+	for cluster, line := range load.ReplicaCountLines(d.Data, d.File) {
 		out[cluster] = fmt.Sprintf("%s:%d", d.File, line)
 	}
 	return out
@@ -214,14 +215,14 @@ func (d TopologyFile) resolveKustomizeBase(allowedDirs []string) (root fs.FS, di
 		info, err = fs.Stat(root, dir)
 	}
 	p := regions.Problem{
-		Severity: regions.SeverityError, Code: regions.CodeMissingBase, Path: field, Line: regions.LineOfPath(d.Data, d.File, field),
+		Severity: regions.SeverityError, Code: load.CodeMissingBase, Path: field, Line: load.LineOfPath(d.Data, d.File, field),
 		Hint: "set spec.base to the path of your kustomize directory, relative to the topology file",
 	}
 	what := ""
 	outside, isOutside := errors.AsType[confinedfs.OutsideWorkTreeError](err)
 	switch {
 	case isOutside:
-		what, p.Code = outside.Error(), regions.CodeInvalidBase
+		what, p.Code = outside.Error(), load.CodeInvalidBase
 		p.Hint = "copy the directory into the git work tree, or add it as a git submodule. To use the directory where it is, pass " +
 			"--also-read DIRECTORY"
 	case errors.Is(err, fs.ErrNotExist):

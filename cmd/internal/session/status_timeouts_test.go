@@ -28,6 +28,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/load"
 )
 
 const (
@@ -76,7 +77,7 @@ func newStatusClusters(t *testing.T, profile string, timeouts *StatusTimeouts, s
 	if profile == "postgres" {
 		required = "sidecars: {etcd: {image: example.com/etcd:v3.6.16}}"
 	}
-	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+	topology, problems := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:

@@ -7,12 +7,13 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestRecordedDeploymentTakesOnlyConfirmationsFromTheFile(t *testing.T) {
 	t.Parallel()
 	parse := func(keyFile string) *regions.Topology {
-		topology, _ := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+		topology, _ := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 	"quorate.dev/quorate/regions/loadbalancer"
 )
 
@@ -36,7 +37,7 @@ func (d TopologyFile) Advice() regions.Problems {
 		return nil
 	}
 	return d.withLineNumbers(regions.Problems{{
-		Severity: regions.SeverityWarning, Code: regions.CodeNoDNSServer, Path: "spec.dns", Hint: refusal.Hint,
+		Severity: regions.SeverityWarning, Code: load.CodeNoDNSServer, Path: "spec.dns", Hint: refusal.Hint,
 		Message: "no DNS server is configured for the replicas' names, so plans will be refused except in a sandbox",
 	}})
 }

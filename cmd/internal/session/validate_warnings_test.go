@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestBuildChecksAlsoTrustWithTheSessionClock(t *testing.T) {
@@ -69,7 +70,7 @@ func TestUTF16PatchesBuildOnlyFirstDocument(t *testing.T) {
 			built := fmt.Sprint(d.Desired["use1"])
 			assert.Assert(t, strings.Contains(built, "first-document") && !strings.Contains(built, "second-document"), test.field)
 			warned := slices.ContainsFunc(d.Problems.Warnings(), func(p regions.Problem) bool {
-				return p.Code == regions.CodeDocumentsIgnored && p.Path == "spec."+test.field
+				return p.Code == load.CodeDocumentsIgnored && p.Path == "spec."+test.field
 			})
 			assert.Equal(t, warned, several, test.field)
 		}

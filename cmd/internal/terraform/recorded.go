@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // Identity is what Terraform's state knows about its deployment.
@@ -69,11 +70,11 @@ func memberStates(states []regions.ClusterState) []regions.ClusterState {
 // includes those whose removal is unfinished. The contexts in Terraform's state take precedence, because renaming one causes no run.
 func (id Identity) RecordedTopology(states []regions.ClusterState) *regions.Topology {
 	members := memberStates(states)
-	t, _ := regions.Parse([]byte(newestAgreedText(members)), "") // it need not be valid: its Secret values are redacted
+	t, _ := load.Parse([]byte(newestAgreedText(members)), "") // it need not be valid: its Secret values are redacted
 	if !id.Matches(t) {
 		return nil
 	}
-	t = regions.WithRemovedClusters(t, regions.ClustersToRemove(t, members, regions.ParseRecorded))
+	t = regions.WithRemovedClusters(t, regions.ClustersToRemove(t, members, load.ParseRecorded))
 	for _, region := range t.Spec.Regions {
 		for i := range region.Clusters {
 			c := &region.Clusters[i]

@@ -7,6 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // The history puts irreversible changes first, never hides one, and leaves out what a killed run did not start.
@@ -19,7 +20,7 @@ func TestHistoryOrderAndProgress(t *testing.T) {
 	planned := []regions.Change{version, storage, certificates, removal}
 	runOf := func(outcome regions.Outcome, recorded []regions.RunChanges) RecordedRun {
 		runs := []regions.KnownRun{{RunRecord: regions.RunRecord{ID: "run", Outcome: outcome}}}
-		regions.FillRunChanges([]regions.ClusterState{{Record: regions.StateConfigMap{Changes: recorded}}}, runs, regions.ParseRecorded)
+		regions.FillRunChanges([]regions.ClusterState{{Record: regions.StateConfigMap{Changes: recorded}}}, runs, load.ParseRecorded)
 		return NewHistory("bank", nil, runs, time.Time{}, func(string) string { return "" }).Runs[0]
 	}
 

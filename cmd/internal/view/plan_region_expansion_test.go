@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/planner/simulator"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // loadCustomBaseInput builds the plan input for a topology in kustomize/testdata.
@@ -26,7 +27,7 @@ func loadCustomBaseInput(t *testing.T, name string) planner.Input {
 	const dir = "../../../kustomize/testdata"
 	text, err := os.ReadFile(filepath.Join(dir, name+".yaml"))
 	assert.NilError(t, err)
-	topology, problems := regions.Parse(text, name)
+	topology, problems := load.Parse(text, name)
 	assert.Assert(t, len(problems.Errors()) == 0, problems)
 	in := planner.Input{Topology: topology, Desired: map[string][]map[string]any{}, AllowRemoval: regions.ClusterNames(topology)}
 	in.Profile, err = kustomize.ProfileOf(topology)

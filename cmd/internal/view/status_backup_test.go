@@ -10,10 +10,11 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func statusWithBackups(now time.Time, backups ...regions.BackupRecord) *Status {
-	topology, _ := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
+	topology, _ := load.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	var observed []planner.Observation
 	for _, name := range regions.ClusterNames(topology) {
 		record := regions.StateConfigMap{Exists: true, Database: regions.DatabaseRecord{ClusterID: "one"}, Backups: backups}

@@ -11,10 +11,11 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestStatusChecksDNSViews(t *testing.T) {
-	topology, _ := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
+	topology, _ := load.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	topology.Spec.Network = regions.Network{Mode: regions.NetworkLoadBalancer, LoadBalancer: &regions.LoadBalancer{Preset: "metallb"}}
 	id := regions.ReplicaID{Cluster: "use1", Pool: "bank"}
 	state := regions.ClusterState{

@@ -11,12 +11,13 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestLoadBalancerProblemsAreNotHealthy(t *testing.T) {
 	t.Parallel()
 	text := twoRegionTopologyYAML + "  network: {mode: loadBalancer, loadBalancer: {preset: aws}}\n"
-	topology, problems := regions.Parse([]byte(text), "topology.yaml")
+	topology, problems := load.Parse([]byte(text), "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	const hostile = "\x1b[2J"
 	for name, edit := range map[string]func(*regions.LoadBalancerState){

@@ -10,12 +10,13 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // statusWithOwnManifests returns the status of three ready voters under profile generic.
 func statusWithOwnManifests(t *testing.T, record regions.StateConfigMap) *Status {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
+	topology, problems := load.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: generic, base: ./base, survive: {model: quorum-group}, regions: [{name: r1, clusters: [{name: c1, replicas: 1}]},
     {name: r2, clusters: [{name: c2, replicas: 1}]}, {name: r3, clusters: [{name: c3, replicas: 1}]}]}}`), "")
 	assert.Assert(t, len(problems.Errors()) == 0, problems)

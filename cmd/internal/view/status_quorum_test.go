@@ -11,11 +11,12 @@ import (
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // useThreeEtcdMembers replaces the fixture's database with three etcd members.
 func (s *statusFixture) useThreeEtcdMembers() {
-	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+	topology, problems := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const customBaseTopologyYAML = `apiVersion: quorate.dev/v1alpha1
@@ -25,7 +26,7 @@ spec:
 // This happens when a database is adopted in two clusters.
 func TestStatusReportsDuplicateAdvertisedHosts(t *testing.T) {
 	t.Parallel()
-	topology, problems := regions.Parse([]byte(customBaseTopologyYAML), "topology.yaml")
+	topology, problems := load.Parse([]byte(customBaseTopologyYAML), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}

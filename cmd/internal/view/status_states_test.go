@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/diagnosis"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // statusFixture is the observed state of nine replicas in three regions.
@@ -39,7 +40,7 @@ type statusFixture struct {
 
 func newStatusFixture(t *testing.T) *statusFixture {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+	topology, problems := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:

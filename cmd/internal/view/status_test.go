@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const twoRegionTopologyYAML = `apiVersion: quorate.dev/v1alpha1
@@ -32,7 +33,7 @@ spec:
 
 // This covers the lock of a crashed run, a pod that does not start, a wrong DNS answer, a failed DNS lookup and an unreachable cluster.
 func TestStatusWithMultipleFailures(t *testing.T) {
-	topology, problems := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
+	topology, problems := load.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}
@@ -82,7 +83,7 @@ func TestStatusWithMultipleFailures(t *testing.T) {
 
 func TestStatusDetectsMissingInstallation(t *testing.T) {
 	t.Parallel()
-	topology, _ := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
+	topology, _ := load.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	for name, disks := range map[string]int{"nothing": 0, "a disk": 1} {
 		state := regions.ClusterState{Cluster: "use1", Claims: make([]regions.PVCState, disks)}
 		s := NewStatus(topology, []planner.Observation{{Cluster: "use1", State: state}, {Cluster: "usw1"}}, time.Unix(0, 0))
@@ -94,7 +95,7 @@ func TestStatusDetectsMissingInstallation(t *testing.T) {
 
 func TestStatusShowsTerminatingObjects(t *testing.T) {
 	t.Parallel()
-	topology, _ := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
+	topology, _ := load.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	id := regions.ReplicaID{Cluster: "use1", Pool: "bank"}
 	state := regions.ClusterState{
 		Cluster: "use1", NamespaceTerminating: true,
@@ -135,7 +136,7 @@ func TestStatusShowsOrphanedPods(t *testing.T) {
 
 // An evacuated region is restorable if its own clusters are reachable.
 func TestRestorableRegions(t *testing.T) {
-	topology, problems := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
+	topology, problems := load.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestVerifiers(t *testing.T) {
@@ -66,7 +67,7 @@ const oddRole = `o'd/d: "é"`
 
 func reconcile(t *testing.T, s *store, rotate string, random func() string) (Summary, error) {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: bank}, spec: {
+	topology, problems := load.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: bank}, spec: {
 	  profile: postgres, image: "db:17", sidecars: {etcd: {image: "etcd:v3.6.16"}}, storage: {size: 1Gi, className: a},
 	  resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 1Gi}}, dns: {zone: db.example.com},
 	  roles: [{name: "o'd/d: \"é\"", connectionLimit: 0}], databases: [{name: "a b?", owner: "o'd/d: \"é\"", extensions: [citext]}],
@@ -127,7 +128,7 @@ func TestPasswordsThatDriversCannotUse(t *testing.T) {
 // observeRole has one cluster, in which the Secret "mine" has the password.
 func observeRole(t *testing.T, spec, password string, report Report) *Observation {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: bank}, spec: {
+	topology, problems := load.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: bank}, spec: {
 	  profile: postgres, image: "db:17", sidecars: {etcd: {image: "etcd:v3.6.16"}}, storage: {size: 1Gi, className: a},
 	  resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 1Gi}}, dns: {zone: db.example.com}, `+spec+`,
 	  regions: [{name: a, clusters: [{name: a, replicas: 1}]}, {name: b, clusters: [{name: b, replicas: 1}]},

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // CheckRenderedSecrets warns about each passwordSecret that the manifests contain, but that cannot supply the password.
@@ -16,7 +17,7 @@ func CheckRenderedSecrets(t *regions.Topology, desired map[string][]map[string]a
 		for _, c := range t.OrderedClusters() {
 			if message, hint := describeRenderedSecret(role.PasswordSecret, desired[c.Name]); message != "" {
 				problems = append(problems, regions.Problem{
-					Severity: regions.SeverityWarning, Code: regions.CodePasswordSecret, Message: message, Hint: hint,
+					Severity: regions.SeverityWarning, Code: load.CodePasswordSecret, Message: message, Hint: hint,
 					Path: fmt.Sprintf("spec.roles[%d].passwordSecret", i),
 				})
 				break

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // recordedEtcd replays the output of real etcd members: one in each of the clusters a, b and c.
@@ -31,7 +32,7 @@ type recordedEtcd struct {
 // newRecordedEtcd puts the members in the given situations. Exec is forbidden in a member whose situation was not recorded.
 func newRecordedEtcd(t *testing.T, version string, situations ...string) *recordedEtcd {
 	t.Helper()
-	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
+	topology, problems := load.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: db}
 spec:

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // ConnectionString returns what applications connect with, given each cluster's built objects. If the clusters' Services differ, it is
@@ -61,7 +62,7 @@ func Warnings(t *regions.Topology, desired map[string][]map[string]any) (out reg
 		clusters[p.port] = append(clusters[p.port], p.cluster)
 	}
 	for _, port := range lists.SortedUnique(lists.Map(ports, func(p servicePort) int { return p.port })) {
-		p := regions.Problem{Severity: regions.SeverityWarning, Code: regions.CodeEndpointNotServed, Path: "spec.endpoints"}
+		p := regions.Problem{Severity: regions.SeverityWarning, Code: load.CodeEndpointNotServed, Path: "spec.endpoints"}
 		switch where := strings.Join(clusters[port], ", "); port {
 		case 0:
 			p.Message = fmt.Sprintf("in %s, no Service %s has a port that leads to the proxies' port for writes", where, service)

@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 func TestExpectedCommitLatencies(t *testing.T) {
@@ -33,7 +33,7 @@ spec:
 	}
 	expect := func(fields string, replicas int, want ...CommitLatency) {
 		t.Helper()
-		parsed, problems := regions.Parse(fmt.Appendf(nil, topology, fields, replicas), "topology.yaml")
+		parsed, problems := load.Parse(fmt.Appendf(nil, topology, fields, replicas), "topology.yaml")
 		assert.Assert(t, parsed != nil, problems)
 		assert.DeepEqual(t, ExpectedCommitLatencies(parsed, roundTrips), want)
 	}

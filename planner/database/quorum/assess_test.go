@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/database/quorum"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const (
@@ -40,7 +41,7 @@ func newInput(t *testing.T, profile string, replicas int, clusters ...string) qu
 		}
 		in.States = append(in.States, state)
 	}
-	topology, problems := regions.Parse([]byte(text), "topology.yaml")
+	topology, problems := load.Parse([]byte(text), "topology.yaml")
 	assert.Assert(t, topology != nil, "%v", problems)
 	in.Topology = topology
 	return in

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 var errDenied = errors.New("pods/exec is forbidden")
@@ -20,7 +21,7 @@ var errDenied = errors.New("pods/exec is forbidden")
 // collectorWith returns an etcd deployment with one ready replica, in which every command has this result.
 func collectorWith(t *testing.T, out dboutput.Output, err error) (Collector, planner.Input) {
 	t.Helper()
-	topology, _ := regions.Parse([]byte(etcdTopologyYAML), "topology.yaml")
+	topology, _ := load.Parse([]byte(etcdTopologyYAML), "topology.yaml")
 	profile, profileErr := kustomize.ProfileOf(topology)
 	assert.NilError(t, profileErr)
 	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "e1", Pool: "db"}, Phase: "Running", Ready: true}

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/planner/database/dbclient"
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 const etcdTopologyYAML = `apiVersion: quorate.dev/v1alpha1
@@ -49,7 +50,7 @@ func fakeEtcdHealthResponses(endpoints, members string, exit int) []dboutput.Hea
 // A joining or leaving member is a health problem only if no run recorded the change.
 func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 	t.Parallel()
-	topology, problems := regions.Parse([]byte(etcdTopologyYAML), "topology.yaml")
+	topology, problems := load.Parse([]byte(etcdTopologyYAML), "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	profile, err := kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
@@ -83,7 +84,7 @@ func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 
 func TestTimeoutsAreReportedOncePerReplica(t *testing.T) {
 	t.Parallel()
-	topology, _ := regions.Parse([]byte(etcdTopologyYAML), "topology.yaml")
+	topology, _ := load.Parse([]byte(etcdTopologyYAML), "topology.yaml")
 	d, err := profiles.Decode([]byte(`
 hooks:
   leadershipTransfer: {query: {argv: [role], isLeader: {leads: "true"}}}

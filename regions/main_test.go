@@ -1,0 +1,14 @@
+package regions_test
+
+import (
+	"testing"
+
+	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
+)
+
+func TestMain(m *testing.M) {
+	regions.Parse, regions.ParseRecorded = load.Parse, load.ParseRecorded
+	regions.StripComments, regions.ValidatePatch = load.StripComments, load.ValidatePatch
+	m.Run()
+}
