@@ -48,7 +48,7 @@ func TestProfileCommandsFollowTLSMode(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			text := fmt.Sprintf("%+v %+v %+v", *p.Hooks.ClusterID, p.Hooks.Gate.Tables, p.Hooks.Init)
+			text := fmt.Sprintf("%+v %+v %+v", *p.Hooks.ClusterID, p.Hooks.HealthCheck.Tables, p.Hooks.Init)
 			for word := range strings.FieldsSeq(forbidden) {
 				if strings.Contains(text, word) {
 					t.Errorf("%s, %s: a command has %s: %s", name, mode, word, text)
@@ -84,6 +84,6 @@ func TestOptionalCertificates(t *testing.T) {
 	const host = "kv-0.we1.kv.db.example.com"
 	assertEqual(t, "peer address", p.Members.Address.DesiredAddress(host, 0), `["http://`+host+`:2380"]`)
 	assertEqual(t, "clients with certificates", strings.Contains(fmt.Sprint(p.Hooks.ClusterID), "--cacert="), true)
-	assertEqual(t, "certificates for a second address", strings.Contains(fmt.Sprint(p.Shadowing.Answers), " --dest-cacert=/"), true)
+	assertEqual(t, "certificates for a second address", strings.Contains(fmt.Sprint(p.EnvFlagConflict.Probe), " --dest-cacert=/"), true)
 	assertEqual(t, "clients without certificates", strings.Contains(fmt.Sprint(p.WithoutTLS().Hooks.ClusterID), "--cacert="), false)
 }

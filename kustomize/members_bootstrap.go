@@ -18,14 +18,14 @@ func BootstrapMemberList(t *regions.Topology, p profiles.Profile) regions.Member
 		ids := lists.Map(t.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID })
 		return t.WithInitialState(regions.BootstrappingState(ids, StartupListEntries(t, p, ids)))
 	}
-	entries := lists.Map(replicaDNSNames(t), func(host string) string { return p.Members.ListEntry(host, p.SeedPort) })
+	entries := lists.Map(replicaDNSNames(t), func(host string) string { return p.Members.FormatListEntry(host, p.SeedPort) })
 	return regions.BootstrapMemberList(entries)
 }
 
 // StartupListEntries returns the replicas' entries in the member list of a startup state.
 func StartupListEntries(t *regions.Topology, p profiles.Profile, ids []regions.ReplicaID) []string {
 	return lists.Map(ids, func(id regions.ReplicaID) string {
-		entry := t.ExpandReplicaID(cmp.Or(p.Members.ListedAs, "{host}"), id)
+		entry := t.ExpandReplicaID(cmp.Or(p.Members.ListEntry, "{host}"), id)
 		return profiles.ExpandPlaceholders(entry, id.Pod()+"."+id.Cluster+"."+normalizedDNSZone(t), p.SeedPort)
 	})
 }

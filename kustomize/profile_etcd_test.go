@@ -57,7 +57,7 @@ func TestEtcdHooks(t *testing.T) {
 	}
 	commands := map[string][]string{
 		"clusterID": p.Hooks.ClusterID.Command(host, p.SeedPort),
-		"ask":       p.Hooks.Handover.Ask.Command(host, p.SeedPort),
+		"ask":       p.Hooks.LeadershipTransfer.Query.Command(host, p.SeedPort),
 		"preAdd":    p.Members.PreAdd.Command(host, p.SeedPort),
 	}
 	wants := map[string]string{
@@ -81,12 +81,12 @@ func TestEtcdHooks(t *testing.T) {
 		}
 	}
 	// A float would round the ID to ...506624.
-	move, err := p.Hooks.Handover.Move.CommandFor(host, p.SeedPort, "11539305337000706507")
+	move, err := p.Hooks.LeadershipTransfer.Transfer.CommandFor(host, p.SeedPort, "11539305337000706507")
 	if err != nil || move[len(move)-2] != "move-leader" || move[len(move)-1] != "a023d910eeb241cb" {
 		t.Errorf("the move is %q, %v", move, err)
 	}
 	for _, member := range []string{"", "a023d910eeb241cb", "-1", "18446744073709551616"} {
-		if argv, err := p.Hooks.Handover.Move.CommandFor(host, p.SeedPort, member); err == nil {
+		if argv, err := p.Hooks.LeadershipTransfer.Transfer.CommandFor(host, p.SeedPort, member); err == nil {
 			t.Errorf("member %q gave %q", member, argv)
 		}
 	}
@@ -108,8 +108,8 @@ func TestDeclaresMembersMatchesProfile(t *testing.T) {
 			t.Fatal(err)
 		}
 		top := &regions.Topology{Spec: regions.Spec{Profile: name, Membership: regions.MembershipStatic}}
-		if top.HasStaticMembership() != (p.Members.ListedIn != "") {
-			t.Errorf("profile %s lists its members in %q, a topology says %v", name, p.Members.ListedIn, top.HasStaticMembership())
+		if top.HasStaticMembership() != (p.Members.InitialListFlag != "") {
+			t.Errorf("profile %s lists its members in %q, a topology says %v", name, p.Members.InitialListFlag, top.HasStaticMembership())
 		}
 	}
 }
@@ -193,7 +193,7 @@ func TestEtcdConnectivityCheckAcceptsRejectedConnection(t *testing.T) {
 		"Error while dialing: lookup db: read tcp 10.1.0.5:40000->10.96.0.53:53: i/o timeout":  false,
 		"latest balancer error: write tcp [fd00::5]:37054->[fd00::7]:2379: write: broken pipe": true,
 	} {
-		if p.Hooks.Connects.IsAlreadyDone(output) != connected {
+		if p.Hooks.Connectivity.IsAlreadyDone(output) != connected {
 			t.Errorf("%q: want connected = %t", output, connected)
 		}
 	}

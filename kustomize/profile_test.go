@@ -28,7 +28,7 @@ func TestLoadProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if g.Model != regions.ModelNone || g.HasBuiltinManifests() || g.Hooks != (profiles.Hooks{Connects: g.Hooks.Connects}) {
+	if g.Model != regions.ModelNone || g.HasBuiltinManifests() || g.Hooks != (profiles.Hooks{Connectivity: g.Hooks.Connectivity}) {
 		t.Errorf("unexpected profile %+v", g)
 	}
 	if _, err := LoadProfile("cassandra"); err == nil || !strings.Contains(err.Error(), "cockroachdb, etcd, generic") {
@@ -57,7 +57,7 @@ func TestCockroachHooks(t *testing.T) {
 			"options=-callow_unsafe_internals%3Dtrue|--format=csv|" +
 			"--execute=SELECT crdb_internal.cluster_id()"},
 		"gate": {
-			p.Hooks.Gate.Tables[0].Command(host, p.SeedPort),
+			p.Hooks.HealthCheck.Tables[0].Command(host, p.SeedPort),
 			"cockroach|node|status|--ranges|--format=csv|--insecure|--host=bank-0.use1.bank.db.example.com:26257",
 		},
 	}
@@ -66,7 +66,7 @@ func TestCockroachHooks(t *testing.T) {
 			t.Errorf("%s is %s, want %s", name, got, test.want)
 		}
 	}
-	gate := p.Hooks.Gate
+	gate := p.Hooks.HealthCheck
 	if got := gate.Tables[0].ExpectedKey(host, p.SeedPort); got != "bank-0.use1.bank.db.example.com:26257" {
 		t.Errorf("the gate looks for %s", got)
 	}

@@ -11,7 +11,7 @@ import (
 
 func TestCommandContainerMustKeepRunning(t *testing.T) {
 	inTools := &profiles.Hook{Argv: []string{"@container", "tools", "dbctl"}}
-	p := profiles.Profile{Hooks: profiles.Hooks{Init: inTools, Serves: inTools, NoQuorum: &profiles.Hook{Argv: []string{"dbctl"}}}}
+	p := profiles.Profile{Hooks: profiles.Hooks{Init: inTools, QuorumRead: inTools, NoQuorum: &profiles.Hook{Argv: []string{"dbctl"}}}}
 	for pod, want := range map[string]int{
 		"containers: [{name: db}, {name: tools}]":                                          0,
 		"containers: [{name: db}], initContainers: [{name: tools, restartPolicy: Always}]": 0,

@@ -115,7 +115,7 @@ func (ps *planState) participationEvidence(s Step) []evidence.Kind {
 		return []evidence.Kind{evidence.Participation}
 	}
 	isSick := s.Payload.Repairs || slices.ContainsFunc(ps.stoppedReplicas(s), func(id regions.ReplicaID) bool { return !ps.isReady(id) })
-	return append(onlyIf(ps.Profile.Hooks.Gate != nil, evidence.Health),
+	return append(onlyIf(ps.Profile.Hooks.HealthCheck != nil, evidence.Health),
 		onlyIf(isSick && ps.Topology.Spec.Survive.Model != regions.ModelNone, evidence.Participation)...)
 }
 

@@ -20,7 +20,7 @@ type Headroom struct {
 }
 
 func capacityEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
-	return onlyIf(ps.Profile.Hooks.Stores != nil, evidence.DiskUsage)
+	return onlyIf(ps.Profile.Hooks.DiskUsage != nil, evidence.DiskUsage)
 }
 
 // refuseOverload refuses if the remaining replicas could not take over the load and, eventually, the data of those that are stopped or
@@ -57,7 +57,7 @@ func refuseInsufficientHeadroom(ps *planState, b *planBuilder, layout regions.La
 	hosts := lists.Map(removed, ps.currentHostname)
 	voters := lists.Filter(removed, func(id regions.ReplicaID) bool { return ps.Topology.IsVotingPool(id.Pool) })
 	ps.Room.refuseInsufficientStorage(b, layout, hosts, len(voters), labels)
-	ps.Room.refuseInsufficientCPU(b, hosts, ps.Profile.Hooks.Stores, labels)
+	ps.Room.refuseInsufficientCPU(b, hosts, ps.Profile.Hooks.DiskUsage, labels)
 }
 
 func (r Headroom) refuseInsufficientStorage(b *planBuilder, layout regions.Layout, removed []string, removedVoters int,
@@ -109,9 +109,9 @@ func (r Headroom) refuseInsufficientCPU(b *planBuilder, removed []string, cfg *p
 			Message: fmt.Sprintf("%s would need %.0f%% of their CPU to handle the current load", labels.replicas, each*100),
 			Hint:    "wait for lower load, or add replicas first. Alternatively, " + labels.alternative,
 		})
-	case each > cfg.Busiest:
+	case each > cfg.MaxCPU:
 		b.addNote(fmt.Sprintf("%s would use about %.0f%% of their CPU; more than %.0f%% is not sustainable", labels.replicas, each*100,
-			cfg.Busiest*100))
+			cfg.MaxCPU*100))
 	}
 }
 

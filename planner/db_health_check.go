@@ -4,7 +4,7 @@ import "time"
 
 // addHealthCheck adds a database health check after a step, if the profile has one.
 func addHealthCheck(ps *planState, b *planBuilder, after string) {
-	if ps.Profile.Hooks.Gate == nil {
+	if ps.Profile.Hooks.HealthCheck == nil {
 		return
 	}
 	id := "gate"
@@ -23,11 +23,11 @@ func (ps *planState) healthCheckInterval() string {
 	if own := ps.Topology.Spec.Rollout.GateInterval; own != "" {
 		return own
 	}
-	return ps.Profile.Hooks.Gate.Interval
+	return ps.Profile.Hooks.HealthCheck.Interval
 }
 
 func (ps *planState) hasHealthCheckOrSoak() bool {
-	return ps.Profile.Hooks.Gate != nil || ps.Topology.Spec.Rollout.SoakDuration() > 0
+	return ps.Profile.Hooks.HealthCheck != nil || ps.Topology.Spec.Rollout.SoakDuration() > 0
 }
 
 // addSoak adds a pause after a step, during which all replicas must stay ready.

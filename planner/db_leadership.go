@@ -44,11 +44,11 @@ func (r Switchover) build(in Input) *Plan { return BuildSwitchover(in, r) }
 
 func (Switchover) evidence(ps *planState) []evidence.Kind {
 	return slices.Concat(ps.toleranceEvidence(), ps.archiveEvidence(),
-		onlyIf(ps.stage.IsInstalled() && ps.Profile.Hooks.Handover.CanChooseLeader(), evidence.SwitchoverTarget))
+		onlyIf(ps.stage.IsInstalled() && ps.Profile.Hooks.LeadershipTransfer.CanChooseLeader(), evidence.SwitchoverTarget))
 }
 
 func (r Switchover) addStep(ps *planState, b *planBuilder) {
-	switch choice, limit := ps.Leadership, ps.Profile.Hooks.Handover.DescribeLimit(); {
+	switch choice, limit := ps.Leadership, ps.Profile.Hooks.LeadershipTransfer.DescribeLimit(); {
 	case limit != "":
 		b.addRefusal(Refusal{
 			Code: codeSwitchoverUnsupported, Message: "profile " + ps.Profile.Name + " does not support a switchover: " + limit,

@@ -13,16 +13,16 @@ import (
 
 // DataSizeQuery returns the query for the members' data sizes, or nil if the database has no data quota or no data.
 func DataSizeQuery(in Input) *profiles.QuotaHooks {
-	if in.Profile.Hooks.Space == nil || !regions.DatabaseHasData(in.Topology, in.availableStates()) {
+	if in.Profile.Hooks.Quota == nil || !regions.DatabaseHasData(in.Topology, in.availableStates()) {
 		return nil
 	}
-	return in.EffectiveProfile().Hooks.Space
+	return in.EffectiveProfile().Hooks.Quota
 }
 
 // QuotaExhaustedMessage explains that the database rejects writes because its data quota is exhausted, and how to recover.
 func QuotaExhaustedMessage(cfg profiles.QuotaHooks) string {
 	return fmt.Sprintf("the data quota is exhausted (alarm %s). Raise %s, or free space with the commands that `quorate status` prints. "+
-		"Then run `quorate apply` to disarm the alarm", cfg.WayOut.Alarm, cfg.WayOut.Field)
+		"Then run `quorate apply` to disarm the alarm", cfg.Advice.Alarm, cfg.Advice.Field)
 }
 
 func (ps *planState) changesOnlyQuota(f FieldChange) bool {
@@ -115,7 +115,7 @@ func (ps *planState) overQuotaMembers() []overQuotaMember {
 
 // checkDataQuota refuses a quota with which the database would reject writes, even in a rollback.
 func checkDataQuota(ps *planState, b *planBuilder) {
-	cfg, changes := ps.Profile.Hooks.Space, ps.quotaChanges()
+	cfg, changes := ps.Profile.Hooks.Quota, ps.quotaChanges()
 	if cfg == nil {
 		return
 	}
@@ -123,9 +123,9 @@ func checkDataQuota(ps *planState, b *planBuilder) {
 	at := slices.IndexFunc(overQuota, func(c overQuotaMember) bool { return c.planned })
 	switch {
 	case at >= 0 && (lowers || len(changes) > 0 && ps.hasQuotaAlarm()):
-		hint := "increase " + cfg.WayOut.Field + ", or first free space with the commands that `quorate status` prints"
+		hint := "increase " + cfg.Advice.Field + ", or first free space with the commands that `quorate status` prints"
 		if ps.GoesBack {
-			hint = "revert your topology changes, except for " + cfg.WayOut.Field + ". Then run `quorate apply`"
+			hint = "revert your topology changes, except for " + cfg.Advice.Field + ". Then run `quorate apply`"
 		}
 		b.addRefusal(Refusal{
 			Code: "quota-too-small", Message: "the database would reject writes after this change: " +
@@ -144,7 +144,7 @@ func checkDataQuota(ps *planState, b *planBuilder) {
 // raised the quota. If the data sizes are unknown, an unfinished run is reason enough to add the step.
 func disarmQuotaAlarmBeforeUpdate(ps *planState, b *planBuilder) {
 	unknown := len(ps.Space) == 0 && ps.setsQuota() && ps.unverifiedRun() != ""
-	if ps.Profile.Hooks.Space != nil && (unknown || ps.hasQuotaAlarm() && len(ps.overQuotaMembers()) == 0) && !ps.raisesQuota() {
+	if ps.Profile.Hooks.Quota != nil && (unknown || ps.hasQuotaAlarm() && len(ps.overQuotaMembers()) == 0) && !ps.raisesQuota() {
 		disarmQuotaAlarm(ps, b, "only if every member is below its data quota")
 	}
 }
@@ -159,7 +159,7 @@ func (ps *planState) setsQuota() bool {
 // disarmQuotaAlarmAfterUpdate clears the alarm once the last replica has the higher quota. The step is added even without an alarm,
 // because one may be raised during the update.
 func disarmQuotaAlarmAfterUpdate(ps *planState, b *planBuilder) {
-	if ps.Profile.Hooks.Space == nil || !ps.raisesQuota() {
+	if ps.Profile.Hooks.Quota == nil || !ps.raisesQuota() {
 		return
 	}
 	deferred := slices.ContainsFunc(b.plan.Held, func(h DeferredStep) bool {
@@ -184,7 +184,7 @@ func disarmQuotaAlarm(ps *planState, b *planBuilder, why string) {
 
 func (ps *planState) disarmQuotaAlarmStep(why string) Step {
 	return Step{
-		ID: "disarm", Kind: KindHook, Summary: "Disarm alarm " + ps.Profile.Hooks.Space.WayOut.Alarm, Why: why,
+		ID: "disarm", Kind: KindHook, Summary: "Disarm alarm " + ps.Profile.Hooks.Quota.Advice.Alarm, Why: why,
 		Payload: Payload{Hook: HookDisarm},
 	}
 }
@@ -197,5 +197,5 @@ func tolerateQuotaAlarm(b *planBuilder) {
 }
 
 func dataQuotaEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
-	return onlyIf(ps.Profile.Hooks.Space != nil && slices.ContainsFunc(ps.quotaChanges(), quotaChange.isDecrease), evidence.DataSizes)
+	return onlyIf(ps.Profile.Hooks.Quota != nil && slices.ContainsFunc(ps.quotaChanges(), quotaChange.isDecrease), evidence.DataSizes)
 }

@@ -28,7 +28,7 @@ func configuredQuota(t *regions.Topology, profile profiles.Profile, template map
 	}
 	pods, _ := startup.ParsePodTemplate(template, "", "", "") // an invalid template has no containers
 	start, recognised := pods.FindInvocation()
-	if _, found := start.Setting(profile.Running.ConfigFile); recognised && found {
+	if _, found := start.Setting(profile.CommandLine.ConfigFile); recognised && found {
 		return 0
 	}
 	value, found := start.Setting(rules.Flag)
@@ -51,7 +51,7 @@ func quotaInContainer(profile profiles.Profile, container map[string]any) (value
 	if flags := quotaFlagPattern(profile).FindAllStringSubmatch(fmt.Sprint(container["command"], container["args"]), -1); flags != nil {
 		return flags[len(flags)-1][1], true // the last flag wins
 	}
-	name := profile.Running.VariableFor(rules.Flag)
+	name := profile.CommandLine.VariableFor(rules.Flag)
 	variables, _ := container["env"].([]any)
 	for _, item := range variables {
 		if variable, _ := item.(map[string]any); variable["name"] == name {

@@ -12,8 +12,8 @@ import (
 // setInitialReplicationFactor raises a new database's replication factor to survive.voters, if its default is lower.
 func setInitialReplicationFactor(ps *planState, b *planBuilder) {
 	cfg, want := ps.Profile.Hooks.Replication, ps.Topology.Spec.Survive.Voters
-	if cfg != nil && want > cfg.Fresh && len(ps.desiredReplicas()) >= want {
-		b.chainStep(replicationFactorStep(want, cfg.Fresh))
+	if cfg != nil && want > cfg.InitialVoters && len(ps.desiredReplicas()) >= want {
+		b.chainStep(replicationFactorStep(want, cfg.InitialVoters))
 	}
 }
 

@@ -57,7 +57,7 @@ func changesForUnsetSettings(ps *planState, _ Payload) []SettingChange {
 // replicationSettingChange describes the change of the default replication factor.
 func replicationSettingChange(ps *planState, p Payload) []SettingChange {
 	cfg := ps.Profile.Hooks.Replication
-	current := cfg.Fresh
+	current := cfg.InitialVoters
 	if len(ps.Replication) > 0 {
 		current = regions.VotersOfRule(ps.Replication, cfg.Default)
 	}

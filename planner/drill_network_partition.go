@@ -48,9 +48,9 @@ func (r Drill) refuseIneffectivePartition(ps *planState, b *planBuilder) {
 	}
 	commands := ps.Profile.Hooks
 	if detectable := map[Fault]bool{
-		FaultIsolate: commands.Serves != nil, FaultAPI: commands.Connects != nil,
-		FaultDNS: commands.Gate != nil && (commands.Connects != nil ||
-			slices.ContainsFunc(commands.Gate.Tables, profiles.HealthTable.ListsPeers)),
+		FaultIsolate: commands.QuorumRead != nil, FaultAPI: commands.Connectivity != nil,
+		FaultDNS: commands.HealthCheck != nil && (commands.Connectivity != nil ||
+			slices.ContainsFunc(commands.HealthCheck.Tables, profiles.HealthTable.ListsPeers)),
 	}; !detectable[r.Fault] {
 		b.addRefusal(Refusal{
 			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile \"" + ps.Profile.Name +

@@ -84,7 +84,7 @@ func changeLoadBalancers(ps *planState, b *planBuilder) {
 // chainReroutingStep appends a step that may cut a replica off, and returns false if it is deferred or refused. wait is the part of its
 // duration that is known.
 func chainReroutingStep(ps *planState, b *planBuilder, step Step, wait time.Duration) bool {
-	if ps.Profile.Hooks.Gate != nil && wait > 0 {
+	if ps.Profile.Hooks.HealthCheck != nil && wait > 0 {
 		interval, _ := time.ParseDuration(ps.healthCheckInterval()) // validated
 		wait += interval
 	}

@@ -74,7 +74,7 @@ func refuseAbandonedLoadBalancers(ps *planState, b *planBuilder) {
 }
 
 func refuseUnverifiableLoadBalancers(ps *planState, b *planBuilder) {
-	t, identity := ps.Topology, ps.Profile.Hooks.Who
+	t, identity := ps.Topology, ps.Profile.Hooks.MemberIdentity
 	if t.InClusterDNSServer() == nil && t.HelperImage() == "" {
 		b.addRefusal(Refusal{
 			Code: "load-balancer-hairpin", Message: "without an in-cluster DNS server, replicas reach themselves through their load " +
@@ -127,7 +127,7 @@ func refuseMoveToSharedDNS(ps *planState, b *planBuilder) {
 // refuseMissingPeerPorts requires the ports of the profile's member list entry. The reachability check may use another port, and the
 // health check passes for as long as established connections last.
 func refuseMissingPeerPorts(ps *planState, b *planBuilder) {
-	address := regexp.MustCompile(`\{host\}(:\d+)+`).FindString(ps.Profile.Members.ListedAs)
+	address := regexp.MustCompile(`\{host\}(:\d+)+`).FindString(ps.Profile.Members.ListEntry)
 	for _, s := range ps.remainingAvailableClusters() {
 		exposed := ps.Topology.LoadBalancerOf(s.spec).Ports
 		for text := range strings.SplitSeq(address, ":") {
@@ -164,11 +164,11 @@ func refusePeerAddressCheck(ps *planState, b *planBuilder) {
 		flag := ""
 		verifies := func(template map[string]any) bool {
 			_, start, found := parseTLSStartup(p.cluster.spec, template)
-			rules := start.Known.Running.TLS
-			if !found || len(rules.Callers.AnyAddress) == 0 || start.FlagOrEnvValue(rules.Listeners[rules.Callers.Port].Cert) == "" {
+			rules := start.Known.CommandLine.TLS
+			if !found || len(rules.PeerAuth.AnyAddress) == 0 || start.FlagOrEnvValue(rules.Listeners[rules.PeerAuth.Port].Cert) == "" {
 				return false
 			}
-			flag = rules.Callers.AnyAddress[0]
+			flag = rules.PeerAuth.AnyAddress[0]
 			return peerCertificateRules{start: start}.verifiesPeerAddress()
 		}
 		if verifies(podTemplate(p.cluster.desiredStatefulSet(p.name))) ||

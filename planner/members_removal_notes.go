@@ -33,5 +33,5 @@ func noteRemovalEffects(ps *planState, b *planBuilder) {
 }
 
 func (ps *planState) removalMovesData() bool {
-	return ps.Profile.Members.List != nil && ps.Profile.Members.List.Holds != ""
+	return ps.Profile.Members.List != nil && ps.Profile.Members.List.DataCopies != ""
 }

@@ -246,7 +246,7 @@ func (r replacement) replaceVolumeThenRemove(b *planBuilder) {
 		return
 	}
 	step := r.decommissionOldMemberStep()
-	step.Payload.MovesData = r.Profile.Members.List.Holds != ""
+	step.Payload.MovesData = r.Profile.Members.List.DataCopies != ""
 	step.Why, step.Exposure = "its data is re-replicated from the other replicas, which can take hours", b.toleranceBetweenDisruptions()
 	b.chainStep(step)
 }
@@ -275,7 +275,7 @@ func (r replacement) verifyRecovery(b *planBuilder) {
 
 // awaitFullReplication adds a health check with reReplicationTimeout. It returns false if the profile has no health check.
 func (r replacement) awaitFullReplication(b *planBuilder, name string) bool {
-	if r.Profile.Hooks.Gate == nil {
+	if r.Profile.Hooks.HealthCheck == nil {
 		return false
 	}
 	addHealthCheck(r.planState, b, r.healthCheckID(name))

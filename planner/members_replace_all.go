@@ -105,7 +105,7 @@ func refuseOutdatedPVCTemplates(ps *planState, b *planBuilder, _ []replacement) 
 // refuseWithoutReplicationCheck refuses several replacements without a health check: all data could be lost while every replica stays
 // ready.
 func refuseWithoutReplicationCheck(ps *planState, b *planBuilder, due []replacement) {
-	if len(due) > 1 && ps.Profile.Hooks.Gate == nil {
+	if len(due) > 1 && ps.Profile.Hooks.HealthCheck == nil {
 		b.addRefusal(Refusal{
 			Code: "no-gate", Message: "cannot replace all replicas in one run: quorate has no replication check for this database",
 			Hint: "replace the replicas one at a time, and verify replication after each: quorate replace " + due[0].id().String(),

@@ -29,7 +29,7 @@ func refuseBlockedMemberAdd(r replacement, b *planBuilder) {
 	if len(down) == 0 || len(connected) == 0 {
 		return
 	}
-	title, names := cmp.Or(r.Profile.Running.Title, r.Profile.Name), texts.SafeValue(joinIDs(replicasOfMembers(down)))
+	title, names := cmp.Or(r.Profile.CommandLine.Title, r.Profile.Name), texts.SafeValue(joinIDs(replicasOfMembers(down)))
 	hint := fmt.Sprintf("recover %s first. If the data of %s is lost, run `%s`", names, names, strings.Join(commandsForLostVoters(r,
 		connected, down), "`, then `"))
 	version, fixedIn, known := r.planState.versionBlockingAdd(replicasOfMembers(connected))

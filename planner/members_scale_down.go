@@ -112,7 +112,7 @@ func scaleDown(ps *planState, b *planBuilder) {
 	b.temporaryLayout = slices.ContainsFunc(remaining, replica.removalStarted) && ps.addsReplicas() && !ps.mustScaleDownBeforeApply()
 	for len(remaining) > 0 {
 		group := remaining
-		if !ps.Profile.Members.Together {
+		if !ps.Profile.Members.RemoveTogether {
 			group = []replica{nextReplicaToRemove(ps, b, remaining)}
 			prepareRemoval(ps, b, group[0])
 		}
@@ -164,8 +164,8 @@ func (ps *planState) decommissionStep(group []replica) Step {
 		ID: "remove", Kind: KindDecommission, Summary: "Decommission " + joinIDs(ids),
 		Why: "data moves to the remaining replicas first, which can take hours", Payload: Payload{Targets: ids},
 	}
-	step.Payload.MovesData = ps.Profile.Members.List.Holds != ""
-	if !ps.Profile.Members.Together {
+	step.Payload.MovesData = ps.Profile.Members.List.DataCopies != ""
+	if !ps.Profile.Members.RemoveTogether {
 		step.ID, step.Why = s.name+"/remove/"+ids[0].Pod(), "transfers leadership first if it is the leader"
 	}
 	if step.Payload.Stopped = ps.Profile.Members.StopsBeforeRemoval(); step.Payload.Stopped {

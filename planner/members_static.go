@@ -33,7 +33,8 @@ func refuseStaticMemberListChange(ps *planState, b *planBuilder) {
 			b.addRefusal(Refusal{
 				Code: codeMembersChanged, Cluster: s.name,
 				Message: fmt.Sprintf("%s: the replicas of %s were started with a static member list (%s), but the topology changes that "+
-					"list (%s)", s.name, p.name, strings.TrimSuffix(ps.Profile.Members.ListedIn, "="), describeMemberDiff(added, removed)),
+					"list (%s)", s.name, p.name, strings.TrimSuffix(ps.Profile.Members.InitialListFlag, "="),
+					describeMemberDiff(added, removed)),
 				Hint: "restore the previous clusters, replica counts and DNS zone in the topology. To be able to add or remove " +
 					"members, " + enableDynamicMembershipHint(ps.Topology) + ". That change restarts every replica once",
 			})

@@ -153,7 +153,7 @@ func (ps *planState) undoWithCommand(p *Plan, command string) Undo {
 // irreversibleUpgradeReason explains why a completed update cannot be rolled back: the profile warns about minor upgrades, and the
 // database has no finalization to delay. It is empty for all other updates.
 func (ps *planState) irreversibleUpgradeReason() string {
-	if rules := ps.Profile.Upgrade; rules.Minor == "" || rules.Finalization != nil {
+	if rules := ps.Profile.Upgrade; rules.MinorUpgradeAdvice == "" || rules.Finalization != nil {
 		return ""
 	}
 	for _, u := range ps.imageChanges() {

@@ -82,12 +82,12 @@ func missingCapabilities(p profiles.Profile) []MissingCapability {
 		isPresent   bool
 		key, effect string
 	}{
-		{p.Hooks.Gate != nil, "hooks.healthCheck", "a replica counts as healthy once its pod is ready"},
-		{p.Hooks.Handover.CanTransfer(), "hooks.leadershipTransfer.transfer", "restarting the leader causes an election"},
+		{p.Hooks.HealthCheck != nil, "hooks.healthCheck", "a replica counts as healthy once its pod is ready"},
+		{p.Hooks.LeadershipTransfer.CanTransfer(), "hooks.leadershipTransfer.transfer", "restarting the leader causes an election"},
 		{p.Members.List != nil, "members.list", "quorate does not verify that a new replica has joined"},
 		{p.Members.CanRemove(), "members.preRemove", "removing voters is refused"},
-		{p.Hooks.Serves != nil, "hooks.quorumRead", "a drill needs --probe to measure downtime"},
-		{p.Hooks.Audit != nil, "hooks.writeAudit", "a drill cannot check for lost writes"},
+		{p.Hooks.QuorumRead != nil, "hooks.quorumRead", "a drill needs --probe to measure downtime"},
+		{p.Hooks.WriteAudit != nil, "hooks.writeAudit", "a drill cannot check for lost writes"},
 		{p.Client != nil, "client", "`quorate client` is unavailable"},
 		{len(p.Certificates.Issued) > 0, "certificates", "quorate issues no TLS certificates"},
 	} {

@@ -100,7 +100,7 @@ func TestEvacuationRequiresHeadroom(t *testing.T) {
 			w.setPoolState("use1/bank", test.pods)
 		}
 		in := w.buildInput()
-		hook := in.Profile.Hooks.Stores
+		hook := in.Profile.Hooks.DiskUsage
 		text := "address,capacity,available,used,busy\n"
 		for _, r := range w.topology.Replicas() {
 			text += fmt.Sprintf("%s:26257,1000000000000,%s000000000,300000000000,%s\n", planner.Hostname(w.topology, r.ID), test.available,

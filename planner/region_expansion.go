@@ -97,7 +97,7 @@ func (ps *planState) singleClusterManifestProblem(p *pool) string {
 	}
 	start, found := pods.FindInvocation()
 	if !found {
-		return "has no container command that quorate recognises as starting " + ps.Profile.Running.Title
+		return "has no container command that quorate recognises as starting " + ps.Profile.CommandLine.Title
 	}
 	if conflicting := start.FlagsBlockingExpansion(); len(conflicting) > 0 {
 		return "still sets " + strings.Join(conflicting, ", ") + ". To expand the database to more regions, quorate must control these " +
@@ -126,7 +126,7 @@ func checkConnectivityBeforeRepair(ps *planState, b *planBuilder) {
 
 // addConnectivityCheck checks the replicas that are ready at this point of the plan.
 func addConnectivityCheck(ps *planState, b *planBuilder, id string) {
-	if len(ps.replicasWithLocalHostnames()) == 0 || ps.Profile.Hooks.Who == nil {
+	if len(ps.replicasWithLocalHostnames()) == 0 || ps.Profile.Hooks.MemberIdentity == nil {
 		return
 	}
 	running := lists.FlatMap(ps.allPools(), func(p *pool) []regions.ReplicaID { return p.firstReplicas(p.liveReplicas()) })

@@ -11,7 +11,7 @@ import (
 
 // ClustersToCheckForRotators returns the clusters whose CronJobs a plan needs in UserSecrets.CronJobs.
 func ClustersToCheckForRotators(in Input) []string {
-	if !usesUserSecrets(in) || !in.Topology.Secure() || in.Profile.Running.Spread.Rotator.Command == "" {
+	if !usesUserSecrets(in) || !in.Topology.Secure() || in.Profile.CommandLine.Expansion.Rotator.Command == "" {
 		return nil
 	}
 	return lists.Map(in.availableObservations(), func(o Observation) string { return o.Cluster })
@@ -21,7 +21,7 @@ func ClustersToCheckForRotators(in Input) []string {
 // check, but `helm upgrade` can recreate the CronJob at any time. After the expansion it only warns, so that repairs and updates remain
 // possible.
 func checkCertificateRotators(ps *planState, b *planBuilder) {
-	rotator := ps.Profile.Running.Spread.Rotator
+	rotator := ps.Profile.CommandLine.Expansion.Rotator
 	for _, s := range ps.clusters {
 		if why := ps.OwnSecrets.CronJobErrors[s.name]; why != "" && ps.expandingRegions {
 			b.addNote(fmt.Sprintf("%s: could not check for CronJobs that rotate the certificates: %s. `quorate rbac --mode apply` prints "+

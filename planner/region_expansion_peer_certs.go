@@ -33,12 +33,12 @@ func peerRulesOfTemplate(t *regions.Topology, cluster string, template map[strin
 
 // verifiesPeers is false if the members generate their own peer certificates and accept any.
 func (r peerCertificateRules) verifiesPeers() bool {
-	return !r.start.IsSettingEnabled(r.start.Known.Running.TLS.Callers.Auto)
+	return !r.start.IsSettingEnabled(r.start.Known.CommandLine.TLS.PeerAuth.Auto)
 }
 
 // verifiesPeerAddress reports whether a name in a connecting peer's certificate must resolve to that peer.
 func (r peerCertificateRules) verifiesPeerAddress() bool {
-	return r.verifiesPeers() && !slices.ContainsFunc(r.start.Known.Running.TLS.Callers.AnyAddress, r.start.IsSettingEnabled)
+	return r.verifiesPeers() && !slices.ContainsFunc(r.start.Known.CommandLine.TLS.PeerAuth.AnyAddress, r.start.IsSettingEnabled)
 }
 
 // certificateProblems returns one sentence per problem with a member's certificates. hosts are the names by which the member is reached.
@@ -73,7 +73,7 @@ func uncoveredHostnames(leaf *x509.Certificate, names []string) string {
 
 // peerRejectionReason explains why members in other clusters would reject a peer that connects with this certificate.
 func (r peerCertificateRules) peerRejectionReason(id regions.ReplicaID, leaf *x509.Certificate) string {
-	cfg := r.start.Known.Running.TLS.Callers
+	cfg := r.start.Known.CommandLine.TLS.PeerAuth
 	allows := func(flag string, matches func(string) bool) bool {
 		list := r.start.FlagOrEnvValue(flag)
 		return list == "" || strings.Contains(list, "$") || slices.ContainsFunc(strings.Split(list, ","), matches)
@@ -111,7 +111,7 @@ func (r peerCertificateRules) describeRequiredNames(cluster string, running []re
 	}
 	return fmt.Sprintf("%s, and the peer certificate for %s. To use a wildcard name instead of this list, also set %s=true. With that "+
 		"setting, members do not check which address a peer connects from", text,
-		strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "), r.start.Known.Running.TLS.Callers.AnyAddress[0])
+		strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "), r.start.Known.CommandLine.TLS.PeerAuth.AnyAddress[0])
 }
 
 func (ps *planState) peerRulesOfCluster(s *targetCluster) (peerCertificateRules, bool) {

@@ -223,7 +223,7 @@ func (ps *planState) userCertificateProblem(id regions.ReplicaID, cert UserCerti
 // checkUserCertificates refuses to give a replica a hostname for which its certificate is not valid.
 func checkUserCertificates(ps *planState, b *planBuilder) {
 	checkCertificateRotators(ps, b)
-	if len(ps.Profile.Running.TLS.Listeners) > 0 {
+	if len(ps.Profile.CommandLine.TLS.Listeners) > 0 {
 		checkMemberCertificates(ps, b)
 		return
 	}

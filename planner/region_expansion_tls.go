@@ -20,7 +20,7 @@ import (
 func parseTLSStartup(c regions.Cluster, template map[string]any) (startup.PodTemplate, startup.Invocation, bool) {
 	pods, err := startup.ParsePodTemplate(template, "", c.Namespace, c.DNSDomain())
 	start, found := pods.FindInvocation()
-	return pods, start, err == nil && found && len(start.Known.Running.TLS.Listeners) > 0
+	return pods, start, err == nil && found && len(start.Known.CommandLine.TLS.Listeners) > 0
 }
 
 // checkAdoptedDatabaseTLS checks a cluster whose replicas run the user's own manifests with hostnames from the overlay.
@@ -99,13 +99,13 @@ func refuseTLSChangeDuringExpansion(ps *planState, b *planBuilder, p *pool) {
 // refuseVersionTooOldForTLS refuses a version that does not support all of the overlay's environment variables, so that its members would
 // reject each other.
 func refuseVersionTooOldForTLS(b *planBuilder, p *pool, pods startup.PodTemplate, start startup.Invocation) {
-	since := start.Known.Running.TLS.Since
+	since := start.Known.CommandLine.TLS.Since
 	for _, c := range pods.Spec.Containers {
 		if version := kustomize.VersionOf(c.Image); c.Name == start.Container && version != "" && isOlderVersion(version, since) {
 			b.addRefusal(Refusal{
 				Code: "certificates-later", Cluster: p.cluster.name,
 				Message: fmt.Sprintf("%s: quorate can manage certificates only for %s %s or later, but the image is %s", p.cluster.name,
-					start.Known.Running.Title, since, version),
+					start.Known.CommandLine.Title, since, version),
 				Hint: "restore the previous tls settings, and upgrade the database first",
 			})
 		}
@@ -148,7 +148,7 @@ func refuseProbesWithoutCertificate(ps *planState, b *planBuilder, p *pool, prob
 	}
 	what := fmt.Sprintf("StatefulSet %s has probes that connect to port %d without a client certificate: %s", p.name,
 		ps.Profile.SeedPort, texts.SafeLine(strings.Join(probes, ", ")))
-	hint := ps.Profile.Running.TLS.Probes + "; an exec probe can use the certificates in " + ps.Topology.CertificatesDirectory()
+	hint := ps.Profile.CommandLine.TLS.Probes + "; an exec probe can use the certificates in " + ps.Topology.CertificatesDirectory()
 	if regions.RequiresCertificates(ps.Topology) {
 		b.addRefusal(Refusal{Code: "probe-uncertified", Cluster: p.cluster.name, Message: p.cluster.name + ": " + what, Hint: hint})
 	} else {

@@ -95,7 +95,7 @@ func (ps *planState) describeForcedMembers() string {
 
 func (ps *planState) describeForcedRemovalCancellation(clusters []string) string {
 	names := joinWithAnd(clusters)
-	if ps.Profile.Members.TakeBack == nil {
+	if ps.Profile.Members.CancelRemoval == nil {
 		return "the removal of a member in " + names + " cannot be cancelled. If you interrupt the run and keep the cluster, each " +
 			"replica that was already removed needs `quorate replace`"
 	}

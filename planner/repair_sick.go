@@ -72,7 +72,7 @@ func (ps *planState) sicknessEvidence(restarted []regions.ReplicaID) []evidence.
 	if !ps.stage.IsInstalled() || ps.Offline {
 		return nil
 	}
-	return append(onlyIf(ps.Profile.Hooks.Gate != nil && slices.ContainsFunc(restarted, ps.isReady), evidence.Health),
+	return append(onlyIf(ps.Profile.Hooks.HealthCheck != nil && slices.ContainsFunc(restarted, ps.isReady), evidence.Health),
 		onlyIf(ps.Profile.Hooks.ReportsParticipation() && slices.ContainsFunc(restarted, mayServe), evidence.Participation)...)
 }
 

@@ -156,7 +156,7 @@ func refuseDowngradeAfterFinalize(ps *planState, b *planBuilder) {
 				Code: "finalized",
 				Message: fmt.Sprintf("cannot downgrade to %s: the upgrade to %s is finalized, and older versions cannot read the data",
 					to, strings.TrimPrefix(data, "v")),
-				Hint: "use version " + strings.TrimPrefix(data, "v") + " or later; " + cmp.Or(ps.Profile.Upgrade.Lower,
+				Hint: "use version " + strings.TrimPrefix(data, "v") + " or later; " + cmp.Or(ps.Profile.Upgrade.DowngradeAdvice,
 					"returning to an earlier version requires restoring a backup"),
 			})
 			return

@@ -14,7 +14,7 @@ func (s *SavedPlan) migrated(in Input) *SavedPlan {
 	switch {
 	case in.Profile.MatchesDigest(s.Basis.Profile):
 		out.Basis.Profile = in.Profile.Digest()
-	case slices.Contains(in.Profile.Formerly, s.Basis.Profile):
+	case slices.Contains(in.Profile.CompatibleDigests, s.Basis.Profile):
 		out.Basis.Profile, out.predatesHooks = in.Profile.Digest(), true
 	}
 	out.Basis.Clusters = slices.Clone(s.Basis.Clusters)

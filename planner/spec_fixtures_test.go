@@ -126,7 +126,7 @@ func (w *fakeDeployment) memberListFlag() string {
 		members = append(members, r.ID.String())
 	}
 	slices.Sort(members)
-	return w.profile.Members.ListedIn + strings.Join(members, ",")
+	return w.profile.Members.InitialListFlag + strings.Join(members, ",")
 }
 
 func podTemplateForImage(image string) map[string]any {

@@ -19,7 +19,7 @@ func updateReplicas(ps *planState, b *planBuilder) {
 		if position < ps.Topology.Spec.Rollout.Canary.Replicas {
 			step.Why = "canary; " + step.Why
 		}
-		if ps.Profile.Hooks.Handover.CanTransfer() {
+		if ps.Profile.Hooks.LeadershipTransfer.CanTransfer() {
 			step.Why += "; transfers leadership first if it is the leader"
 		}
 		if !addUpdateStep(b, r.pool, step) {

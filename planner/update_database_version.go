@@ -19,7 +19,7 @@ type imageChange struct{ from, to string }
 // read the others' data. It also adds the profile's note on minor upgrades, once.
 func checkUpgradePath(ps *planState, b *planBuilder) {
 	rules, noted := ps.Profile.Upgrade, false
-	title := cmp.Or(ps.Profile.Running.Title, ps.Profile.Name)
+	title := cmp.Or(ps.Profile.CommandLine.Title, ps.Profile.Name)
 	noteUnknownTemplates(ps, b)
 	for _, u := range ps.imageChanges() {
 		from, to := kustomize.VersionOf(u.from), kustomize.VersionOf(u.to)
@@ -36,8 +36,8 @@ func checkUpgradePath(ps *planState, b *planBuilder) {
 				"documentation first", title, profiles.ShortImage(u.from), profiles.ShortImage(u.to)))
 		}
 		before, after := semver.MajorMinor(from), semver.MajorMinor(to)
-		if rules.Minor != "" && !noted && before != "" && semver.Compare(before, after) < 0 {
-			b.addNote(fmt.Sprintf("%s %s → %s: %s", ps.Profile.Name, before, after, rules.Minor))
+		if rules.MinorUpgradeAdvice != "" && !noted && before != "" && semver.Compare(before, after) < 0 {
+			b.addNote(fmt.Sprintf("%s %s → %s: %s", ps.Profile.Name, before, after, rules.MinorUpgradeAdvice))
 			noted = true
 		}
 	}

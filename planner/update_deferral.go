@@ -27,9 +27,9 @@ func (ps *planState) upgradeRestartEvidence() []evidence.Kind {
 	if !ps.stage.IsInstalled() || ps.Offline || !ps.hasUpgradeRestart() {
 		return nil
 	}
-	return slices.Concat(onlyIf(ps.Profile.Hooks.Gate != nil, evidence.Health), ps.archiveEvidence(),
+	return slices.Concat(onlyIf(ps.Profile.Hooks.HealthCheck != nil, evidence.Health), ps.archiveEvidence(),
 		onlyIf(ps.Profile.Import != nil, evidence.Imports), backupEvidence(ps, nil, Step{}),
-		onlyIf(len(ps.Configuration.Restarts()) > 0 && ps.Profile.Hooks.Handover != nil, evidence.Leadership),
+		onlyIf(len(ps.Configuration.Restarts()) > 0 && ps.Profile.Hooks.LeadershipTransfer != nil, evidence.Leadership),
 		onlyIf(ps.enablesDataChecks(), evidence.Hashes))
 }
 

@@ -75,7 +75,7 @@ func UpgradeBlockerQueries(in Input) []profiles.FinalizationBlocker {
 	if _, raises := newPlanState(in).raisesDataVersion(); !raises {
 		return nil
 	}
-	return in.Profile.Upgrade.Finalization.Obstacles
+	return in.Profile.Upgrade.Finalization.Blockers
 }
 
 // blockAutoFinalization pins the data version before the first replica runs a newer version.

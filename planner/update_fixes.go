@@ -125,7 +125,7 @@ func (ps *planState) restartPodStep(r replica) Step {
 		Summary: "Restart " + id.String(), Why: ps.describeMissingFix(r), Disrupts: []regions.ReplicaID{id},
 		Payload: Payload{Targets: []regions.ReplicaID{id}, Condition: ConditionReady},
 	}
-	if ps.Profile.Hooks.Handover.CanTransfer() {
+	if ps.Profile.Hooks.LeadershipTransfer.CanTransfer() {
 		step.Why += "; transfers leadership first if it is the leader"
 	}
 	return step

@@ -247,7 +247,7 @@ func (ps *planState) restartStep(r replica) Step {
 	case !r.pool.isReady(r.ordinal):
 		// Its readiness may depend on other replicas that are also stuck.
 		why, until = "the replica is not ready", ConditionRunning
-	case ps.Profile.Hooks.Handover.CanTransfer():
+	case ps.Profile.Hooks.LeadershipTransfer.CanTransfer():
 		why = "transfers leadership first if it is the leader"
 	}
 	return Step{

@@ -103,7 +103,7 @@ func (t *Topology) SupportedTLSModes() []string {
 	switch {
 	case t.CanIssueCertificates(), t.CanAddCertificatesToBase():
 		return []string{TLSBuiltin, TLSCertManager, TLSSecret, TLSDisabled}
-	case t.Spec.Base != "" && t.CertificatesDirectory() != "" && (t.ProfileFacts().Topology.OwnBase || t.UsesProfileDirectory()):
+	case t.Spec.Base != "" && t.CertificatesDirectory() != "" && (t.ProfileFacts().Topology.UserBase || t.UsesProfileDirectory()):
 		return []string{TLSSecret, TLSDisabled}
 	}
 	return []string{TLSDisabled}

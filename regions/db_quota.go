@@ -13,7 +13,7 @@ func (t *Topology) effectiveDataQuota() string {
 
 // maxQuotaForVolume returns the largest quota, rounded down to whole MiB, that leaves space for the database's other files.
 func maxQuotaForVolume(rules profiles.DataQuota, volume int64) int64 {
-	return max(0, volume-QuantityBytes(rules.Beside)) / rules.Copies / MinPlausibleBytes * MinPlausibleBytes
+	return max(0, volume-QuantityBytes(rules.Overhead)) / rules.Copies / MinPlausibleBytes * MinPlausibleBytes
 }
 
 // InitialDataQuota returns spec.dataQuota for a new deployment whose volumes are too small for the database's default quota. It is empty if

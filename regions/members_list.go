@@ -17,13 +17,13 @@ func MembershipModes() []string { return []string{MembershipStatic, MembershipDy
 // UsesMemberList reports whether a replica with an empty volume needs a member list to start.
 func (t *Topology) UsesMemberList() bool {
 	facts := t.ProfileFacts()
-	return facts.Members.ListedIn != "" || facts.Members.StartupState
+	return facts.Members.InitialListFlag != "" || facts.Members.StartupState
 }
 
 // HasDynamicMembership reports whether the member list comes from a ConfigMap that runs write, so that members can be added and removed.
 func (t *Topology) HasDynamicMembership() bool {
 	facts := t.ProfileFacts()
-	return facts.Members.ListedIn != "" && (t.Spec.Membership == MembershipDynamic || t.usesPodDefault(SettingMembership)) ||
+	return facts.Members.InitialListFlag != "" && (t.Spec.Membership == MembershipDynamic || t.usesPodDefault(SettingMembership)) ||
 		facts.Members.StartupState
 }
 

@@ -45,7 +45,7 @@ client: {argv: [dbctl], container: tools}
 		"hooks.healthCheck.tables[0]": {HTTP: &profiles.HTTPRequest{Port: 8080, Path: "/health?pod=db-0"}},
 		"client":                      {Container: "tools", Argv: []string{"dbctl"}},
 	})
-	assert.Equal(t, profiles.DescribeCommand(d.Hooks.Gate.Tables[0].Argv), "GET :8080/health?pod={pod}")
+	assert.Equal(t, profiles.DescribeCommand(d.Hooks.HealthCheck.Tables[0].Argv), "GET :8080/health?pod={pod}")
 	assert.Equal(t, profiles.DescribeCommand(d.Members.List.Argv), "dbctl list (in container tools)")
 	assert.Equal(t, profiles.DescribeCommand([]string{"admin", `{"format_version":"1.0"}`}), "admin {...}")
 }

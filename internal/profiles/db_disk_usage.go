@@ -11,17 +11,17 @@ type DiskUsageQuery struct {
 	Capacity  string `yaml:"capacity"`
 	Available string `yaml:"available"`
 	Used      string `yaml:"used"`
-	// Full is the fraction of a disk above which the database places no more data on it.
-	Full float64 `yaml:"maxFill"`
-	// Busy is the column with a replica's CPU utilisation, and Busiest is its highest sustainable value. Both are between 0 and 1.
-	Busy    string  `yaml:"cpu"`
-	Busiest float64 `yaml:"maxCPU"`
+	// MaxFill is the fraction of a disk above which the database places no more data on it.
+	MaxFill float64 `yaml:"maxFill"`
+	// CPU is the column with a replica's CPU utilisation, and MaxCPU is its highest sustainable value. Both are between 0 and 1.
+	CPU    string  `yaml:"cpu"`
+	MaxCPU float64 `yaml:"maxCPU"`
 }
 
 func (s DiskUsageQuery) validate(fieldPath string, port int) []error {
 	errs := s.Show.validate(fieldPath+".show", port)
-	if s.Address == "" || s.Capacity == "" || s.Available == "" || s.Used == "" || s.Busy == "" || !isFraction(s.Full) ||
-		!isFraction(s.Busiest) {
+	if s.Address == "" || s.Capacity == "" || s.Available == "" || s.Used == "" || s.CPU == "" || !isFraction(s.MaxFill) ||
+		!isFraction(s.MaxCPU) {
 		errs = append(errs, fmt.Errorf("%s: the fields \"address\", \"capacity\", \"available\", \"used\" and \"cpu\" are required. "+
 			"The fields \"maxFill\" and \"maxCPU\" must be between 0 and 1", fieldPath))
 	}

@@ -31,7 +31,7 @@ func (g HealthCheck) QueriesLeader() bool {
 func (g HealthCheck) AllowingQuotaAlarm() HealthCheck {
 	g.Tables = slices.Clone(g.Tables)
 	for i := range g.Tables {
-		g.Tables[i].MayBeFull = g.Tables[i].WhileFull != nil
+		g.Tables[i].MayBeFull = g.Tables[i].QuotaAlarm != nil
 	}
 	return g
 }

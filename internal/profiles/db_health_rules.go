@@ -56,8 +56,9 @@ func (t HealthTable) Shape() OutputShape { return OutputShape{t.Format, t.Rows, 
 
 // ruleColumns returns the columns that the rules read.
 func (t HealthTable) ruleColumns() []string {
-	return slices.Concat(t.True, t.Zero, t.Empty, t.Agree, t.Same, slices.Sorted(maps.Keys(t.OneOf)), slices.Sorted(maps.Keys(t.AtMost)),
-		slices.Sorted(maps.Keys(t.Equal)), t.ExactlyOne.Columns())
+	return slices.Concat(t.MustBeTrue, t.MustBeZero, t.MustBeEmpty, t.MustAgree, t.SameEverywhere, slices.Sorted(maps.Keys(t.MustBeOneOf)),
+		slices.Sorted(maps.Keys(t.MustBeAtMost)),
+		slices.Sorted(maps.Keys(t.MustEqual)), t.ExactlyOne.Columns())
 }
 
 func (t HealthTable) hasRules() bool { return len(t.ruleColumns()) > 0 || t.Exact || t.RowCount != "" }
@@ -81,7 +82,7 @@ func (t HealthTable) validateKey(fieldPath string) []error {
 		return []error{errors.New(fieldPath + `.keyValue: requires "key", the column to compare it with`)}
 	case t.Partial && t.KeyValue == "":
 		return []error{errors.New(fieldPath + `.partial: requires "key" and "keyValue"`)}
-	case (t.Exact || len(t.Same) > 0 || t.WhileFull != nil) && !t.ListsEveryReplica():
+	case (t.Exact || len(t.SameEverywhere) > 0 || t.QuotaAlarm != nil) && !t.ListsEveryReplica():
 		return []error{errors.New(fieldPath + `: "exact", "sameEverywhere" and "quotaAlarm" require a member list: set "key" and ` +
 			`"keyValue", and not "partial"`)}
 	case t.EmptyPattern != "" && t.ListsEveryReplica():
@@ -92,18 +93,18 @@ func (t HealthTable) validateKey(fieldPath string) []error {
 
 func (t HealthTable) validateRules(fieldPath string, port int) []error {
 	errs := t.ExactlyOne.validate(fieldPath+".exactlyOne", port, t.RunsOnEveryReplica())
-	for _, column := range slices.Sorted(maps.Keys(t.OneOf)) {
-		if len(t.OneOf[column]) == 0 {
+	for _, column := range slices.Sorted(maps.Keys(t.MustBeOneOf)) {
+		if len(t.MustBeOneOf[column]) == 0 {
 			errs = append(errs, fmt.Errorf("%s.mustBeOneOf.%s: the list of values is empty", fieldPath, column))
 		}
 	}
-	for _, column := range slices.Sorted(maps.Keys(t.AtMost)) {
-		if limit := t.AtMost[column]; math.IsNaN(limit) || math.IsInf(limit, 0) {
+	for _, column := range slices.Sorted(maps.Keys(t.MustBeAtMost)) {
+		if limit := t.MustBeAtMost[column]; math.IsNaN(limit) || math.IsInf(limit, 0) {
 			errs = append(errs, fmt.Errorf("%s.mustBeAtMost.%s: the limit must be a finite number", fieldPath, column))
 		}
 	}
-	for _, column := range slices.Sorted(maps.Keys(t.Equal)) {
-		errs = append(errs, t.Equal[column].validate(fieldPath+".mustEqual."+column)...)
+	for _, column := range slices.Sorted(maps.Keys(t.MustEqual)) {
+		errs = append(errs, t.MustEqual[column].validate(fieldPath+".mustEqual."+column)...)
 	}
 	if t.RowCount != "" {
 		errs = append(errs, t.RowCount.validate(fieldPath+".rowCount")...)

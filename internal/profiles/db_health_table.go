@@ -34,53 +34,54 @@ type HealthTable struct {
 	Partial bool `yaml:"partial"`
 	// KeyAfter is a delimiter, such as ://. Only the part of Key after it is compared.
 	KeyAfter string `yaml:"keyAfter"`
-	// OwnKey, if set, overrides Key, KeyValue and KeyAfter with a user base.
-	OwnKey *struct {
+	// UserBaseKey, if set, overrides Key, KeyValue and KeyAfter with a user base.
+	UserBaseKey *struct {
 		Key      string `yaml:"key"`
 		KeyValue string `yaml:"keyValue"`
 		KeyAfter string `yaml:"keyAfter"`
 	} `yaml:"userBaseKey" json:"-"`
-	// Exact requires exactly one row per expected replica, and no others. Otherwise, other rows are evaluated if their True columns are
-	// true and ignored as previous members if not, and a replica's last row is used.
+	// Exact requires exactly one row per expected replica, and no others. Otherwise, other rows are evaluated if their MustBeTrue columns
+	// are true and ignored as previous members if not, and a replica's last row is used.
 	Exact bool `yaml:"exact"`
 
-	True []string `yaml:"mustBeTrue"`
-	Zero []string `yaml:"mustBeZero"` // must be zero in every evaluated row
-	// Missed are the Zero columns that count missing data copies. They are non-zero while a cluster is unavailable.
-	Missed []string `yaml:"countsMissing"`
-	Empty  []string `yaml:"mustBeEmpty"` // must be null, false or empty
-	// Agree are columns that must have the same non-zero value in every row.
-	Agree []string `yaml:"mustAgree"`
-	// Same are columns whose values must match, row by row, across the output of all clusters.
-	Same []string `yaml:"sameEverywhere"`
-	// OneOf has the allowed values of each column.
-	OneOf map[string][]string `yaml:"mustBeOneOf"`
-	// AtMost has the upper limit of each column.
-	AtMost map[string]float64 `yaml:"mustBeAtMost"`
-	// Equal has the columns that count replicas, and RowCount is the number of rows. Replicas that may be down may or may not be counted.
-	Equal    map[string]ReplicaCount `yaml:"mustEqual"`
-	RowCount ReplicaCount            `yaml:"rowCount"`
+	MustBeTrue []string `yaml:"mustBeTrue"`
+	MustBeZero []string `yaml:"mustBeZero"` // must be zero in every evaluated row
+	// CountsMissing are the MustBeZero columns that count missing data copies. They are non-zero while a cluster is unavailable.
+	CountsMissing []string `yaml:"countsMissing"`
+	MustBeEmpty   []string `yaml:"mustBeEmpty"` // must be null, false or empty
+	// MustAgree are columns that must have the same non-zero value in every row.
+	MustAgree []string `yaml:"mustAgree"`
+	// SameEverywhere are columns whose values must match, row by row, across the output of all clusters.
+	SameEverywhere []string `yaml:"sameEverywhere"`
+	// MustBeOneOf has the allowed values of each column.
+	MustBeOneOf map[string][]string `yaml:"mustBeOneOf"`
+	// MustBeAtMost has the upper limit of each column.
+	MustBeAtMost map[string]float64 `yaml:"mustBeAtMost"`
+	// MustEqual has the columns that count replicas, and RowCount is the number of rows. Replicas that may be down may or may not be
+	// counted.
+	MustEqual map[string]ReplicaCount `yaml:"mustEqual"`
+	RowCount  ReplicaCount            `yaml:"rowCount"`
 	// ExactlyOne is a condition that exactly one row must meet, such as being the leader.
 	ExactlyOne RowCondition `yaml:"exactlyOne"`
 
-	// Words has the message text per column. For True, Zero and Empty it describes the failure ("is not healthy"); for Agree it names the
-	// value ("the leader").
-	Words map[string]string `yaml:"messages"`
-	// Because is the column that may give the reason for a failure in the same row.
-	Because string `yaml:"reasonColumn"`
+	// Messages has the message text per column. For MustBeTrue, MustBeZero and MustBeEmpty it describes the failure ("is not healthy"); for
+	// MustAgree it names the value ("the leader").
+	Messages map[string]string `yaml:"messages"`
+	// ReasonColumn is the column that may give the reason for a failure in the same row.
+	ReasonColumn string `yaml:"reasonColumn"`
 	// How the table shows a quota alarm, if it does.
-	WhileFull *QuotaAlarmRule `yaml:"quotaAlarm" json:",omitempty"`
+	QuotaAlarm *QuotaAlarmRule `yaml:"quotaAlarm" json:",omitempty"`
 	// MayBeFull tolerates a quota alarm. HealthCheck.AllowingQuotaAlarm sets it.
 	MayBeFull bool `yaml:"-" json:"-"`
 }
 
 // QuotaAlarmRule describes a health table whose only problem is an exceeded storage quota.
 type QuotaAlarmRule struct {
-	// Column must match the regular expression Says. If it is a list, every entry must.
-	Column string `yaml:"column"`
-	Says   string `yaml:"pattern"`
-	// Excuses is the True or Empty column whose rule fails because of the alarm.
-	Excuses string `yaml:"exempts"`
+	// Column must match the regular expression Pattern. If it is a list, every entry must.
+	Column  string `yaml:"column"`
+	Pattern string `yaml:"pattern"`
+	// Exempts is the MustBeTrue or MustBeEmpty column whose rule fails because of the alarm.
+	Exempts string `yaml:"exempts"`
 	// ExitCode is the command's exit code during the alarm.
 	ExitCode int `yaml:"exitCode"`
 }
@@ -89,10 +90,10 @@ func (w *QuotaAlarmRule) validate(fieldPath string, t HealthTable) []error {
 	if w == nil {
 		return nil
 	}
-	if _, err := regexp.Compile(w.Says); err != nil {
+	if _, err := regexp.Compile(w.Pattern); err != nil {
 		return []error{fmt.Errorf("%s.pattern: %w", fieldPath, err)}
 	}
-	if w.Column == "" || w.Says == "" || !slices.Contains(slices.Concat(t.True, t.Empty), w.Excuses) {
+	if w.Column == "" || w.Pattern == "" || !slices.Contains(slices.Concat(t.MustBeTrue, t.MustBeEmpty), w.Exempts) {
 		return []error{fmt.Errorf("%s: the fields \"column\" and \"pattern\" are required. The field \"exempts\" must name a "+
 			"column listed in \"mustBeTrue\" or \"mustBeEmpty\"", fieldPath)}
 	}
@@ -112,13 +113,13 @@ func (t HealthTable) TimeoutDuration() time.Duration { return parseDurationOrZer
 
 // Columns returns the columns that CSV output must have.
 func (t HealthTable) Columns() []string {
-	columns := slices.Concat([]string{t.Key}, t.ruleColumns(), []string{t.Because})
+	columns := slices.Concat([]string{t.Key}, t.ruleColumns(), []string{t.ReasonColumn})
 	return slices.DeleteFunc(columns, func(column string) bool { return column == "" })
 }
 
 func (t HealthTable) validate(fieldPath string, port int) []error {
 	errs := slices.Concat(validateInvocation(fieldPath, t.Argv, t.Container, t.HTTP), validateCommand(fieldPath, t.Argv, t.Timeout, port),
-		validateMemberName(fieldPath+".keyValue", t.KeyValue, port), t.WhileFull.validate(fieldPath+".quotaAlarm", t),
+		validateMemberName(fieldPath+".keyValue", t.KeyValue, port), t.QuotaAlarm.validate(fieldPath+".quotaAlarm", t),
 		t.validateRows(fieldPath, port), t.validateRules(fieldPath, port))
 	if t.Name == "" {
 		errs = append(errs, fmt.Errorf("%s: the field \"name\" is required", fieldPath))
@@ -127,7 +128,7 @@ func (t HealthTable) validate(fieldPath string, port int) []error {
 		errs = append(errs, fmt.Errorf("%s.runOn: %q is not %q, %q or %q", fieldPath, t.RunOn, RunOnOneReplicaPerCluster,
 			RunOnEveryReplica, RunOnLeader))
 	}
-	for column := range t.Words {
+	for column := range t.Messages {
 		if !slices.Contains(t.Columns(), column) {
 			errs = append(errs, fmt.Errorf("%s.messages: no rule uses column %q", fieldPath, column))
 		}

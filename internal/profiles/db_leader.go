@@ -10,19 +10,19 @@ func (h Hooks) validateLeaderKeys(client *Client) []error {
 		case runOn == "":
 		case runOn != RunOnLeader:
 			errs = append(errs, fmt.Errorf("%s.runOn: %q is not %q, the only allowed value", fieldPath, runOn, RunOnLeader))
-		case h.Handover == nil:
+		case h.LeadershipTransfer == nil:
 			errs = append(errs, fmt.Errorf("%s.runOn: %q requires hooks.leadershipTransfer.query", fieldPath, RunOnLeader))
 		}
 	}
-	if h.Gate != nil {
-		for i, t := range h.Gate.Tables {
+	if h.HealthCheck != nil {
+		for i, t := range h.HealthCheck.Tables {
 			if t.RunsOnLeader() {
 				check(fmt.Sprintf("hooks.healthCheck.tables[%d]", i), t.RunOn)
 			}
 		}
 	}
-	if h.Audit != nil {
-		check("hooks.writeAudit", h.Audit.RunOn)
+	if h.WriteAudit != nil {
+		check("hooks.writeAudit", h.WriteAudit.RunOn)
 	}
 	if client != nil {
 		check("client", client.RunOn)

@@ -16,11 +16,12 @@ func TestValidateLeaderKeys(t *testing.T) {
 		want   string
 	}{
 		{Hooks{}, nil, ""},
-		{Hooks{Handover: query, Gate: tables, Audit: audit}, &Client{RunOn: RunOnLeader, ConnectionString: "db://{endpoints}/${X}"}, ""},
-		{Hooks{Gate: tables}, nil, `hooks.healthCheck.tables[1].runOn: "leader" requires`},
-		{Hooks{Audit: audit}, nil, `hooks.writeAudit.runOn: "leader" requires`},
+		{Hooks{LeadershipTransfer: query, HealthCheck: tables, WriteAudit: audit},
+			&Client{RunOn: RunOnLeader, ConnectionString: "db://{endpoints}/${X}"}, ""},
+		{Hooks{HealthCheck: tables}, nil, `hooks.healthCheck.tables[1].runOn: "leader" requires`},
+		{Hooks{WriteAudit: audit}, nil, `hooks.writeAudit.runOn: "leader" requires`},
 		{Hooks{}, &Client{RunOn: RunOnLeader}, `client.runOn: "leader" requires`},
-		{Hooks{Handover: query}, &Client{RunOn: RunOnEveryReplica}, `client.runOn: "everyReplica" is not`},
+		{Hooks{LeadershipTransfer: query}, &Client{RunOn: RunOnEveryReplica}, `client.runOn: "everyReplica" is not`},
 		{Hooks{}, &Client{ConnectionString: "db://localhost"}, "client.connectionString: must contain"},
 		{Hooks{}, &Client{ConnectionString: "db://{endpoints}/{host}"}, "client.connectionString: must contain"},
 		{Hooks{}, &Client{ConnectionString: "db://{endpoints}\x1b[2J"}, "client.connectionString: must be one line"},

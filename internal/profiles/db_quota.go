@@ -28,7 +28,7 @@ type QuotaHooks struct {
 	// Disarm re-enables writes. It prints a line for each cleared alarm, including those that do not match Alarm.
 	Disarm Hook `yaml:"disarm"`
 	// The advice is only displayed, so it is not part of the profile's digest.
-	WayOut QuotaRecoveryAdvice `yaml:"advice" json:"-"`
+	Advice QuotaRecoveryAdvice `yaml:"advice" json:"-"`
 }
 
 // QuotaRecoveryAdvice has the manual steps for a database that exceeded its quota. All commands are arguments of the profile's Client.
@@ -52,7 +52,7 @@ func (s QuotaHooks) validate(fieldPath string, port int) []error {
 	if _, err := regexp.Compile(s.Alarm); err != nil {
 		errs = append(errs, fmt.Errorf("%s.alarm: %w", fieldPath, err))
 	}
-	w := s.WayOut
+	w := s.Advice
 	if slices.Contains([]string{
 		s.Address, s.Size, s.InUse, s.Quota, s.Errors, s.Alarm, s.Revision, w.Alarm, w.Field, w.Delete, w.Compact, w.Defragment, w.Disarm,
 	}, "") {

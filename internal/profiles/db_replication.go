@@ -33,8 +33,8 @@ type Replication struct {
 	Constraints *ConstraintSyntax `yaml:"constraints" json:"-"`
 	// Default is the name of the default rule.
 	Default string `yaml:"default"`
-	// Fresh is the voter count of Default in a new database.
-	Fresh int `yaml:"initialVoters"`
+	// InitialVoters is the voter count of Default in a new database.
+	InitialVoters int `yaml:"initialVoters"`
 	// Set changes the voter count of Default to {target}.
 	Set Hook `yaml:"set"`
 }
@@ -104,7 +104,7 @@ func (r Replication) validate(fieldPath string, port int) []error {
 			errs = append(errs, fmt.Errorf("%s.voters: %s must have exactly one capture group", fieldPath, expression))
 		}
 	}
-	if r.Name == "" || r.Rule == "" || r.Default == "" || len(r.Voters) == 0 || r.Fresh < 1 {
+	if r.Name == "" || r.Rule == "" || r.Default == "" || len(r.Voters) == 0 || r.InitialVoters < 1 {
 		errs = append(errs, fmt.Errorf("%s: the fields \"name\", \"rule\", \"voters\", \"default\" and \"initialVoters\" are required",
 			fieldPath))
 	}
@@ -139,8 +139,8 @@ type VoterCountQuery struct {
 	RowOptions `yaml:",inline"`
 	// Unless is a column that is true for non-voting members.
 	Unless string `yaml:"unless"`
-	// Of is the name of the list in messages.
-	Of string `yaml:"description"`
+	// Description is the name of the list in messages.
+	Description string `yaml:"description"`
 }
 
 // Shape returns the fields that describe the output.
@@ -150,7 +150,7 @@ func (v VoterCountQuery) Shape() OutputShape {
 
 func (v VoterCountQuery) validate(fieldPath string, port int) []error {
 	errs := append(v.Hook.validate(fieldPath, port), v.Shape().validate(fieldPath, port, false)...)
-	if v.Of == "" {
+	if v.Description == "" {
 		errs = append(errs, fmt.Errorf("%s: the field \"description\" is required", fieldPath))
 	}
 	return errs

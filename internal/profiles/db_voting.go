@@ -2,13 +2,13 @@ package profiles
 
 import "errors"
 
-// Voting queries a replica's voter, if that is not the database's own process. The commands work like Hooks.Serves and Hooks.NoQuorum,
+// Voting queries a replica's voter, if that is not the database's own process. The commands work like Hooks.QuorumRead and Hooks.NoQuorum,
 // which they replace when quorate counts votes.
 type Voting struct {
 	// Sidecar is the container that votes.
-	Sidecar  string `yaml:"sidecar"`
-	Serves   Hook   `yaml:"quorumRead"`
-	NoQuorum Hook   `yaml:"noQuorum"`
+	Sidecar    string `yaml:"sidecar"`
+	QuorumRead Hook   `yaml:"quorumRead"`
+	NoQuorum   Hook   `yaml:"noQuorum"`
 }
 
 // ContainerName returns "" for a nil Voting, which stands for the database container.
@@ -21,12 +21,12 @@ func (v *Voting) ContainerName() string {
 
 // ReportsParticipation reports whether the profile can show which replicas vote.
 func (h Hooks) ReportsParticipation() bool {
-	return h.Voting != nil || h.Serves != nil && h.NoQuorum != nil
+	return h.Voting != nil || h.QuorumRead != nil && h.NoQuorum != nil
 }
 
 func (h Hooks) validateParticipationHooks(port int) (errs []error) {
 	if v := h.Voting; v != nil {
-		errs = append(v.Serves.validate("hooks.voting.quorumRead", port), v.NoQuorum.validate("hooks.voting.noQuorum", port)...)
+		errs = append(v.QuorumRead.validate("hooks.voting.quorumRead", port), v.NoQuorum.validate("hooks.voting.noQuorum", port)...)
 		if v.Sidecar == "" || v.NoQuorum.AlreadyDone == "" {
 			errs = append(errs, errors.New(`hooks.voting: the fields "sidecar" and "noQuorum.alreadyDone" are required`))
 		}

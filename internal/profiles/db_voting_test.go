@@ -15,7 +15,7 @@ func TestParticipationHooksAreValidated(t *testing.T) {
 		problems int
 	}{
 		"a sidecar":               {Hooks{Voting: &Voting{"voter", command, status}, Acknowledgements: &command}, 0},
-		"the database's own vote": {Hooks{Serves: &command, NoQuorum: &status, Acknowledgements: &command}, 0},
+		"the database's own vote": {Hooks{QuorumRead: &command, NoQuorum: &status, Acknowledgements: &command}, 0},
 		"no container":            {Hooks{Voting: &Voting{"", command, status}}, 1},
 		"no pattern":              {Hooks{Voting: &Voting{"voter", command, command}}, 1},
 		"no votes":                {Hooks{Acknowledgements: &command}, 1},

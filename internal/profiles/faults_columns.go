@@ -48,14 +48,15 @@ func columnsOf(pointer any) (OutputShape, map[string][]string) {
 		return OutputShape{Format: FormatJSON}, byKey{"valueField": {q.ValueField}}
 	case *HealthTable:
 		return q.Shape(), byKey{
-			"key": {q.Key}, "mustBeTrue": q.True, "mustBeZero": q.Zero, "mustBeEmpty": q.Empty, "mustAgree": q.Agree,
-			"sameEverywhere": q.Same, "mustBeOneOf": slices.Sorted(maps.Keys(q.OneOf)), "mustBeAtMost": slices.Sorted(maps.Keys(q.AtMost)),
-			"mustEqual": slices.Sorted(maps.Keys(q.Equal)), "exactlyOne": q.ExactlyOne.Columns(), "reasonColumn": {q.Because},
+			"key": {q.Key}, "mustBeTrue": q.MustBeTrue, "mustBeZero": q.MustBeZero, "mustBeEmpty": q.MustBeEmpty, "mustAgree": q.MustAgree,
+			"sameEverywhere": q.SameEverywhere, "mustBeOneOf": slices.Sorted(maps.Keys(q.MustBeOneOf)),
+			"mustBeAtMost": slices.Sorted(maps.Keys(q.MustBeAtMost)),
+			"mustEqual":    slices.Sorted(maps.Keys(q.MustEqual)), "exactlyOne": q.ExactlyOne.Columns(), "reasonColumn": {q.ReasonColumn},
 		}
 	case *MemberTable:
 		return q.Shape(), byKey{
 			"member": {q.Member}, "address": {q.Address}, "started": {q.Started}, "live": {q.Live}, "learner": {q.Learner},
-			"state": {q.State}, "dataCopies": {q.Holds},
+			"state": {q.State}, "dataCopies": {q.DataCopies},
 		}
 	case *LeaderQuery:
 		return q.Shape(), byKey{

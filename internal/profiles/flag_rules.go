@@ -108,11 +108,11 @@ func (r FlagRules) AllConflicts() [][]string {
 
 func (v *userProfileValidator) validateFlagRules() {
 	const at = "commandLine.checks."
-	r := v.Running.Checks.FlagRules
+	r := v.CommandLine.Checks.FlagRules
 	requireMinor := func(path, version string) {
 		v.require(semver.MajorMinor(version) == version, path, "%q is not a minor version such as v3.6", version)
 	}
-	v.require(len(r.Versions) > 0 && v.Running.Start != "" || reflect.ValueOf(r).IsZero(), at+"versions",
+	v.require(len(r.Versions) > 0 && v.CommandLine.Start != "" || reflect.ValueOf(r).IsZero(), at+"versions",
 		"flags are only checked if this field and commandLine.start are set")
 	for _, version := range r.Versions {
 		requireMinor(at+"versions", cmp.Or(version, " "))

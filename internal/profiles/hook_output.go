@@ -68,7 +68,7 @@ func (o FinalizationBlocker) ParseWarnings(stdout string, away ...string) []stri
 	var out []string
 	for _, m := range MustPattern(o.Value).FindAllStringSubmatch(stdout, -1) {
 		if host := o.hostForValue(m[1], stdout); host == "" || !slices.Contains(away, host) {
-			out = append(out, strings.ReplaceAll(o.Says, "{value}", m[1]))
+			out = append(out, strings.ReplaceAll(o.Message, "{value}", m[1]))
 		}
 	}
 	return out
@@ -91,12 +91,12 @@ func (o FinalizationBlocker) WarningsForResult(stdout string, err error, away ..
 	switch {
 	case err == nil:
 		return o.ParseWarnings(stdout, away...)
-	case o.IsAlreadyDone(err.Error()) || o.Asks == "":
+	case o.IsAlreadyDone(err.Error()) || o.Description == "":
 		return nil
 	}
 	reason, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
 	return []string{fmt.Sprintf("could not check %s: %s. The rolling update is not affected, but finalizing the upgrade (its last step) "+
-		"may be blocked. Do this check manually", o.Asks, reason)}
+		"may be blocked. Do this check manually", o.Description, reason)}
 }
 
 // ParseWrittenNumbers returns the numbers in the output of Read.

@@ -6,43 +6,43 @@ type Hooks struct {
 	Init *Hook `yaml:"init"`
 	// ClusterID reads the database's cluster ID.
 	ClusterID *Hook `yaml:"clusterID"`
-	// Who reads the cluster ID and member ID of the member at {host}, which may be another replica. It is read-only, so it is not part of
-	// the profile's digest.
-	Who *Hook `yaml:"memberIdentity" json:"-"`
-	// Gate is the health check that must pass before the next replica is disrupted.
-	Gate *HealthCheck `yaml:"healthCheck"`
-	// Handover transfers leadership away from a replica before it restarts.
-	Handover *LeadershipTransfer `yaml:"leadershipTransfer"`
+	// MemberIdentity reads the cluster ID and member ID of the member at {host}, which may be another replica. It is read-only, so it is
+	// not part of the profile's digest.
+	MemberIdentity *Hook `yaml:"memberIdentity" json:"-"`
+	// HealthCheck is the health check that must pass before the next replica is disrupted.
+	HealthCheck *HealthCheck `yaml:"healthCheck"`
+	// LeadershipTransfer transfers leadership away from a replica before it restarts.
+	LeadershipTransfer *LeadershipTransfer `yaml:"leadershipTransfer"`
 	// Replication reads and sets the replication factor.
 	Replication *Replication `yaml:"replication"`
-	// Placement counts the ranges that depend on one region. Like Who, it is not part of the digest.
+	// Placement counts the ranges that depend on one region. Like MemberIdentity, it is not part of the digest.
 	Placement *RangePlacementQuery `yaml:"placement" json:"-"`
 	// Voters counts the voting members of a database with a single quorum group.
 	Voters *VoterCountQuery `yaml:"voters"`
 	// Backup reads the completion time of the latest backup, in Unix seconds. It yields no value if there is no backup.
 	Backup *Hook `yaml:"backup"`
-	// Serves is a read that only succeeds with a quorum.
-	Serves *Hook `yaml:"quorumRead"`
+	// QuorumRead is a read that only succeeds with a quorum.
+	QuorumRead *Hook `yaml:"quorumRead"`
 	// NoQuorum is a read-only command that succeeds if the replica itself reports that it has no quorum.
 	NoQuorum *Hook `yaml:"noQuorum"`
-	// OwnStatus reads a member's local view, to detect quorum loss and split brain. Like Who, it is not part of the digest.
+	// OwnStatus reads a member's local view, to detect quorum loss and split brain. Like MemberIdentity, it is not part of the digest.
 	OwnStatus *OwnStatusQuery `yaml:"ownStatus" json:"-"`
-	// Voting queries a voter that runs in a sidecar. Like Who, it is not part of the digest.
+	// Voting queries a voter that runs in a sidecar. Like MemberIdentity, it is not part of the digest.
 	Voting *Voting `yaml:"voting" json:"-"`
 	// Acknowledgements is for a database whose commits need the leader and one follower, whatever the voters do. It prints the replica's
-	// role and, on the leader, the followers that can acknowledge commits. Like Who, it is not part of the digest.
+	// role and, on the leader, the followers that can acknowledge commits. Like MemberIdentity, it is not part of the digest.
 	Acknowledgements *Hook `yaml:"acknowledgements" json:"-"`
 	// Diagnosis prints a replica's warnings and volume usage, and whether the database accepts writes, for `quorate status`. It also runs
-	// in replicas that are not ready. Like Who, it is not part of the digest.
+	// in replicas that are not ready. Like MemberIdentity, it is not part of the digest.
 	Diagnosis *Hook `yaml:"diagnosis" json:"-"`
-	// Stores reads disk usage, for a database that re-replicates lost data.
-	Stores *DiskUsageQuery `yaml:"diskUsage"`
-	// Space reads each member's data size, for a database with a storage quota.
-	Space *QuotaHooks `yaml:"quota" json:",omitempty"`
-	// Connects tests a connection to {port} of the host {target}.
-	Connects *Hook `yaml:"connectivity"`
-	// Audit writes data and reads it back, for drills that are allowed to write.
-	Audit *WriteLossAudit `yaml:"writeAudit"`
+	// DiskUsage reads disk usage, for a database that re-replicates lost data.
+	DiskUsage *DiskUsageQuery `yaml:"diskUsage"`
+	// Quota reads each member's data size, for a database with a storage quota.
+	Quota *QuotaHooks `yaml:"quota" json:",omitempty"`
+	// Connectivity tests a connection to {port} of the host {target}.
+	Connectivity *Hook `yaml:"connectivity"`
+	// WriteAudit writes data and reads it back, for drills that are allowed to write.
+	WriteAudit *WriteLossAudit `yaml:"writeAudit"`
 	// StartupProgress runs in a replica that is not ready. Its value is an integer that rises while the replica copies or replays data,
 	// and its first line is shown. quorate waits for the replica as long as the value rises.
 	StartupProgress *Hook `yaml:"startupProgress" json:",omitempty"`
@@ -63,17 +63,17 @@ type Setting struct {
 func (h Hooks) validateDrillAndCapacityHooks(port int) []error {
 	const anyPort = 1 // the profile may have no seed port
 	var errs []error
-	if h.Stores != nil {
-		errs = append(errs, h.Stores.validate("hooks.diskUsage", port)...)
+	if h.DiskUsage != nil {
+		errs = append(errs, h.DiskUsage.validate("hooks.diskUsage", port)...)
 	}
-	if h.Space != nil {
-		errs = append(errs, h.Space.validate("hooks.quota", port)...)
+	if h.Quota != nil {
+		errs = append(errs, h.Quota.validate("hooks.quota", port)...)
 	}
-	if h.Connects != nil {
-		errs = append(errs, h.Connects.validateWithTarget("hooks.connectivity", anyPort)...)
+	if h.Connectivity != nil {
+		errs = append(errs, h.Connectivity.validateWithTarget("hooks.connectivity", anyPort)...)
 	}
-	if h.Audit != nil {
-		errs = append(errs, h.Audit.validate("hooks.writeAudit", port)...)
+	if h.WriteAudit != nil {
+		errs = append(errs, h.WriteAudit.validate("hooks.writeAudit", port)...)
 	}
 	return errs
 }

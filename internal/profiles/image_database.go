@@ -12,7 +12,7 @@ func (f Profile) MatchesImage(image string) bool {
 	if f.Topology.Image == "" {
 		return false
 	}
-	own := slices.Concat(splitWords(f.Name), splitWords(f.Running.Title), imageNameWords(f.Topology.Image))
+	own := slices.Concat(splitWords(f.Name), splitWords(f.CommandLine.Title), imageNameWords(f.Topology.Image))
 	return slices.ContainsFunc(imageNameWords(image), func(word string) bool { return slices.Contains(own, word) })
 }
 

@@ -91,7 +91,7 @@ func Load(name string, opts ConnectionOptions) (Profile, error) {
 	if v1Digest == "" {
 		return p, err
 	}
-	p.Formerly = append(p.Formerly, v1Digest)
+	p.CompatibleDigests = append(p.CompatibleDigests, v1Digest)
 	p.legacyDigest, err = legacyDigestV2(p.templates, opts, v1Digest)
 	return p, err
 }

@@ -26,12 +26,12 @@ func TestEveryProfileHasCompleteFacts(t *testing.T) {
 		if f.Model == "ranges" && (f.DefaultVoters["node"] == 0 || f.DefaultVoters["zone"] == 0 || f.DefaultVoters["region"] == 0) {
 			t.Errorf("profile %s gives no voters for some failure: %v", name, f.DefaultVoters)
 		}
-		if _, err := regexp.Compile(f.Running.Spread.Rotator.Command); err != nil {
+		if _, err := regexp.Compile(f.CommandLine.Expansion.Rotator.Command); err != nil {
 			t.Errorf("profile %s, commandLine.expansion.rotator.command: %v", name, err)
 		}
-		if r := f.Running; r.Start != "" {
+		if r := f.CommandLine; r.Start != "" {
 			if _, err := regexp.Compile(r.Start); err != nil || r.Title == "" ||
-				f.Topology.OwnBase && (len(r.Advertised) == 0 || len(r.URLs) == 0 && (r.Insecure == "" || len(r.Listens) == 0)) {
+				f.Topology.UserBase && (len(r.Advertised) == 0 || len(r.URLs) == 0 && (r.Insecure == "" || len(r.Listens) == 0)) {
 				t.Errorf("profile %s recognises a running database, but could not read it: %+v, %v", name, r, err)
 			}
 		}

@@ -24,12 +24,12 @@ type MemberTable struct {
 	Started string `yaml:"started"`
 	Live    string `yaml:"live"`
 	Learner string `yaml:"learner"`
-	// State has the value Leaving while the member is being decommissioned, and Gone afterwards.
-	State   string `yaml:"state"`
-	Leaving string `yaml:"removing"`
-	Gone    string `yaml:"removed"`
-	// Holds is the number of data copies on the member.
-	Holds string `yaml:"dataCopies"`
+	// State has the value Removing while the member is being decommissioned, and Removed afterwards.
+	State    string `yaml:"state"`
+	Removing string `yaml:"removing"`
+	Removed  string `yaml:"removed"`
+	// DataCopies is the number of data copies on the member.
+	DataCopies string `yaml:"dataCopies"`
 }
 
 // Shape returns the fields that describe the output.
@@ -57,15 +57,15 @@ func (t MemberTable) validate(fieldPath string, port int) []error {
 // CanRemove reports whether the profile supports removing members.
 func (m Members) CanRemove() bool { return m.List != nil && m.RemoveCommand() != nil }
 
-// ListEntry returns the member list entry for the replica whose stable DNS name is host.
-func (m Members) ListEntry(host string, port int) string {
-	return ExpandPlaceholders(m.ListedAs, host, port)
+// FormatListEntry returns the member list entry for the replica whose stable DNS name is host.
+func (m Members) FormatListEntry(host string, port int) string {
+	return ExpandPlaceholders(m.ListEntry, host, port)
 }
 
-// IsRetryable reports whether the output of a membership command matches NotYet.
+// IsRetryable reports whether the output of a membership command matches RetryPattern.
 func (m Members) IsRetryable(output string) bool {
-	matches, err := regexp.MatchString(m.NotYet, output)
-	return m.NotYet != "" && err == nil && matches
+	matches, err := regexp.MatchString(m.RetryPattern, output)
+	return m.RetryPattern != "" && err == nil && matches
 }
 
 // ParseRemainingCopies sums the data copies still on the members, from the output of PreRemove. found is false if the output has no count.

@@ -121,8 +121,8 @@ func (m Members) validateOrder(fieldPath string, model survival.Model, port int)
 		name  string
 		isSet bool
 	}{
-		{"preAdd", m.PreAdd != nil && m.ListedIn == ""},
-		{"postAdd", m.PostAdd != nil && m.ListedIn == ""},
+		{"preAdd", m.PreAdd != nil && m.InitialListFlag == ""},
+		{"postAdd", m.PostAdd != nil && m.InitialListFlag == ""},
 		{"caughtUp", m.CaughtUp != nil},
 		{"postRemove", m.PostRemove != nil},
 		{"replace", m.Replace != ""},
@@ -174,7 +174,7 @@ func (d *Drain) validate(fieldPath string, port int) []error {
 
 func (m Members) validateRemoval(fieldPath string) []error {
 	var errs []error
-	if m.PostRemove != nil && (m.PreRemove != nil || m.Checks != nil || m.TakeBack != nil || m.Together) {
+	if m.PostRemove != nil && (m.PreRemove != nil || m.Checks != nil || m.CancelRemoval != nil || m.RemoveTogether) {
 		errs = append(errs, errors.New(fieldPath+".postRemove cannot be combined with preRemove, checks, cancelRemoval or removeTogether"))
 	}
 	if remove := m.RemoveCommand(); remove != nil && !usesTarget(remove.Argv...) {
@@ -182,7 +182,7 @@ func (m Members) validateRemoval(fieldPath string) []error {
 		errs = append(errs, fmt.Errorf("%s.%s must contain {target}, the ID of the member to remove. Its other placeholders refer to the "+
 			"remaining replica that runs it", fieldPath, key))
 	}
-	if m.Drain != nil && (!m.CanRemove() || m.Together) {
+	if m.Drain != nil && (!m.CanRemove() || m.RemoveTogether) {
 		errs = append(errs, errors.New(fieldPath+".drain requires list, and preRemove or postRemove. It cannot be combined with "+
 			"removeTogether"))
 	}
@@ -191,11 +191,11 @@ func (m Members) validateRemoval(fieldPath string) []error {
 
 func (m Members) validateStartupState(fieldPath string, model survival.Model) []error {
 	var errs []error
-	if m.List == nil || model != survival.ModelQuorumGroup || m.ListedIn != "" {
+	if m.List == nil || model != survival.ModelQuorumGroup || m.InitialListFlag != "" {
 		errs = append(errs, fmt.Errorf("%s.startupState requires %[1]s.list and model %s, and cannot be combined with initialListFlag",
 			fieldPath, survival.ModelQuorumGroup))
 	}
-	if strings.ContainsAny(m.ListedAs, ",\n") {
+	if strings.ContainsAny(m.ListEntry, ",\n") {
 		errs = append(errs, errors.New(fieldPath+".listEntry must not contain a comma or a line break"))
 	}
 	return errs

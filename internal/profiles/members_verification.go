@@ -7,5 +7,5 @@ import "slices"
 // databases, and so would a member list that is only read to remove a member.
 func (d Profile) VerifiesMembership() bool {
 	listsEveryReplica := func(t HealthTable) bool { return t.KeyValue != "" && !t.Partial }
-	return d.Members.StartupState || d.Hooks.Gate != nil && slices.ContainsFunc(d.Hooks.Gate.Tables, listsEveryReplica)
+	return d.Members.StartupState || d.Hooks.HealthCheck != nil && slices.ContainsFunc(d.Hooks.HealthCheck.Tables, listsEveryReplica)
 }

@@ -11,7 +11,7 @@ import (
 func TestVerifiesMembership(t *testing.T) {
 	t.Parallel()
 	verifies := func(members profiles.Members, table profiles.HealthTable) bool {
-		commands := profiles.Hooks{Gate: &profiles.HealthCheck{Tables: []profiles.HealthTable{table}}}
+		commands := profiles.Hooks{HealthCheck: &profiles.HealthCheck{Tables: []profiles.HealthTable{table}}}
 		return profiles.Profile{Members: members, Hooks: commands}.VerifiesMembership()
 	}
 	assert.Check(t, verifies(profiles.Members{}, profiles.HealthTable{KeyValue: "{host}"}))

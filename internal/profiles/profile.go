@@ -15,8 +15,8 @@ type Profile struct {
 	APIVersion string `yaml:"apiVersion" json:"-"`
 	Kind       string `yaml:"kind" json:"-"`
 	Name       string `yaml:"name"`
-	// Formerly lists the digests of earlier definitions whose saved plans can still be applied.
-	Formerly []string `yaml:"compatibleDigests"`
+	// CompatibleDigests lists the digests of earlier definitions whose saved plans can still be applied.
+	CompatibleDigests []string `yaml:"compatibleDigests"`
 	// Model is the database's quorum model. With "none", the topology must specify it.
 	Model survival.Model `yaml:"model"`
 	// Container is the name of the database container. It is empty if the user base defines it.
@@ -39,8 +39,8 @@ type Profile struct {
 	Settings []Setting `yaml:"settings"`
 	// Client is the database's command-line client.
 	Client *Client `yaml:"client" json:"-"`
-	// Shadowing handles environment variables that conflict with the client's flags. Omit it if flags take precedence.
-	Shadowing *EnvFlagConflict `yaml:"envFlagConflict" json:"-"`
+	// EnvFlagConflict handles environment variables that conflict with the client's flags. Omit it if flags take precedence.
+	EnvFlagConflict *EnvFlagConflict `yaml:"envFlagConflict" json:"-"`
 	// Snapshots has the commands that back up and restore the database.
 	Snapshots *Snapshots `yaml:"snapshots" json:"-"`
 	// DataPaths lists, by container name, the absolute paths that must be on a PVC. A full-restart drill requires them.
@@ -69,7 +69,7 @@ type Profile struct {
 	Identity     Identity     `yaml:"identity" json:"-"`
 	Certificates Certificates `yaml:"certificates"`
 	Topology     Topology     `yaml:"topology"`
-	Running      CommandLine  `yaml:"commandLine"`
+	CommandLine  CommandLine  `yaml:"commandLine"`
 
 	// ListenAddress is the wildcard address for the templates. If it is empty, the renderer derives it from the topology.
 	ListenAddress string `yaml:"-"`
@@ -103,7 +103,9 @@ func (p Profile) HasBuiltinManifests() bool { return p.hasManifests }
 func (p Profile) HasReadReplicas() bool { return p.hasReadReplicas }
 
 // IsDNSZoneOptional reports whether the profile has neither manifests nor a health check, and so needs no DNS names for the replicas.
-func (p Profile) IsDNSZoneOptional() bool { return p.Name != "" && !p.hasManifests && p.Hooks.Gate == nil }
+func (p Profile) IsDNSZoneOptional() bool {
+	return p.Name != "" && !p.hasManifests && p.Hooks.HealthCheck == nil
+}
 
 // SupportsTLS reports whether the profile says where the database's certificates are, or which ones to issue.
 func (p Profile) SupportsTLS() bool {
@@ -146,17 +148,16 @@ func (p *Profile) ApplyUserBaseOverrides() {
 	if p.withoutTLS != nil {
 		p.withoutTLS.ApplyUserBaseOverrides()
 	}
-	if space := p.Hooks.Space; space != nil && space.WayOut.BaseField != "" {
-		space.WayOut.Field = space.WayOut.BaseField
+	if space := p.Hooks.Quota; space != nil && space.Advice.BaseField != "" {
+		space.Advice.Field = space.Advice.BaseField
 	}
-	if p.Hooks.Gate == nil {
+	if p.Hooks.HealthCheck == nil {
 		return
 	}
-	for i, t := range p.Hooks.Gate.Tables {
-		if override := t.OwnKey; override != nil {
+	for i, t := range p.Hooks.HealthCheck.Tables {
+		if override := t.UserBaseKey; override != nil {
 			t.Key, t.KeyValue, t.KeyAfter = override.Key, override.KeyValue, override.KeyAfter
-			p.Hooks.Gate.Tables[i] = t
+			p.Hooks.HealthCheck.Tables[i] = t
 		}
 	}
 }
-

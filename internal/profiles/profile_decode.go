@@ -68,7 +68,7 @@ func (d Profile) Validate() []error {
 		errs = append(errs, h.WithPlaceholders(PlaceholderConfiguration, "").validate("hooks.init", d.SeedPort)...)
 	}
 	for fieldPath, h := range map[string]*Hook{
-		"hooks.quorumRead": d.Hooks.Serves, "hooks.noQuorum": d.Hooks.NoQuorum, "hooks.diagnosis": d.Hooks.Diagnosis,
+		"hooks.quorumRead": d.Hooks.QuorumRead, "hooks.noQuorum": d.Hooks.NoQuorum, "hooks.diagnosis": d.Hooks.Diagnosis,
 	} {
 		if h != nil {
 			errs = append(errs, h.validate(fieldPath, d.SeedPort)...)
@@ -76,21 +76,21 @@ func (d Profile) Validate() []error {
 	}
 	for fieldPath, h := range map[string]*Hook{
 		"hooks.clusterID": d.Hooks.ClusterID, "hooks.backup": d.Hooks.Backup,
-		"hooks.memberIdentity": d.Hooks.Who, "hooks.startupProgress": d.Hooks.StartupProgress,
+		"hooks.memberIdentity": d.Hooks.MemberIdentity, "hooks.startupProgress": d.Hooks.StartupProgress,
 	} {
 		errs = append(errs, h.validateQuery(fieldPath, d.SeedPort)...)
 	}
 	errs = slices.Concat(errs, d.Layout.validate("layout"), validateSidecars("sidecars", d.Sidecars),
 		validateGeneratedSecrets("generatedSecrets", d.GeneratedSecrets), d.Configuration.validate("configuration", d.SeedPort),
 		d.Hooks.validateParticipationHooks(d.SeedPort), d.Hooks.validateLeaderKeys(d.Client), d.Archive.validate("archive", d.SeedPort))
-	errs = slices.Concat(errs, d.Shadowing.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort),
-		d.Endpoints.validate("endpoints", d.SeedPort), d.Import.validate("import", d.SeedPort, d.Hooks.Handover))
-	errs = slices.Concat(errs, d.Configuration.AccountRules().validate("configuration.accounts", d.SeedPort, d.Hooks.Handover))
+	errs = slices.Concat(errs, d.EnvFlagConflict.validate("envFlagConflict", d.SeedPort), d.Scripts.validate("scripts", d.SeedPort),
+		d.Endpoints.validate("endpoints", d.SeedPort), d.Import.validate("import", d.SeedPort, d.Hooks.LeadershipTransfer))
+	errs = slices.Concat(errs, d.Configuration.AccountRules().validate("configuration.accounts", d.SeedPort, d.Hooks.LeadershipTransfer))
 	errs = slices.Concat(errs, d.MemberName.validate("memberName"), validateValueRules("images", d.Images))
-	if g := d.Hooks.Gate; g != nil {
+	if g := d.Hooks.HealthCheck; g != nil {
 		errs = append(errs, g.validate("hooks.healthCheck", d.SeedPort)...)
 	}
-	if h := d.Hooks.Handover; h != nil {
+	if h := d.Hooks.LeadershipTransfer; h != nil {
 		errs = append(errs, h.validate("hooks.leadershipTransfer", d.SeedPort)...)
 	}
 	if r := d.Hooks.Replication; r != nil {

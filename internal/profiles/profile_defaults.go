@@ -17,7 +17,7 @@ func (d *Profile) applyDefaults() {
 	if d.DefaultVoters == nil && d.Model != survival.ModelQuorumGroup {
 		d.DefaultVoters = map[survival.Failure]int{survival.FailureNode: 3, survival.FailureZone: 3, survival.FailureRegion: 5}
 	}
-	if check := d.Hooks.Gate; check != nil {
+	if check := d.Hooks.HealthCheck; check != nil {
 		check.Interval = cmp.Or(check.Interval, DefaultHealthCheckInterval)
 	}
 	applyDefaultTimeouts(reflect.ValueOf(d).Elem())

@@ -17,7 +17,7 @@ func (p Profile) Digest() string {
 	if p.sourceDigest != "" {
 		return p.sourceDigest
 	}
-	p.Formerly = nil
+	p.CompatibleDigests = nil
 	text, _ := json.Marshal(digestValue(reflect.ValueOf(p), "")) // maps, slices and scalars always encode
 	return hashText(string(text))
 }

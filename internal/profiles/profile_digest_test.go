@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
-
 )
 
 func TestProfileDigestCoversBehaviourOnly(t *testing.T) {
@@ -16,16 +15,18 @@ func TestProfileDigestCoversBehaviourOnly(t *testing.T) {
 	}{
 		"command":        {func(p *Profile) { p.Members.PreRemove.Argv[1] = "other" }, true},
 		"inlined hook":   {func(p *Profile) { p.Members.List.Timeout = "1h" }, true},
-		"health rule":    {func(p *Profile) { p.Hooks.Gate.Tables[0].True = nil }, true},
+		"health rule":    {func(p *Profile) { p.Hooks.HealthCheck.Tables[0].MustBeTrue = nil }, true},
 		"port":           {func(p *Profile) { p.Ports["http"]++ }, true},
 		"removed hook":   {func(p *Profile) { p.Hooks.Init = nil }, true},
-		"table name":     {func(p *Profile) { p.Hooks.Gate.Tables[0].Name = "other" }, false},
-		"health message": {func(p *Profile) { p.Hooks.Gate.Tables[0].Words = map[string]string{"a": "b"} }, false},
-		"upgrade advice": {func(p *Profile) { p.Upgrade.Minor, p.Upgrade.Lower, p.Upgrade.Finalization.Blocked = "a", "b", "c" }, false},
-		"obstacle":       {func(p *Profile) { o := &p.Upgrade.Finalization.Obstacles[0]; o.Says, o.Asks = "a", "b" }, false},
-		"title, example": {func(p *Profile) { p.Running.Title, p.Topology.Image = "a", "b" }, false},
+		"table name":     {func(p *Profile) { p.Hooks.HealthCheck.Tables[0].Name = "other" }, false},
+		"health message": {func(p *Profile) { p.Hooks.HealthCheck.Tables[0].Messages = map[string]string{"a": "b"} }, false},
+		"upgrade advice": {func(p *Profile) {
+			p.Upgrade.MinorUpgradeAdvice, p.Upgrade.DowngradeAdvice, p.Upgrade.Finalization.Blocked = "a", "b", "c"
+		}, false},
+		"obstacle":       {func(p *Profile) { o := &p.Upgrade.Finalization.Blockers[0]; o.Message, o.Description = "a", "b" }, false},
+		"title, example": {func(p *Profile) { p.CommandLine.Title, p.Topology.Image = "a", "b" }, false},
 		"rule syntax":    {func(p *Profile) { p.Hooks.Replication.Parents, p.Hooks.Replication.Constraints = nil, nil }, false},
-		"old digests":    {func(p *Profile) { p.Formerly = []string{"sha256:0"} }, false},
+		"old digests":    {func(p *Profile) { p.CompatibleDigests = []string{"sha256:0"} }, false},
 	} {
 		p, err := Load("cockroachdb", ConnectionOptions{AdvertisedScheme: "http"})
 		assert.NilError(t, err)
@@ -42,9 +43,9 @@ func TestProfileDigestIgnoresGoNames(t *testing.T) {
 		Timeout string   `yaml:"timeout"`
 	}{[]string{"a"}, "1s"}
 	after := struct {
-		Limit   string         `yaml:"timeout"`
-		Command []string       `yaml:"argv"`
-		Added   *Hook `yaml:"added"`
+		Limit   string   `yaml:"timeout"`
+		Command []string `yaml:"argv"`
+		Added   *Hook    `yaml:"added"`
 	}{Limit: "1s", Command: []string{"a"}}
 	assert.DeepEqual(t, digestValue(reflect.ValueOf(before), ""), digestValue(reflect.ValueOf(after), ""))
 }

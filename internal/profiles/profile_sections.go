@@ -16,8 +16,8 @@ type Topology struct {
 	MinKubernetesVersion string `yaml:"minKubernetesVersion" json:"-"`
 	// NonRoot is true if the built-in manifests meet the restricted Pod Security Standard without spec.podSecurity.
 	NonRoot bool `yaml:"nonRoot" json:"-"`
-	// OwnBase allows spec.base instead of the built-in manifests.
-	OwnBase bool `yaml:"userBase"`
+	// UserBase allows spec.base instead of the built-in manifests.
+	UserBase bool `yaml:"userBase"`
 	// DataChecks is true if the manifests can enable data corruption checks.
 	DataChecks bool `yaml:"dataChecks"`
 	// DataQuota is zero unless the database has a storage quota that the manifests can set.
@@ -45,9 +45,9 @@ type DataQuota struct {
 	// Default is the database's default quota, and Suggested is the vendor's recommended maximum.
 	Default   string `yaml:"default"`
 	Suggested string `yaml:"suggested"`
-	// At its peak, a volume holds Copies times the data, plus other files of the size Beside.
-	Copies int64  `yaml:"copies"`
-	Beside string `yaml:"overhead"`
+	// At its peak, a volume holds Copies times the data, plus other files of the size Overhead.
+	Copies   int64  `yaml:"copies"`
+	Overhead string `yaml:"overhead"`
 }
 
 // Certificates describes the TLS files of a database's replicas and clients, which share one directory.
@@ -124,27 +124,27 @@ type CommandLine struct {
 	ChangesMembers string `yaml:"changesMembers" json:"-"`
 	// TLS is set if each certificate and key file has its own flag.
 	TLS TLSFlags `yaml:"tls" json:"-"`
-	// Spread describes how the command must change for spec.spread.
-	Spread RegionExpansion `yaml:"expansion" json:"-"`
+	// Expansion describes how the command must change for spec.spread.
+	Expansion RegionExpansion `yaml:"expansion" json:"-"`
 	// Checks are the rules for the command line and the volumes of built manifests.
 	Checks Checks `yaml:"checks" json:"-"`
 }
 
 // RegionExpansion describes how an adopted database's command must change to use the values from own/spread.yaml.
 type RegionExpansion struct {
-	// Without are the flags to remove, each of which takes a value. Variables are the equivalent environment variables.
-	Without   []string `yaml:"removeFlags"`
-	Variables []string `yaml:"variables"`
-	// With are the arguments to add.
-	With []string `yaml:"addFlags"`
+	// RemoveFlags are the flags to remove, each of which takes a value. Variables are the equivalent environment variables.
+	RemoveFlags []string `yaml:"removeFlags"`
+	Variables   []string `yaml:"variables"`
+	// AddFlags are the arguments to add.
+	AddFlags []string `yaml:"addFlags"`
 	// UnlessSet are interdependent arguments for cross-region latency. They are only added if none of their flags is set.
 	UnlessSet []string `yaml:"unlessSet"`
-	// Needs are flags that must be set, because the expansion would change their defaults.
-	Needs []string `yaml:"requiredFlags"`
-	// Place is the locality flag, with tiers such as region=a,zone=b that placement rules may reference.
-	Place string `yaml:"localityFlag"`
-	// PlaceFile is the alternative flag that names a file with those tiers.
-	PlaceFile string `yaml:"localityFileFlag"`
+	// RequiredFlags are flags that must be set, because the expansion would change their defaults.
+	RequiredFlags []string `yaml:"requiredFlags"`
+	// LocalityFlag is the locality flag, with tiers such as region=a,zone=b that placement rules may reference.
+	LocalityFlag string `yaml:"localityFlag"`
+	// LocalityFileFlag is the alternative flag that names a file with those tiers.
+	LocalityFileFlag string `yaml:"localityFileFlag"`
 	// Rotator recognises CronJobs that must not run once the database spans clusters.
 	Rotator CertificateRotator `yaml:"rotator"`
 }

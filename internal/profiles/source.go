@@ -65,7 +65,7 @@ func NewSource(root *yaml.Node, booleanKeys []string) (*Source, []error) {
 	if err != nil {
 		return nil, []error{err}
 	}
-	p.Topology.OwnBase = false // spec.spread needs the templates of a built-in profile
+	p.Topology.UserBase = false // spec.spread needs the templates of a built-in profile
 	literal := listEntries(root)
 	entries := withCanonicalBooleans(literal, booleanKeys)
 	s := &Source{Profile: p, Definition: data, Digest: digestOf(entries), Entries: entries, LiteralDigest: digestOf(literal)}

@@ -64,7 +64,7 @@ func (v *userProfileValidator) validateNames() {
 	v.require(v.Name == "" || dnsLabelPattern.MatchString(v.Name), "name", "%q is not a valid name; %s", v.Name, dnsLabelRule)
 	v.require(v.Container == "" || dnsLabelPattern.MatchString(v.Container), "container", "%q is not a valid container name; %s",
 		v.Container, dnsLabelRule)
-	v.require(len(v.Formerly) == 0, "compatibleDigests", "only a built-in profile can have this key")
+	v.require(len(v.CompatibleDigests) == 0, "compatibleDigests", "only a built-in profile can have this key")
 	v.require(v.SeedPort >= 0 && v.SeedPort <= maxPort, "seedPort", "%d is not a port number", v.SeedPort)
 	for _, name := range slices.Sorted(maps.Keys(v.Ports)) {
 		v.require(portNamePattern.MatchString(name), "ports", "%q is not a valid port name; use at most 15 lower-case letters, digits "+
@@ -144,10 +144,10 @@ func (v *userProfileValidator) requirePattern(path, pattern string) {
 }
 
 func (v *userProfileValidator) validateCommandLine() {
-	line := v.Running
+	line := v.CommandLine
 	v.requirePattern("commandLine.start", line.Start)
 	v.requirePattern("commandLine.changesMembers", line.ChangesMembers)
-	v.requirePattern("commandLine.expansion.rotator.command", line.Spread.Rotator.Command)
+	v.requirePattern("commandLine.expansion.rotator.command", line.Expansion.Rotator.Command)
 	for i, dir := range line.Checks.Directories {
 		at := fmt.Sprintf("commandLine.checks.directories[%d]", i)
 		v.requirePattern(at+".path", dir.Path)
@@ -162,15 +162,15 @@ func (v *userProfileValidator) validateCommandLine() {
 func (v *userProfileValidator) validatePrerequisites() {
 	h, m := v.Hooks, v.Members
 	has := map[string]bool{
-		"hooks.healthCheck": h.Gate != nil, "hooks.clusterID": h.ClusterID != nil, "hooks.quorumRead": h.Serves != nil,
-		"hooks.noQuorum": h.NoQuorum != nil, "hooks.ownStatus": h.OwnStatus != nil, "hooks.quota": h.Space != nil,
-		"hooks.memberIdentity": h.Who != nil, "members.list": m.List != nil, "members.listEntry": m.ListedAs != "",
-		"members.initialListFlag": m.ListedIn != "", "members.preAdd": m.PreAdd != nil, "members.postAdd": m.PostAdd != nil,
-		"members.preRemove": m.PreRemove != nil, "members.cancelRemoval": m.TakeBack != nil, "members.checks": m.Checks != nil,
+		"hooks.healthCheck": h.HealthCheck != nil, "hooks.clusterID": h.ClusterID != nil, "hooks.quorumRead": h.QuorumRead != nil,
+		"hooks.noQuorum": h.NoQuorum != nil, "hooks.ownStatus": h.OwnStatus != nil, "hooks.quota": h.Quota != nil,
+		"hooks.memberIdentity": h.MemberIdentity != nil, "members.list": m.List != nil, "members.listEntry": m.ListEntry != "",
+		"members.initialListFlag": m.InitialListFlag != "", "members.preAdd": m.PreAdd != nil, "members.postAdd": m.PostAdd != nil,
+		"members.preRemove": m.PreRemove != nil, "members.cancelRemoval": m.CancelRemoval != nil, "members.checks": m.Checks != nil,
 		"members.draining": m.Draining != nil, "members.draining.value": m.Draining != nil && m.Draining.Value != "",
 		"members.address": m.Address != nil, "members.recovery": m.Recovery != nil, "snapshots": v.Snapshots != nil,
-		"commandLine.checks.directories": len(v.Running.Checks.Directories) > 0,
-		"hooks.quota.inOwnStatus":        h.Space != nil && h.Space.InOwnStatus,
+		"commandLine.checks.directories": len(v.CommandLine.Checks.Directories) > 0,
+		"hooks.quota.inOwnStatus":        h.Quota != nil && h.Quota.InOwnStatus,
 		"archive":                        v.Archive != nil, "configuration": v.Configuration != nil,
 		"members.startupState": m.StartupState, "members.initialStateVariable": m.InitialStateVariable,
 		"scripts": v.Scripts != nil, "upgrade.imageCheck.scripts": v.Upgrade.ImageCheck != nil && len(v.Upgrade.ImageCheck.Scripts) > 0,

@@ -8,8 +8,8 @@ type TLSFlags struct {
 	Listeners map[string]CertFileFlags `yaml:"listeners"`
 	// Others are the remaining TLS flags that own/spread.yaml sets or would conflict with.
 	Others []string `yaml:"others"`
-	// Callers describes how a replica authenticates its peers.
-	Callers PeerAuthFlags `yaml:"peerAuth"`
+	// PeerAuth describes how a replica authenticates its peers.
+	PeerAuth PeerAuthFlags `yaml:"peerAuth"`
 	// Since is the first version that supports all TLS variables in own/spread.yaml.
 	Since string `yaml:"since"`
 	// Probes is advice on probing a replica that requires client certificates.

@@ -30,7 +30,7 @@ func TestFinalizationBlockersAreDetected(t *testing.T) {
 		"a setting that is off": {"any\nf\n", 2}, "a setting that is on": {"any\nt\n", 0},
 	} {
 		var found []string
-		for _, o := range p.Upgrade.Finalization.Obstacles {
+		for _, o := range p.Upgrade.Finalization.Blockers {
 			found = slices.Concat(found, o.ParseWarnings(test.answer))
 		}
 		assert.Equal(t, len(found), test.found, "%s: %q", name, found)
@@ -47,7 +47,7 @@ func TestUnavailableReplicaIsNotABlocker(t *testing.T) {
 2,bank-1.use1.bank.example.com:26257,b:26257,v25.4.1,2026-01-02 03:03:05 +0000 UTC,2026-01-02 03:04:05 +0000 UTC,"region=us,zone=b",false,false
 12,bank-9.use1.bank.example.com:26257,c:26257,v25.4.1,2026-01-02 03:03:05 +0000 UTC,2026-01-02 03:04:05 +0000 UTC,"region=us,zone=b",false,false
 `
-	dead := p.Upgrade.Finalization.Obstacles[0]
+	dead := p.Upgrade.Finalization.Blockers[0]
 	assert.Equal(t, len(dead.ParseWarnings(nodes)), 2)
 	warnings := dead.WarningsForResult(nodes, nil, "bank-1.use1.bank.example.com")
 	assert.Equal(t, len(warnings), 1)
@@ -65,7 +65,7 @@ func TestFailedBlockerQueriesWarnOnce(t *testing.T) {
 		"exit 1: ERROR: unknown cluster setting 'cluster.auto_upgrade.enabled'\nmore of it": 3,
 	} {
 		var warnings []string
-		for _, o := range p.Upgrade.Finalization.Obstacles {
+		for _, o := range p.Upgrade.Finalization.Blockers {
 			warnings = slices.Concat(warnings, o.WarningsForResult("", errors.New(text)))
 		}
 		assert.Equal(t, len(warnings), want, "%s: %q", text, warnings)

@@ -10,11 +10,11 @@ import (
 
 // LeadershipTransfer moves leadership away from a replica before it restarts, so that clients need not wait for an election.
 type LeadershipTransfer struct {
-	// Ask queries a replica, in its own pod, for its member ID and the leader.
-	Ask LeaderQuery `yaml:"query"`
-	// Move makes another member the leader, and runs in the leader's pod. In its Argv, {target} is the member ID that Ask returns, and
-	// {target:hex} is that ID in hexadecimal. Without either, it is a step-down: the database elects the successor. It is optional.
-	Move Hook `yaml:"transfer"`
+	// Query queries a replica, in its own pod, for its member ID and the leader.
+	Query LeaderQuery `yaml:"query"`
+	// Transfer makes another member the leader, and runs in the leader's pod. In its Argv, {target} is the member ID that Query returns,
+	// and {target:hex} is that ID in hexadecimal. Without either, it is a step-down: the database elects the successor. It is optional.
+	Transfer Hook `yaml:"transfer"`
 	// MaxLag is the highest replication lag of a switchover's target, in the query's PositionUnit. Without it, the lag is only shown.
 	MaxLag *int64 `yaml:"maxLag" json:"-"`
 	// TakeOver lets `quorate switchover` work while there is no leader that can commit. It is optional.
@@ -32,10 +32,12 @@ type TakeOver struct {
 }
 
 // CanTransfer reports whether the profile has a command that moves leadership.
-func (h *LeadershipTransfer) CanTransfer() bool { return h != nil && len(h.Move.Argv) > 0 }
+func (h *LeadershipTransfer) CanTransfer() bool { return h != nil && len(h.Transfer.Argv) > 0 }
 
 // IsStepDown reports whether the transfer command cannot name the successor.
-func (h *LeadershipTransfer) IsStepDown() bool { return h.CanTransfer() && !usesTarget(h.Move.Argv...) }
+func (h *LeadershipTransfer) IsStepDown() bool {
+	return h.CanTransfer() && !usesTarget(h.Transfer.Argv...)
+}
 
 // CanChooseLeader reports whether the transfer command can name the successor.
 func (h *LeadershipTransfer) CanChooseLeader() bool { return h.DescribeLimit() == "" }
@@ -126,15 +128,15 @@ func (h Hook) CommandFor(host string, port int, member string) ([]string, error)
 }
 
 func (h *LeadershipTransfer) validate(fieldPath string, port int) []error {
-	errs := h.Ask.validate(fieldPath+".query", port)
-	if h.MaxLag != nil && (*h.MaxLag < 0 || h.Ask.Position == "") {
+	errs := h.Query.validate(fieldPath+".query", port)
+	if h.MaxLag != nil && (*h.MaxLag < 0 || h.Query.Position == "") {
 		errs = append(errs, errors.New(fieldPath+`.maxLag: requires "query.position", and must not be negative`))
 	}
 	if t := h.TakeOver; t != nil {
 		errs = slices.Concat(errs, t.Check.validate(fieldPath+".takeOver.check", port), t.Run.validate(fieldPath+".takeOver.run", port))
 	}
 	if h.CanTransfer() {
-		errs = append(errs, h.Move.validateWithTarget(fieldPath+".transfer", port)...)
+		errs = append(errs, h.Transfer.validateWithTarget(fieldPath+".transfer", port)...)
 	}
 	return errs
 }

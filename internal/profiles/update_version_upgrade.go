@@ -13,12 +13,12 @@ import (
 
 // Upgrade describes how the database changes version. Versions are read from the image tag.
 type Upgrade struct {
-	// Minor is optional advice for a minor or major upgrade.
-	Minor string `yaml:"minorUpgradeAdvice"`
+	// MinorUpgradeAdvice is optional advice for a minor or major upgrade.
+	MinorUpgradeAdvice string `yaml:"minorUpgradeAdvice"`
 	// Version reads the minor version of the data, such as 3.7, in a database without Finalization. Lower explains how to downgrade the
 	// data.
-	Version *Hook  `yaml:"version"`
-	Lower   string `yaml:"downgradeAdvice"`
+	Version         *Hook  `yaml:"version"`
+	DowngradeAdvice string `yaml:"downgradeAdvice"`
 	// Path is nil if any version can be upgraded to any newer one.
 	Path *UpgradePath `yaml:"path"`
 	// Finalization is nil if finalization cannot be deferred.
@@ -43,20 +43,20 @@ type Finalization struct {
 	Setting string `yaml:"setting" json:"-"`
 	// Version reads the data version, such as 25.4. It yields no value during finalization.
 	Version Hook `yaml:"version"`
-	// Held reads the pinned data version. It yields no value if none is pinned.
-	Held Hook `yaml:"pinned"`
-	// Hold pins the data to its current version, {target}.
-	Hold Hook `yaml:"pin"`
-	// Release unpins the data version.
-	Release Hook `yaml:"unpin"`
-	// ByHand is nil if the database always finalizes automatically.
-	ByHand *ManualFinalization `yaml:"manual"`
-	// Lasts is the longest expected finalization time, as a Go duration. If empty, the step timeout applies.
-	Lasts string `yaml:"maxDuration"`
+	// Pinned reads the pinned data version. It yields no value if none is pinned.
+	Pinned Hook `yaml:"pinned"`
+	// Pin pins the data to its current version, {target}.
+	Pin Hook `yaml:"pin"`
+	// Unpin unpins the data version.
+	Unpin Hook `yaml:"unpin"`
+	// Manual is nil if the database always finalizes automatically.
+	Manual *ManualFinalization `yaml:"manual"`
+	// MaxDuration is the longest expected finalization time, as a Go duration. If empty, the step timeout applies.
+	MaxDuration string `yaml:"maxDuration"`
 	// Blocked is a message that explains what can block finalization.
 	Blocked string `yaml:"blocked"`
-	// Obstacles are checked before the upgrade starts.
-	Obstacles []FinalizationBlocker `yaml:"blockers"`
+	// Blockers are checked before the upgrade starts.
+	Blockers []FinalizationBlocker `yaml:"blockers"`
 }
 
 // ManualFinalization has the commands for a database whose automatic finalization is disabled.
@@ -67,41 +67,41 @@ type ManualFinalization struct {
 	Finalize Hook `yaml:"finalize"`
 }
 
-// MaxDuration returns the parsed Lasts, or 0 if it is unset.
-func (f Finalization) MaxDuration() time.Duration {
-	if f.Lasts == "" {
+// ParsedMaxDuration returns the parsed MaxDuration, or 0 if it is unset.
+func (f Finalization) ParsedMaxDuration() time.Duration {
+	if f.MaxDuration == "" {
 		return 0
 	}
-	return parseDurationOrZero(f.Lasts)
+	return parseDurationOrZero(f.MaxDuration)
 }
 
 // FinalizationBlocker is a query for a condition that would block the finalization of an upgrade.
 type FinalizationBlocker struct {
 	Hook `yaml:",inline"`
-	// Says is the message for each match, which replaces {value}.
-	Says string `yaml:"message"`
+	// Message is the message for each match, which replaces {value}.
+	Message string `yaml:"message"`
 	// Host is an optional regular expression whose group captures the host that {value} belongs to, in the same output.
 	Host string `yaml:"host"`
-	// Asks describes the check in the warning for a failed query. It is empty if another blocker runs the same query.
-	Asks string `yaml:"description"`
-	// Stops is true if finalization cannot complete while there is a match.
-	Stops bool `yaml:"blocking"`
+	// Description describes the check in the warning for a failed query. It is empty if another blocker runs the same query.
+	Description string `yaml:"description"`
+	// Blocking is true if finalization cannot complete while there is a match.
+	Blocking bool `yaml:"blocking"`
 }
 
 func (f Finalization) validate(fieldPath string, port int) []error {
-	errs := slices.Concat(f.Version.validate(fieldPath+".version", port), f.Held.validate(fieldPath+".pinned", port),
-		f.Hold.validateWithTarget(fieldPath+".pin", port), f.Release.validate(fieldPath+".unpin", port))
-	if f.ByHand != nil {
-		errs = slices.Concat(errs, f.ByHand.Show.validate(fieldPath+".manual.show", port),
-			f.ByHand.Finalize.validateWithTarget(fieldPath+".manual.finalize", port))
+	errs := slices.Concat(f.Version.validate(fieldPath+".version", port), f.Pinned.validate(fieldPath+".pinned", port),
+		f.Pin.validateWithTarget(fieldPath+".pin", port), f.Unpin.validate(fieldPath+".unpin", port))
+	if f.Manual != nil {
+		errs = slices.Concat(errs, f.Manual.Show.validate(fieldPath+".manual.show", port),
+			f.Manual.Finalize.validateWithTarget(fieldPath+".manual.finalize", port))
 	}
-	if f.Lasts != "" {
-		errs = append(errs, validateDuration(fieldPath+".maxDuration", f.Lasts)...)
+	if f.MaxDuration != "" {
+		errs = append(errs, validateDuration(fieldPath+".maxDuration", f.MaxDuration)...)
 	}
-	for i, o := range f.Obstacles {
+	for i, o := range f.Blockers {
 		at := fmt.Sprintf("%s.blockers[%d]", fieldPath, i)
 		errs = append(errs, o.validate(at, port)...)
-		if o.Value == "" || o.Says == "" {
+		if o.Value == "" || o.Message == "" {
 			errs = append(errs, errors.New(at+": the fields \"value\" and \"message\" are required"))
 		}
 		if re, err := regexp.Compile(strings.ReplaceAll(o.Host, "{value}", "")); err != nil || o.Host != "" && re.NumSubexp() != 1 {

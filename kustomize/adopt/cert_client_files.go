@@ -10,7 +10,7 @@ import (
 
 // findClientCertFiles returns the container's most likely client certificate files, or the reason why there are none.
 func findClientCertFiles(s startup.Invocation) (files regions.TLSFiles, reason string) {
-	all := s.Known.Running.TLS.Client
+	all := s.Known.CommandLine.TLS.Client
 	for _, flags := range all {
 		files = regions.TLSFiles{CA: s.FlagOrEnvValue(flags.CA), Cert: s.FlagOrEnvValue(flags.Cert), Key: s.FlagOrEnvValue(flags.Key)}
 		if load.IsSafeContainerPath(files.CA) && load.IsSafeContainerPath(files.Cert) && load.IsSafeContainerPath(files.Key) {

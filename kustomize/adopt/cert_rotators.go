@@ -40,5 +40,5 @@ func (f *clusterInventory) certRotatorFor(sts map[string]any) profiles.Certifica
 		return profiles.CertificateRotator{}
 	}
 	facts, _ := profiles.Of(config.profile)
-	return facts.Running.Spread.Rotator
+	return facts.CommandLine.Expansion.Rotator
 }

@@ -32,7 +32,7 @@ func (db *detectedDatabase) profileFacts() profiles.Profile {
 // isRecognised reports whether the selected profile can operate the database in its existing manifests.
 func (db detectedDatabase) isRecognised() bool {
 	facts, _ := profiles.Of(db.profile)
-	return facts.Topology.OwnBase
+	return facts.Topology.UserBase
 }
 
 // detectDatabase selects the profile. If any part of the configuration is not understood, it falls back to the generic profile with a note,

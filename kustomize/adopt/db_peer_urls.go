@@ -14,7 +14,7 @@ import (
 
 // parseURLStartupConfig is parseStartupConfig for a database whose members advertise URLs.
 func parseURLStartupConfig(config startupConfig, s startup.Invocation, c Cluster) startupConfig {
-	flags := s.Known.Running
+	flags := s.Known.CommandLine
 	if _, has := s.Setting(flags.ConfigFile); has {
 		config.unsupportedReason = fmt.Sprintf("it is configured by a file, which quorate does not read. Replace %s with command-line "+
 			"flags",
@@ -51,7 +51,7 @@ var localAddressPattern = regexp.MustCompile(`^((\w+://)?(\{pod\}|localhost\b|12
 // describeUnsupportedURL returns "" if all URL flags suit the profile's commands: one scheme, the profile's ports and one advertised host
 // name.
 func describeUnsupportedURL(s startup.Invocation, scheme, host string) string {
-	urls := s.Known.Running.URLs
+	urls := s.Known.CommandLine.URLs
 	for _, flag := range slices.Sorted(maps.Keys(urls)) {
 		port := ":" + strconv.Itoa(s.Known.Ports[urls[flag]])
 		value, _ := s.Setting(flag)
@@ -73,10 +73,10 @@ func describeUnsupportedURL(s startup.Invocation, scheme, host string) string {
 
 // findMembershipScript names the hook, script or ConfigMap that adds or removes members, or returns "".
 func findMembershipScript(facts profiles.Profile, c clusterInventory, sts map[string]any) string {
-	if facts.Running.ChangesMembers == "" {
+	if facts.CommandLine.ChangesMembers == "" {
 		return ""
 	}
-	expression := regexp.MustCompile(facts.Running.ChangesMembers)
+	expression := regexp.MustCompile(facts.CommandLine.ChangesMembers)
 	matches := func(words ...[]string) bool {
 		return expression.MatchString(shellCommentPattern.ReplaceAllString(strings.Join(slices.Concat(words...), " "), ""))
 	}

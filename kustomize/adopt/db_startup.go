@@ -65,12 +65,12 @@ func parsePodTemplate(c clusterInventory, sts map[string]any) (startup.PodTempla
 // use a fixed one.
 func parseStartupConfig(invocation startup.Invocation, c clusterInventory, sts map[string]any) startupConfig {
 	facts, line := invocation.Known, invocation.Command
-	config, flags := startupConfig{profile: facts.Name, title: facts.Running.Title, model: string(facts.Model)}, facts.Running
+	config, flags := startupConfig{profile: facts.Name, title: facts.CommandLine.Title, model: string(facts.Model)}, facts.CommandLine
 	unsupported := func(format string, args ...any) startupConfig {
 		config.unsupportedReason = fmt.Sprintf(format, args...)
 		return config
 	}
-	if !facts.Topology.OwnBase {
+	if !facts.Topology.UserBase {
 		return unsupported("profile \"%s\" only supports databases that quorate installed", facts.Name)
 	}
 	if len(flags.URLs) > 0 {

@@ -166,8 +166,8 @@ func (w *regionExpansion) databaseContainer(c clusterInventory) map[string]any {
 
 // checkLocality checks the replicas' locality tiers, which the expansion replaces with the region alone.
 func (w *regionExpansion) checkLocality(c clusterInventory, s startup.Invocation) {
-	flag := s.Known.Running.Spread.Place
-	if file := s.Known.Running.Spread.PlaceFile; file != "" {
+	flag := s.Known.CommandLine.Expansion.LocalityFlag
+	if file := s.Known.CommandLine.Expansion.LocalityFileFlag; file != "" {
 		if _, has := s.Setting(file); has {
 			w.addNote("%s: quorate replaces %s with %s=region=%s, and cannot read your locality file. Before applying, check that the "+
 				"file "+
@@ -227,7 +227,7 @@ func (w *regionExpansion) patchHeaderComment(change startup.ContainerChange) str
 		text += "# command, args: copied from the base, without the single-cluster host name and join flags. Edit the database's flags " +
 			"in this file.\n"
 	}
-	if len(w.db.profileFacts().Running.Spread.With) > 0 {
+	if len(w.db.profileFacts().CommandLine.Expansion.AddFlags) > 0 {
 		text += "# $(QUORATE_…): references to those environment variables, expanded by Kubernetes.\n"
 	}
 	if len(change.Removed) > 0 {

@@ -78,7 +78,7 @@ func (w *regionExpansion) applicablePolicies(c clusterInventory, direction netwo
 func (w *regionExpansion) blockedPeerPorts(rules []networkPolicyRule, pods []netip.Prefix) []string {
 	facts := w.db.profileFacts()
 	ports := []int{facts.SeedPort}
-	for name := range maps.Values(facts.Running.URLs) {
+	for name := range maps.Values(facts.CommandLine.URLs) {
 		ports = append(ports, facts.Ports[name])
 	}
 	slices.Sort(ports)

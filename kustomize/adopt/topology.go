@@ -90,7 +90,7 @@ func writeHostNameSettings(line func(string, ...any), db detectedDatabase) {
 		line("  # quorate passes each replica its cross-cluster DNS name, its join addresses and its region as environment variables.")
 		line("  spread: %s", regions.RegionExpansionEnabled)
 		line("  components: [./%s] # patches the database command to use those variables", expansionComponentDir)
-		if db.profileFacts().Members.ListedIn != "" {
+		if db.profileFacts().Members.InitialListFlag != "" {
 			line("  membership: %s # quorate adds and removes members, one at a time", regions.MembershipDynamic)
 		}
 	case db.advertised != "":

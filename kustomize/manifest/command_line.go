@@ -38,10 +38,10 @@ func (w *Workload) parseCommandLine() commandLine {
 	databaseOnly := w.pods
 	databaseOnly.Spec.Containers = []corev1.Container{w.database}
 	words := slices.Concat(w.database.Command, w.database.Args)
-	line := commandLine{rules: w.profile.Running, script: strings.Join(words, " "), env: map[string]string{}}
+	line := commandLine{rules: w.profile.CommandLine, script: strings.Join(words, " "), env: map[string]string{}}
 	start, recognised := databaseOnly.FindInvocation()
 	if line.recognised = recognised; recognised {
-		line.rules, line.invocations = start.Known.Running, start.Calls()
+		line.rules, line.invocations = start.Known.CommandLine, start.Calls()
 	} else {
 		line.invocations = []startup.Command{w.pods.ExpandEnvReferences(w.database, words...)}
 	}

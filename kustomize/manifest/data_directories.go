@@ -32,7 +32,7 @@ type dataDirectory struct {
 // dataDirectories returns an entry for every directory that the topology's profile declares.
 func (w *Workload) dataDirectories() []dataDirectory {
 	var out []dataDirectory
-	for _, rule := range w.profile.Running.Checks.Directories {
+	for _, rule := range w.profile.CommandLine.Checks.Directories {
 		d := dataDirectory{Directory: rule, paths: w.command.configuredPaths(rule), resolved: true}
 		if len(d.paths) == 0 {
 			d.resolved = w.command.complete
@@ -70,7 +70,7 @@ var cdCommandPattern = regexp.MustCompile(`(?:^|[\s;&(])cd\s+"?([^\s;&|)"]*)`)
 
 // workingDir returns the directory in which the database starts, or "" if it is unknown.
 func (w *Workload) workingDir() string {
-	dir := cmp.Or(w.database.WorkingDir, w.profile.Running.Checks.WorkingDir)
+	dir := cmp.Or(w.database.WorkingDir, w.profile.CommandLine.Checks.WorkingDir)
 	for _, match := range cdCommandPattern.FindAllStringSubmatch(w.command.script, -1) {
 		if path.IsAbs(match[1]) || strings.HasPrefix(match[1], "$") {
 			dir = ""

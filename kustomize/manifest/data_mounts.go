@@ -29,7 +29,7 @@ func (w *Workload) checkDataMounts() (out []Finding) {
 }
 
 func (w *Workload) unmountableDirectories(container string) []string {
-	dirs := lists.Map(w.profile.Running.Checks.Unmountable[container], path.Clean)
+	dirs := lists.Map(w.profile.CommandLine.Checks.Unmountable[container], path.Clean)
 	if container != w.database.Name {
 		return dirs
 	}

@@ -31,8 +31,8 @@ type flagChecker struct {
 
 func (w *Workload) checkFlagsForVersion() []Finding {
 	c := flagChecker{Workload: w, line: w.command}
-	if len(w.profile.Running.Checks.Versions) > 0 {
-		c.line.rules = w.profile.Running
+	if len(w.profile.CommandLine.Checks.Versions) > 0 {
+		c.line.rules = w.profile.CommandLine
 	}
 	if c.rules = c.line.rules.Checks.FlagRules; len(c.rules.Versions) == 0 || len(c.line.calls) == 0 {
 		return nil

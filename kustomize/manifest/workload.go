@@ -93,7 +93,7 @@ func (w *Workload) usesCustomBase() bool { return w.topology.Spec.Base != "" }
 
 // checkStorageOverrides reports a volume claim template whose size or class differs from spec.storage, which then has no effect.
 func (w *Workload) checkStorageOverrides() []Finding {
-	name, want := w.profile.Running.Checks.DataVolume, w.topology.StorageOf(w.cluster)
+	name, want := w.profile.CommandLine.Checks.DataVolume, w.topology.StorageOf(w.cluster)
 	volumes := regions.VolumeTemplatesOf(w.statefulSet)
 	at := slices.IndexFunc(volumes, func(v regions.VolumeTemplate) bool { return v.Name == name })
 	if w.usesCustomBase() || at < 0 {

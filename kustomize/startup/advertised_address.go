@@ -37,7 +37,7 @@ func (p PodTemplate) AdvertisedAddresses() []Address {
 
 // advertisedAddresses tries the flags, then the environment, then the host name.
 func (s Invocation) advertisedAddresses(vars envVars) []Address {
-	rules, port, listenHost := s.Known.Running, "", ""
+	rules, port, listenHost := s.Known.CommandLine, "", ""
 	for _, flag := range rules.Listens {
 		value, _ := s.Command.FlagValue([]string{flag})
 		host, explicitPort := CutPort(value)
@@ -58,7 +58,7 @@ func (s Invocation) advertisedAddresses(vars envVars) []Address {
 // advertisedFromEnv handles a container whose image entrypoint starts the database.
 func advertisedFromEnv(container corev1.Container, vars envVars, facts profiles.Profile) (value string, found bool) {
 	for _, e := range container.Env {
-		if slices.Contains(facts.Running.AdvertisedIn, e.Name) {
+		if slices.Contains(facts.CommandLine.AdvertisedIn, e.Name) {
 			return vars[e.Name], true
 		}
 	}

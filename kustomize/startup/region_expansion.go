@@ -24,9 +24,9 @@ type ContainerChange struct {
 // ChangeForRegionExpansion returns the change to the container that runs s.
 func (p PodTemplate) ChangeForRegionExpansion(s Invocation) ContainerChange {
 	original := p.Spec.Containers[slices.IndexFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Name == s.Container })]
-	rules, vars := s.Known.Running.Spread, p.containerEnv(original)
+	rules, vars := s.Known.CommandLine.Expansion, p.containerEnv(original)
 	c := ContainerChange{Container: s.Container}
-	newArgs := slices.Concat(rules.With, c.addLatencyTuning(s))
+	newArgs := slices.Concat(rules.AddFlags, c.addLatencyTuning(s))
 	line := slices.Concat(original.Command, original.Args)
 	modified := *original.DeepCopy()
 	if at := shellScriptIndex(vars.expandedArgv(original)); at >= 0 {
@@ -48,7 +48,7 @@ func (p PodTemplate) ChangeForRegionExpansion(s Invocation) ContainerChange {
 
 // removeConflictingEnv returns the remaining variables. One from envFrom cannot be removed, so it is overridden with an empty value.
 func (c *ContainerChange) removeConflictingEnv(s Invocation, env []corev1.EnvVar) []corev1.EnvVar {
-	for _, name := range s.Known.Running.Spread.Variables {
+	for _, name := range s.Known.CommandLine.Expansion.Variables {
 		hasName := func(e corev1.EnvVar) bool { return e.Name == name }
 		if slices.ContainsFunc(env, hasName) {
 			c.Removed, env = append(c.Removed, name), slices.DeleteFunc(env, hasName)
@@ -85,7 +85,7 @@ func (c *ContainerChange) addProblem(format string, args ...any) {
 // addLatencyTuning adds the cross-region settings as environment variables if the database supports that, and otherwise returns them as
 // arguments.
 func (c *ContainerChange) addLatencyTuning(s Invocation) []string {
-	all := s.Known.Running.Spread.UnlessSet
+	all := s.Known.CommandLine.Expansion.UnlessSet
 	var added []corev1.EnvVar
 	for _, argument := range all {
 		flag, value, _ := strings.Cut(argument, "=")
@@ -94,9 +94,9 @@ func (c *ContainerChange) addLatencyTuning(s Invocation) []string {
 				flag, strings.Join(all, " ")))
 			return nil
 		}
-		added = append(added, corev1.EnvVar{Name: s.Known.Running.VariableFor(flag), Value: value})
+		added = append(added, corev1.EnvVar{Name: s.Known.CommandLine.VariableFor(flag), Value: value})
 	}
-	if s.Known.Running.VariablePrefix == "" {
+	if s.Known.CommandLine.VariablePrefix == "" {
 		return all
 	}
 	c.Added = added
@@ -108,7 +108,7 @@ func markRemovedArgs(s Invocation, words Command) []bool {
 	out := make([]bool, len(words))
 	for i, word := range normalizeFlagDashes(s.Known, words) {
 		flag, _, joined := strings.Cut(word, "=")
-		if out[i] || !slices.Contains(s.Known.Running.Spread.Without, flag) {
+		if out[i] || !slices.Contains(s.Known.CommandLine.Expansion.RemoveFlags, flag) {
 			continue
 		}
 		out[i] = true
@@ -139,15 +139,15 @@ func rewriteArgv(s Invocation, original corev1.Container, vars envVars, newArgs 
 
 // verifyRewrite parses the modified container as the planner will, and reports anything that still depends on the previous host names.
 func (c *ContainerChange) verifyRewrite(p PodTemplate, s Invocation, modified corev1.Container) {
-	rules, vars := s.Known.Running.Spread, p.containerEnv(modified)
-	for _, argument := range rules.With { // the overlay sets these
+	rules, vars := s.Known.CommandLine.Expansion, p.containerEnv(modified)
+	for _, argument := range rules.AddFlags { // the overlay sets these
 		vars[strings.Trim(envReferencePattern.FindString(argument), "$()")] = "set"
 	}
 	if after, found := invocationFromCommand(modified, vars); found && len(c.Problems) == 0 && len(after.FlagsBlockingExpansion()) > 0 {
 		c.addProblem("gets %s from an environment variable, where quorate cannot change it. Put the flag directly in the container's "+
 			"command", strings.Join(after.FlagsBlockingExpansion(), ", "))
 	}
-	for _, flag := range rules.Needs {
+	for _, flag := range rules.RequiredFlags {
 		if _, isSet := s.Setting(flag); !isSet {
 			c.addProblem("does not set %s. Its default depends on the replica's name, which will change when regions are added. Set %s "+
 				"explicitly to its current value", flag, flag)

@@ -28,8 +28,8 @@ func (c *ContainerChange) rewriteScript(s Invocation, script string, vars envVar
 	syntax.Walk(parsed, func(node syntax.Node) bool {
 		switch n := node.(type) {
 		case *syntax.Assign:
-			if n.Name != nil && !n.Naked && n.Name.Value != s.Known.Running.ClientAddress &&
-				slices.Contains(s.Known.Running.Spread.Variables, n.Name.Value) {
+			if n.Name != nil && !n.Naked && n.Name.Value != s.Known.CommandLine.ClientAddress &&
+				slices.Contains(s.Known.CommandLine.Expansion.Variables, n.Name.Value) {
 				c.addProblem("sets %s in its startup script, which would override the value that quorate sets. Move the setting to a flag "+
 					"or to the container's env", n.Name.Value)
 			}
@@ -79,7 +79,7 @@ func (c *ContainerChange) editsForCall(s Invocation, script string, call *syntax
 		case unresolvedWordPattern.MatchString(words[i]) && (!strings.HasPrefix(words[i-1], "-") || strings.Contains(words[i-1], "=")):
 			c.Doubts = append(c.Doubts, fmt.Sprintf("quorate cannot check the value of %s in the startup script, because the value is "+
 				"set at run time. Check manually that it contains none of these flags: %s", words[i],
-				strings.Join(s.Known.Running.Spread.Without, ", ")))
+				strings.Join(s.Known.CommandLine.Expansion.RemoveFlags, ", ")))
 		}
 	}
 	if end := call.Args[len(words)-1].End().Offset(); len(newArgs) > 0 {

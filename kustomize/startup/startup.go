@@ -60,7 +60,7 @@ func (s Invocation) Setting(flag string) (value string, found bool) {
 	if value, found = s.Command.FlagValue([]string{flag}); found {
 		return value, true
 	}
-	name := s.Known.Running.VariableFor(flag)
+	name := s.Known.CommandLine.VariableFor(flag)
 	value, found = s.env[name]
 	if other, imported := s.configMapEnv[name]; imported && (!found || value == "${"+name+"}") {
 		return other, true
@@ -74,13 +74,13 @@ func (s Invocation) Calls() []Command { return s.calls }
 // FlagsBlockingExpansion returns the flags that conflict with spec.spread in any call: those that must be removed, and those that are
 // missing or differ from the profile's value.
 func (s Invocation) FlagsBlockingExpansion() []string {
-	rules := s.Known.Running.Spread
+	rules := s.Known.CommandLine.Expansion
 	var out []string
-	for _, flag := range rules.Without {
-		at := slices.IndexFunc(rules.With, func(argument string) bool { return strings.HasPrefix(argument, flag+"=") })
+	for _, flag := range rules.RemoveFlags {
+		at := slices.IndexFunc(rules.AddFlags, func(argument string) bool { return strings.HasPrefix(argument, flag+"=") })
 		if slices.ContainsFunc(s.calls, func(call Command) bool {
 			value, has := call.FlagValue([]string{flag})
-			return at < 0 && has || at >= 0 && flag+"="+value != s.env.expandReferences(rules.With[at])
+			return at < 0 && has || at >= 0 && flag+"="+value != s.env.expandReferences(rules.AddFlags[at])
 		}) {
 			out = append(out, flag)
 		}
@@ -131,12 +131,12 @@ func invocationFromEntrypoint(container corev1.Container, vars envVars) (Invocat
 		return Invocation{}, false
 	}
 	for facts := range profiles.Each {
-		if facts.Running.VariablePrefix == "" {
+		if facts.CommandLine.VariablePrefix == "" {
 			continue
 		}
 		call := normalizeFlagDashes(facts, words)
 		start := Invocation{Container: container.Name, Known: facts, Command: call, calls: []Command{call}, env: vars}
-		if _, found := start.Setting(facts.Running.Advertised[0]); found {
+		if _, found := start.Setting(facts.CommandLine.Advertised[0]); found {
 			return start, true
 		}
 	}
@@ -148,7 +148,7 @@ func startsDatabase(facts profiles.Profile, command Command) bool {
 	if len(command) == 0 || slices.Contains(command, "--version") || slices.Contains(command, "--help") {
 		return false
 	}
-	return !fileUtilityPattern.MatchString(path.Base(command[0])) && matchesPattern(facts.Running.Start, strings.Join(command, " "))
+	return !fileUtilityPattern.MatchString(path.Base(command[0])) && matchesPattern(facts.CommandLine.Start, strings.Join(command, " "))
 }
 
 // fileUtilityPattern matches programs that take a path without executing it.
@@ -159,7 +159,7 @@ func normalizeFlagDashes(facts profiles.Profile, command Command) Command {
 	out := slices.Clone(command)
 	for i, word := range out {
 		flag, _, _ := strings.Cut("-"+word, "=")
-		if slices.Contains(slices.Concat(facts.Running.Spread.Without, facts.Running.Spread.Needs), flag) {
+		if slices.Contains(slices.Concat(facts.CommandLine.Expansion.RemoveFlags, facts.CommandLine.Expansion.RequiredFlags), flag) {
 			out[i] = "-" + word
 		}
 	}

@@ -14,10 +14,10 @@ import (
 
 // AdvertisesHTTPS reports whether the database advertises an https URL.
 func (s Invocation) AdvertisesHTTPS() bool {
-	if len(s.Known.Running.Advertised) == 0 {
+	if len(s.Known.CommandLine.Advertised) == 0 {
 		return false
 	}
-	url, _ := s.Setting(s.Known.Running.Advertised[0])
+	url, _ := s.Setting(s.Known.CommandLine.Advertised[0])
 	return strings.HasPrefix(url, "https://")
 }
 
@@ -32,14 +32,14 @@ func (s Invocation) FlagOrEnvValue(name string) string {
 
 // IsSettingEnabled reports whether a Boolean flag or its environment variable is true.
 func (s Invocation) IsSettingEnabled(flag string) bool {
-	on, _ := strconv.ParseBool(s.env[s.Known.Running.VariableFor(flag)])
+	on, _ := strconv.ParseBool(s.env[s.Known.CommandLine.VariableFor(flag)])
 	return on || s.Command.IsFlagEnabled(flag)
 }
 
 // TLSFlags returns the TLS flags that appear on the command line.
 func (s Invocation) TLSFlags() []string {
-	rules := s.Known.Running.TLS
-	all := slices.Concat(rules.Others, rules.Callers.AnyAddress, []string{rules.Callers.Cert, rules.Callers.Users, rules.Callers.Names})
+	rules := s.Known.CommandLine.TLS
+	all := slices.Concat(rules.Others, rules.PeerAuth.AnyAddress, []string{rules.PeerAuth.Cert, rules.PeerAuth.Users, rules.PeerAuth.Names})
 	for _, port := range slices.Sorted(maps.Keys(rules.Listeners)) {
 		all = append(all, rules.Listeners[port].CA, rules.Listeners[port].Cert, rules.Listeners[port].Key)
 	}

@@ -210,7 +210,7 @@ func (d databaseClient) updateDatabaseRecord(ctx context.Context, change func(*r
 
 // queryLeaderStatus returns a replica's own member ID and that of the leader it follows.
 func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.ReplicaID) (dboutput.Leadership, error) {
-	hook := d.run.Profile.Hooks.Handover.Ask
+	hook := d.run.Profile.Hooks.LeadershipTransfer.Query
 	result, err := d.runHook(ctx, id, hook.Hook)
 	if err != nil {
 		return dboutput.Leadership{}, pendingError(fmt.Sprintf("%s to report whether it is the leader (retrying after an error: %v)", id,

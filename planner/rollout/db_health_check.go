@@ -115,7 +115,7 @@ func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (miss
 	if !fullyReplicated && g.policy.allowUnderReplicated {
 		missing = dboutput.EvaluateHealthForScaleUp(g.healthRules(), g.run.Profile.SeedPort, reported, expected, optional)
 	}
-	if space := g.run.Profile.Hooks.Space; space != nil && len(missing) > 0 &&
+	if space := g.run.Profile.Hooks.Quota; space != nil && len(missing) > 0 &&
 		len(dboutput.EvaluateHealthExcluding(g.healthRules().AllowingQuotaAlarm(), g.run.Profile.SeedPort, reported, expected,
 			optional)) == 0 {
 		missing = []string{"the database to accept writes again: " + planner.QuotaExhaustedMessage(*space)}
@@ -126,9 +126,9 @@ func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (miss
 // healthRules returns the profile's health check as it applies to the step.
 func (g healthChecker) healthRules() profiles.HealthCheck {
 	if g.policy.allowQuotaExceeded {
-		return g.run.Profile.Hooks.Gate.AllowingQuotaAlarm()
+		return g.run.Profile.Hooks.HealthCheck.AllowingQuotaAlarm()
 	}
-	return *g.run.Profile.Hooks.Gate
+	return *g.run.Profile.Hooks.HealthCheck
 }
 
 func (g healthChecker) expectedHosts(v clusterSnapshot) []string {
@@ -187,7 +187,7 @@ func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id 
 // queryCluster runs the health check's commands in a cluster. It returns nothing for a cluster that should have no replicas. Ready
 // replicas that may be down are queried too, because one of them can be the leader.
 func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterState) []dboutput.HealthResponse {
-	db, check, hosts := g.databaseClient(), *g.run.Profile.Hooks.Gate, planner.CurrentHostnames(g.run.Topology, state)
+	db, check, hosts := g.databaseClient(), *g.run.Profile.Hooks.HealthCheck, planner.CurrentHostnames(g.run.Topology, state)
 	var required, optional []dbclient.Pod
 	for _, id := range planner.ExpectedMembers(state) {
 		switch pod := planner.FindPod(state, id); {
@@ -202,20 +202,21 @@ func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterSt
 		return []dboutput.HealthResponse{{Cluster: state.Cluster, Problem: "no replica is ready"}}
 	}
 	pods := slices.Concat(required, optional)
-	responses, _ := db.client().QueryHealth(ctx, check, g.run.Profile.Hooks.Handover, state.Cluster, pods) // they include the errors
+	// they include the errors
+	responses, _ := db.client().QueryHealth(ctx, check, g.run.Profile.Hooks.LeadershipTransfer, state.Cluster, pods)
 	return lists.Filter(responses, func(r dboutput.HealthResponse) bool { return r.Host != "" || len(required) > 0 })
 }
 
 // isEnabled reports whether the profile has a health check and the database is initialised.
 func (g healthChecker) isEnabled() bool {
-	return g.run.Profile.Hooks.Gate != nil && !g.run.plan.Lifecycle().IsNew()
+	return g.run.Profile.Hooks.HealthCheck != nil && !g.run.plan.Lifecycle().IsNew()
 }
 
 // waitUntilHealthy uses the topology's interval, or else the profile's.
 func (g healthChecker) waitUntilHealthy(ctx context.Context) error {
 	interval := g.run.Topology.Spec.Rollout.GateIntervalDuration()
 	if interval == 0 {
-		interval = g.run.Profile.Hooks.Gate.IntervalDuration()
+		interval = g.run.Profile.Hooks.HealthCheck.IntervalDuration()
 	}
 	return g.waitUntilHealthyFor(ctx, max(interval, time.Millisecond))
 }

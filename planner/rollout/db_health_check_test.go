@@ -45,7 +45,7 @@ hooks:
 	g, v := healthChecker{stepBase: stepBase{run: x}}, clusterSnapshot{states: map[string]regions.ClusterState{"e1": state}}
 
 	responses := g.queryCluster(t.Context(), state)
-	assert.DeepEqual(t, dboutput.EvaluateHealthExcluding(*d.Hooks.Gate, 0, responses, g.expectedHosts(v), g.optionalHosts(v)),
+	assert.DeepEqual(t, dboutput.EvaluateHealthExcluding(*d.Hooks.HealthCheck, 0, responses, g.expectedHosts(v), g.optionalHosts(v)),
 		[]string(nil))
 	assert.Check(t, g.isHealthyFrom(t.Context(), v, state.Pods[0].ID), "a follower cannot run the table, which is no sign of a partition")
 }

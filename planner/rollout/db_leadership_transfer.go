@@ -55,7 +55,7 @@ func (h leadershipTransfer) transferUntilFollower(ctx context.Context, seen clus
 			return pendingError(target.String() + " to report a leader") // it may become the next leader
 		case !serves || !status.IsLeader:
 			return nil
-		case !h.run.Profile.Hooks.Handover.CanTransfer():
+		case !h.run.Profile.Hooks.LeadershipTransfer.CanTransfer():
 			h.emitNote(target.String() + " is the leader, and the profile has no command to transfer " +
 				"leadership; the database will elect a new leader")
 			return nil
@@ -92,7 +92,7 @@ func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterS
 
 // transferToBestCandidate tries each of leaderCandidates until one becomes the leader, if the database can name the successor.
 func (h leadershipTransfer) transferToBestCandidate(ctx context.Context, seen clusterSnapshot, status dboutput.Leadership) error {
-	if h.run.Profile.Hooks.Handover.IsStepDown() {
+	if h.run.Profile.Hooks.LeadershipTransfer.IsStepDown() {
 		return h.stepDown(ctx, seen)
 	}
 	var failed error
@@ -124,7 +124,7 @@ func (h leadershipTransfer) tryCandidate(ctx context.Context, seen clusterSnapsh
 	if err != nil {
 		return err
 	}
-	if h.run.Profile.Hooks.Handover.Ask.Leader != "" && candidate.Leader != status.Leader {
+	if h.run.Profile.Hooks.LeadershipTransfer.Query.Leader != "" && candidate.Leader != status.Leader {
 		return errors.New("that replica does not recognise the current leader")
 	}
 	return h.runTransferCommand(ctx, seen, id.String(), candidate.Member)
@@ -132,7 +132,7 @@ func (h leadershipTransfer) tryCandidate(ctx context.Context, seen clusterSnapsh
 
 // runTransferCommand runs in the leader's pod.
 func (h leadershipTransfer) runTransferCommand(ctx context.Context, seen clusterSnapshot, to, member string) error {
-	move, target := h.run.Profile.Hooks.Handover.Move, h.target
+	move, target := h.run.Profile.Hooks.LeadershipTransfer.Transfer, h.target
 	argv, err := move.CommandFor(h.databaseClient().declaredHost(target), h.run.Profile.SeedPort, member)
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ type replicationTracker struct {
 
 func (c *replicationTracker) initFromPlan(healthCheck *profiles.HealthCheck, plan *planner.Plan) {
 	c.enabled = healthCheck != nil && slices.ContainsFunc(healthCheck.Tables,
-		func(t profiles.HealthTable) bool { return len(t.Missed) > 0 }) &&
+		func(t profiles.HealthTable) bool { return len(t.CountsMissing) > 0 }) &&
 		plan.HasStep(func(t planner.Traits) bool { return t.Gate })
 }
 

@@ -122,9 +122,9 @@ func (c networkPartition) isStillConnected(ctx context.Context) (bool, error) {
 		}
 		return c.healthChecker().isHealthyFrom(ctx, seen, id), nil
 	case planner.FaultAPI:
-		return c.runProbe(ctx, id, *c.run.Profile.Hooks.Connects, apiServerPort, apiServerHost)
+		return c.runProbe(ctx, id, *c.run.Profile.Hooks.Connectivity, apiServerPort, apiServerHost)
 	default:
-		return c.runProbe(ctx, id, *c.run.Profile.Hooks.Serves, c.run.Profile.SeedPort, "")
+		return c.runProbe(ctx, id, *c.run.Profile.Hooks.QuorumRead, c.run.Profile.SeedPort, "")
 	}
 }
 
@@ -139,10 +139,10 @@ func (c networkPartition) canOpenConnection(ctx context.Context) (bool, error) {
 	}
 	from, err := firstRunningReplica(seen, c.step.Payload.Targets)
 	to, errTo := firstRunningReplica(seen, others)
-	if err = errors.Join(err, errTo); err != nil || c.run.Profile.Hooks.Connects == nil {
+	if err = errors.Join(err, errTo); err != nil || c.run.Profile.Hooks.Connectivity == nil {
 		return false, err
 	}
-	return c.runProbe(ctx, from, *c.run.Profile.Hooks.Connects, c.run.Profile.SeedPort, c.databaseClient().declaredHost(to))
+	return c.runProbe(ctx, from, *c.run.Profile.Hooks.Connectivity, c.run.Profile.SeedPort, c.databaseClient().declaredHost(to))
 }
 
 func firstRunningReplica(v clusterSnapshot, ids []regions.ReplicaID) (regions.ReplicaID, error) {

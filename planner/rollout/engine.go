@@ -154,7 +154,7 @@ func newPlanExecution(ports Ports, config RunConfig, plan *planner.Plan) *planEx
 	x.lock = newDeploymentLock(x.Now, x.LeaseTTL)
 	x.history = newHistoryRecorder(x)
 	x.expectedDown.initFromPlan(plan)
-	x.replication.initFromPlan(config.Profile.Hooks.Gate, plan)
+	x.replication.initFromPlan(config.Profile.Hooks.HealthCheck, plan)
 	for i, s := range plan.Steps {
 		x.stepNumbers[s.ID] = i + 1
 	}

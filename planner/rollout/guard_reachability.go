@@ -194,7 +194,7 @@ func describeUnusableLoadBalancer(lb *regions.LoadBalancerState, required bool) 
 // proveReachable tries one replica of each other cluster until one reaches the target.
 func (r reachabilityChecker) proveReachable(ctx context.Context, v clusterSnapshot, id regions.ReplicaID, path string) string {
 	sources := probeSources(v, id.Cluster)
-	if len(sources) == 0 || r.run.Profile.Hooks.Who == nil { // without the hook, plans only allow a switch back to mode flat
+	if len(sources) == 0 || r.run.Profile.Hooks.MemberIdentity == nil { // without the hook, plans only allow a switch back to mode flat
 		r.noteSkippedCheck(len(sources) == 0)
 		return ""
 	}

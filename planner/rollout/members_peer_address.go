@@ -43,7 +43,7 @@ func (s stepBase) waitForMemberList(ctx context.Context) error {
 			if !planner.FindPod(seen.states[id.Cluster], id).IsUp() {
 				continue
 			}
-			if _, err := s.databaseClient().execOnAnyPeer(ctx, seen, id, s.run.Profile.Members.Address.Ask, ""); err != nil {
+			if _, err := s.databaseClient().execOnAnyPeer(ctx, seen, id, s.run.Profile.Members.Address.Query, ""); err != nil {
 				return []string{"the database to list its members: " + err.Error()}, nil
 			}
 			return nil, nil
@@ -79,7 +79,7 @@ func (s stepBase) syncMemberAddresses(ctx context.Context, seen clusterSnapshot,
 	if !s.managesMemberAddresses() || len(ids) == 0 {
 		return nil
 	}
-	list, err := s.databaseClient().execOnAnyPeer(ctx, seen, ids[0], s.run.Profile.Members.Address.Ask, "")
+	list, err := s.databaseClient().execOnAnyPeer(ctx, seen, ids[0], s.run.Profile.Members.Address.Query, "")
 	for _, id := range ids {
 		failed := err
 		if failed == nil {

@@ -23,10 +23,10 @@ func newDisarmAlarmAction(b stepBase) stepAction {
 	if b.step.Payload.Replaces && b.run.Profile.Members.Recovery != nil {
 		return disarmCorruptionStep{b}
 	}
-	if b.run.Profile.Hooks.Space == nil || b.run.Profile.Hooks.Gate == nil {
+	if b.run.Profile.Hooks.Quota == nil || b.run.Profile.Hooks.HealthCheck == nil {
 		return nil
 	}
-	return disarmQuotaAlarmStep{b, *b.run.Profile.Hooks.Space}
+	return disarmQuotaAlarmStep{b, *b.run.Profile.Hooks.Quota}
 }
 
 func (s disarmQuotaAlarmStep) isAlreadyDone(ctx context.Context) (bool, string) {

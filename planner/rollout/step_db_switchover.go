@@ -17,7 +17,7 @@ import (
 type switchoverStep struct{ stepBase }
 
 func newSwitchoverAction(b stepBase) stepAction {
-	if !b.run.Profile.Hooks.Handover.CanChooseLeader() {
+	if !b.run.Profile.Hooks.LeadershipTransfer.CanChooseLeader() {
 		return nil
 	}
 	return switchoverStep{b}
@@ -146,7 +146,7 @@ func (s switchoverStep) runCommand(ctx context.Context, seen clusterSnapshot, ch
 	if err := s.journalIntent(ctx, "let "+to+" take over", seen); err != nil {
 		return err
 	}
-	hook := s.run.Profile.Hooks.Handover.TakeOver.Run
+	hook := s.run.Profile.Hooks.LeadershipTransfer.TakeOver.Run
 	result, err := s.databaseClient().runHook(ctx, choice.Target, hook)
 	if err != nil {
 		return asAbandonedCommand(err, choice.Target, hook.TimeoutDuration())
@@ -179,7 +179,7 @@ func (s switchoverStep) isLeading(ctx context.Context, seen clusterSnapshot, tar
 	if s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), nil).Leader != target {
 		return false
 	}
-	read := s.run.Profile.Hooks.Serves
+	read := s.run.Profile.Hooks.QuorumRead
 	if read == nil {
 		return true
 	}

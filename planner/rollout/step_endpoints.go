@@ -57,7 +57,7 @@ func (s checkProxiesStep) mayHaveLeader(ctx context.Context) bool {
 	}
 	db := s.databaseClient().client()
 	pods := lists.FlatMap(seen.sortedStates(), db.ReadyPods)
-	status := db.Leadership(ctx, s.run.Profile.Hooks.Handover, pods)
+	status := db.Leadership(ctx, s.run.Profile.Hooks.LeadershipTransfer, pods)
 	return status.Leader.Cluster != "" || len(pods) > 0 && !slices.ContainsFunc(status.Replicas, hasAnswered)
 }
 

@@ -69,7 +69,7 @@ func (r removeMembersStep) requireQuorumAfterForcedRemoval(seen clusterSnapshot,
 // recommissionMembers reverts a forced removal that a pause has stopped, so that no more data moves. Besides ids, it covers the members of
 // the removed clusters, which a killed run may have started to remove.
 func (e forceRemoveMembersStep) recommissionMembers(ctx context.Context, ids []string) error {
-	if e.run.Profile.Members.TakeBack == nil {
+	if e.run.Profile.Members.CancelRemoval == nil {
 		return nil
 	}
 	detail := "recommission the members of " + strings.Join(e.step.Payload.Leavers, ", ")
@@ -88,7 +88,7 @@ func (e forceRemoveMembersStep) recommissionMembers(ctx context.Context, ids []s
 				return !m.Leaving || !slices.Contains(ids, m.ID) && !slices.Contains(e.step.Payload.Leavers, m.Replica.Cluster)
 			}).IDs()
 			if err == nil && len(leaving) > 0 {
-				err = cmp.Or(e.memberClient().changeMembership(ctx, seen, *e.run.Profile.Members.TakeBack, nil, leaving),
+				err = cmp.Or(e.memberClient().changeMembership(ctx, seen, *e.run.Profile.Members.CancelRemoval, nil, leaving),
 					error(pendingError("members "+strings.Join(leaving, ", ")+" to be recommissioned")))
 			}
 			return pendingIfRetryable(err, e.step.Cluster)

@@ -204,7 +204,7 @@ func (j joinMemberStep) replicasForPromotion(ctx context.Context, seen clusterSn
 	members regions.DatabaseMembers,
 ) []regions.ReplicaID {
 	peers := j.memberClient().readyPeers(seen)
-	if j.run.Profile.Hooks.Handover == nil {
+	if j.run.Profile.Hooks.LeadershipTransfer == nil {
 		return peers
 	}
 	for _, id := range peers {

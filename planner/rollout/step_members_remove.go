@@ -251,7 +251,7 @@ func (d *removalProgress) advanceRemoval(ctx context.Context, seen clusterSnapsh
 	if err := d.transferLeadership(ctx, seen); err != nil {
 		return err
 	}
-	if !d.run.Profile.Members.Together {
+	if !d.run.Profile.Members.RemoveTogether {
 		leaving = leaving[:1]
 	}
 	output, err := d.runRemoveCommand(ctx, seen, leaving)
@@ -272,7 +272,7 @@ func (d *removalProgress) advanceRemoval(ctx context.Context, seen clusterSnapsh
 // transferLeadership ensures that no target is the leader, and that no member that is removed later becomes it. That takes time, so it
 // checks for a pause again.
 func (d *removalProgress) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if d.run.Profile.Hooks.Handover == nil {
+	if d.run.Profile.Hooks.LeadershipTransfer == nil {
 		return nil
 	}
 	for _, id := range d.step.Payload.Targets {
@@ -325,11 +325,11 @@ func (r cancelRemovalStep) recommissionTargets(ctx context.Context, seen cluster
 			return err
 		}
 		return r.restartDrainedMembers(ctx, seen, members)
-	case r.run.Profile.Members.TakeBack == nil:
+	case r.run.Profile.Members.CancelRemoval == nil:
 		return fmt.Errorf("profile \"%s\" does not support cancelling the removal of a member. Finish the removal first",
 			r.run.Profile.Name)
 	}
-	if err := r.memberClient().changeMembership(ctx, seen, *r.run.Profile.Members.TakeBack, nil, leaving.IDs()); err != nil {
+	if err := r.memberClient().changeMembership(ctx, seen, *r.run.Profile.Members.CancelRemoval, nil, leaving.IDs()); err != nil {
 		return err
 	}
 	return pendingError("the database to recommission " + joinReplicaIDs(r.step.Payload.Targets))

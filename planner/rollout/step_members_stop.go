@@ -57,7 +57,7 @@ func (s stopMemberStep) prepareServingVoter(ctx context.Context, seen clusterSna
 	if err := s.requireDrained(ctx, seen); err != nil {
 		return err
 	}
-	if err := s.recordRemoval(ctx, seen); err != nil || s.run.Profile.Hooks.Handover == nil {
+	if err := s.recordRemoval(ctx, seen); err != nil || s.run.Profile.Hooks.LeadershipTransfer == nil {
 		return err
 	}
 	return leadershipTransfer{stepBase: s.stepBase, target: s.targetReplica(), excluded: s.run.expectedDown.sortedReplicas()}.

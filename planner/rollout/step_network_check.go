@@ -22,7 +22,7 @@ const dnsPropagationTimeout = 2 * time.Minute
 type connectivityCheckStep struct{ stepBase }
 
 func newConnectivityAction(b stepBase) stepAction {
-	if b.run.Profile.Hooks.Who == nil {
+	if b.run.Profile.Hooks.MemberIdentity == nil {
 		return nil
 	}
 	return connectivityCheckStep{b}
@@ -112,7 +112,7 @@ var errEndpointOverridden = errors.New("an environment variable of the container
 // probeAnyMember is the fallback for errEndpointOverridden. The DNS servers return the replica's address, so it suffices that some member
 // responds at the name.
 func (r connectivityCheckStep) probeAnyMember(ctx context.Context, c dialProbe) string {
-	hook := r.run.Profile.Shadowing.Answers
+	hook := r.run.Profile.EnvFlagConflict.Probe
 	result, err := r.databaseClient().execInReplica(ctx, c.from, hook.Command(c.name, r.run.Profile.SeedPort), hook.TimeoutDuration())
 	switch {
 	case err != nil:
@@ -126,12 +126,12 @@ func (r connectivityCheckStep) probeAnyMember(ctx context.Context, c dialProbe) 
 
 // queryIdentityAt returns the database and member that respond at a DNS name, as seen from a replica.
 func (r connectivityCheckStep) queryIdentityAt(ctx context.Context, from regions.ReplicaID, name string) (string, error) {
-	hook := r.run.Profile.Hooks.Who
+	hook := r.run.Profile.Hooks.MemberIdentity
 	result, err := r.databaseClient().execInReplica(ctx, from, hook.Command(name, r.run.Profile.SeedPort), hook.TimeoutDuration())
 	if err != nil {
 		return "", err
 	}
-	if r.run.Profile.Shadowing.ConflictingFlag(result.Stderr) != "" {
+	if r.run.Profile.EnvFlagConflict.ConflictingFlag(result.Stderr) != "" {
 		return "", errEndpointOverridden
 	}
 	identity, err := hook.Extract(result.Stdout)

@@ -92,7 +92,7 @@ func (s restartWithEmptyVolumeStep) performStep(ctx context.Context) error {
 }
 
 func (s restartWithEmptyVolumeStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if s.run.Profile.Hooks.Handover == nil {
+	if s.run.Profile.Hooks.LeadershipTransfer == nil {
 		return nil
 	}
 	return leadershipTransfer{stepBase: s.stepBase, target: s.targetReplica()}.ensureNotLeader(ctx, seen)

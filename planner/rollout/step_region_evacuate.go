@@ -71,7 +71,7 @@ func (l evacuateRegionStep) performStep(ctx context.Context) error {
 
 // transferLeadership moves leadership to a replica outside the region.
 func (l evacuateRegionStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if l.run.Profile.Hooks.Handover == nil {
+	if l.run.Profile.Hooks.LeadershipTransfer == nil {
 		return nil
 	}
 	for _, id := range l.step.Payload.Targets {

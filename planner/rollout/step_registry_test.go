@@ -18,9 +18,9 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 	topology := &regions.Topology{ProfileSource: &profiles.Source{}}
 	x := &planExecution{RunConfig: RunConfig{Topology: topology, Profile: profiles.Profile{
 		Hooks: profiles.Hooks{
-			ClusterID: &profiles.Hook{}, Replication: &profiles.Replication{}, Who: &profiles.Hook{},
-			Gate: &profiles.HealthCheck{}, Space: &profiles.QuotaHooks{}, Placement: &profiles.RangePlacementQuery{},
-			Handover: &profiles.LeadershipTransfer{Move: profiles.Hook{Argv: []string{"{target}"}}},
+			ClusterID: &profiles.Hook{}, Replication: &profiles.Replication{}, MemberIdentity: &profiles.Hook{},
+			HealthCheck: &profiles.HealthCheck{}, Quota: &profiles.QuotaHooks{}, Placement: &profiles.RangePlacementQuery{},
+			LeadershipTransfer: &profiles.LeadershipTransfer{Transfer: profiles.Hook{Argv: []string{"{target}"}}},
 		},
 		Members:       profiles.Members{List: &profiles.MemberTable{}, Drain: &profiles.Drain{}},
 		Upgrade:       profiles.Upgrade{Finalization: &profiles.Finalization{}, ImageCheck: &profiles.ImageCheck{}},

@@ -60,7 +60,7 @@ func (u updateReplicaStep) performStep(ctx context.Context) error {
 // preparationFunc returns the function that transfers leadership and updates member addresses before the target is taken down. It returns
 // nil if neither applies, or the database is not initialised.
 func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapshot) error {
-	if u.run.Profile.Hooks.Handover == nil && !u.managesMemberAddresses() || u.skips(disruption.MoveLeader) {
+	if u.run.Profile.Hooks.LeadershipTransfer == nil && !u.managesMemberAddresses() || u.skips(disruption.MoveLeader) {
 		return nil
 	}
 	return func(ctx context.Context, seen clusterSnapshot) error {
@@ -68,7 +68,7 @@ func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapsh
 			return nil // the database cannot respond
 		}
 		if updated := describeRevisionMismatch(seen.states[u.targetReplica().Cluster],
-			u.targetReplica()) == ""; u.run.Profile.Hooks.Handover != nil && !updated {
+			u.targetReplica()) == ""; u.run.Profile.Hooks.LeadershipTransfer != nil && !updated {
 			if err := (leadershipTransfer{stepBase: u.stepBase, target: u.targetReplica()}).ensureNotLeader(ctx, seen); err != nil {
 				return err
 			}

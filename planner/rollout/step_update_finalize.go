@@ -41,7 +41,7 @@ func (f finalizeUpgradeStep) performStep(ctx context.Context) error {
 	if err := f.journalIntent(ctx, f.step.Summary, v); err != nil || f.recordedUpgrade(v) == nil {
 		return err // any pin was set outside quorate
 	}
-	return f.databaseClient().runMutatingHook(ctx, v, f.run.Profile.Upgrade.Finalization.Release, "")
+	return f.databaseClient().runMutatingHook(ctx, v, f.run.Profile.Upgrade.Finalization.Unpin, "")
 }
 
 // slowFinalizationPollInterval applies once a finalization has exceeded the usual timeout.
@@ -59,13 +59,13 @@ func (f finalizeUpgradeStep) verifyStep(ctx context.Context) error {
 		f.emitManualFinalizationNote()
 		return f.databaseClient().recordUpgrade(ctx, nil)
 	}
-	if pinned, _ := f.queryVersion(ctx, v, f.run.Profile.Upgrade.Finalization.Held); pinned != "" {
+	if pinned, _ := f.queryVersion(ctx, v, f.run.Profile.Upgrade.Finalization.Pinned); pinned != "" {
 		return fmt.Errorf("cannot finalize the upgrade: a database setting that quorate did not set pins the data version at %s. Reset "+
 			"that setting in the database, then re-run the command", pinned)
 	}
 	w := finalizationWaiter{finalizeUpgradeStep: f, manual: manual}
 	err = w.waitForDataVersion(ctx, f.waitTimeout(), time.Second)
-	if duration := f.run.Profile.Upgrade.Finalization.MaxDuration(); err != nil && w.behind && duration > f.waitTimeout() &&
+	if duration := f.run.Profile.Upgrade.Finalization.ParsedMaxDuration(); err != nil && w.behind && duration > f.waitTimeout() &&
 		ctx.Err() == nil {
 		if found := f.findFinalizationBlocker(ctx); found != "" {
 			return fmt.Errorf("%w: %s", err, found)
@@ -84,8 +84,8 @@ func (f finalizeUpgradeStep) findFinalizationBlocker(ctx context.Context) string
 	if err != nil {
 		return ""
 	}
-	for _, obstacle := range f.run.Profile.Upgrade.Finalization.Obstacles {
-		if !obstacle.Stops {
+	for _, obstacle := range f.run.Profile.Upgrade.Finalization.Blockers {
+		if !obstacle.Blocking {
 			continue
 		}
 		stdout, err := f.databaseClient().runQueryHook(ctx, v, obstacle.Hook)
@@ -141,7 +141,7 @@ func (w *finalizationWaiter) runFinalizeStatement(ctx context.Context, v cluster
 	if want == "" {
 		return errors.New("cannot derive the target data version from the image tag. Finalize the upgrade manually in the database")
 	}
-	result, err := w.databaseClient().execOnFirstReady(ctx, v, w.run.Profile.Upgrade.Finalization.ByHand.Finalize, want)
+	result, err := w.databaseClient().execOnFirstReady(ctx, v, w.run.Profile.Upgrade.Finalization.Manual.Finalize, want)
 	w.behind = err != nil
 	switch {
 	case err != nil:

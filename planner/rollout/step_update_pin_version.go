@@ -29,7 +29,7 @@ func (s dataVersionStep) queryVersion(ctx context.Context, v clusterSnapshot, ho
 
 // isManualFinalization reports whether automatic upgrade finalization is disabled in the database.
 func (s dataVersionStep) isManualFinalization(ctx context.Context, v clusterSnapshot) bool {
-	config := s.run.Profile.Upgrade.Finalization.ByHand
+	config := s.run.Profile.Upgrade.Finalization.Manual
 	if config == nil {
 		return false
 	}
@@ -53,7 +53,7 @@ func (h pinDataVersionStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	if h.recordedUpgrade(v) == nil && h.isManualFinalization(ctx, v) {
 		return true, "automatic upgrade finalization is already disabled in the database"
 	}
-	pinned, _ := h.queryVersion(ctx, v, h.run.Profile.Upgrade.Finalization.Held)
+	pinned, _ := h.queryVersion(ctx, v, h.run.Profile.Upgrade.Finalization.Pinned)
 	if pinned == "" || h.recordedUpgrade(v) != nil && !h.isRecordedEverywhere(v) {
 		return false, ""
 	}
@@ -98,7 +98,7 @@ func (h pinDataVersionStep) performStep(ctx context.Context) error {
 	if err := h.databaseClient().recordUpgrade(ctx, &regions.UpgradeRecord{From: version, Run: h.run.Run}); err != nil {
 		return err
 	}
-	return h.databaseClient().runMutatingHook(ctx, v, config.Hold, version)
+	return h.databaseClient().runMutatingHook(ctx, v, config.Pin, version)
 }
 
 // recordUpgradeTimeStep records when the last replica was updated.

@@ -67,7 +67,7 @@ func (r restartReplicaStep) deleteUnchangedPod(ctx context.Context, seen cluster
 }
 
 func (r restartReplicaStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
-	if r.run.Profile.Hooks.Handover == nil || r.skips(disruption.MoveLeader) {
+	if r.run.Profile.Hooks.LeadershipTransfer == nil || r.skips(disruption.MoveLeader) {
 		return nil
 	}
 	return leadershipTransfer{stepBase: r.stepBase, target: r.targetReplica()}.ensureNotLeader(ctx, seen)

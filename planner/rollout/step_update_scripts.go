@@ -102,7 +102,7 @@ func (s updateScriptsStep) updateNextCluster(ctx context.Context, remaining []st
 // nextCluster prefers a cluster whose update was interrupted, then one in which the scripts can be tested. The leader's is last.
 func (s updateScriptsStep) nextCluster(ctx context.Context, seen clusterSnapshot, remaining []string) (u scriptsUpdate) {
 	var leader regions.ReplicaID
-	if s.run.Profile.Hooks.Handover != nil && len(remaining) > 1 {
+	if s.run.Profile.Hooks.LeadershipTransfer != nil && len(remaining) > 1 {
 		if leader = s.databaseClient().client().SelectLeader(ctx, s.run.Profile, seen.sortedStates(), nil).Leader; leader.Cluster == "" {
 			u.unknown = []string{"no leader is known, so its cluster may not be the last"}
 		}

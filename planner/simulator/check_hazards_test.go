@@ -145,15 +145,15 @@ func (s hazardScene) failQuery(kind evidence.Kind) bool {
 	case evidence.Placement:
 		queries = append(queries, p.Hooks.Placement.Hook)
 	case evidence.Identities, evidence.Reports:
-		if queries = optional(p.Hooks.ClusterID, p.Hooks.Serves, p.Hooks.NoQuorum); p.Hooks.OwnStatus != nil {
+		if queries = optional(p.Hooks.ClusterID, p.Hooks.QuorumRead, p.Hooks.NoQuorum); p.Hooks.OwnStatus != nil {
 			queries = append(queries, p.Hooks.OwnStatus.Members, p.Hooks.OwnStatus.Status)
 		}
 	case evidence.Participation:
-		if queries = optional(p.Hooks.Serves, p.Hooks.NoQuorum, p.Hooks.Acknowledgements); p.Hooks.OwnStatus != nil {
+		if queries = optional(p.Hooks.QuorumRead, p.Hooks.NoQuorum, p.Hooks.Acknowledgements); p.Hooks.OwnStatus != nil {
 			queries = append(queries, p.Hooks.OwnStatus.Status)
 		}
 		if voting := p.Hooks.Voting; voting != nil {
-			queries = append(queries, voting.Serves, voting.NoQuorum)
+			queries = append(queries, voting.QuorumRead, voting.NoQuorum)
 		}
 	case evidence.Slots:
 		queries = optional(p.Hooks.Diagnosis)
@@ -162,11 +162,11 @@ func (s hazardScene) failQuery(kind evidence.Kind) bool {
 	case evidence.DataVersion:
 		queries = append(queries, s.versionHook())
 	case evidence.DataSizes:
-		queries = append(queries, p.Hooks.Space.Show)
+		queries = append(queries, p.Hooks.Quota.Show)
 	case evidence.Hashes:
 		queries = append(queries, p.Members.Recovery.Hashes.At(0))
 	case evidence.DiskUsage:
-		queries = append(queries, p.Hooks.Stores.Show)
+		queries = append(queries, p.Hooks.DiskUsage.Show)
 	case evidence.RemovalDryRun:
 		queries = append(queries, p.Members.PreRemove.WithArgument(p.Members.Checks.DryRun))
 	case evidence.StateKeys:
@@ -322,7 +322,7 @@ func hazardsByCheck() map[string]hazard {
 		},
 		"data-quota": {
 			introduce: func(s hazardScene) {
-				s.editOutput(s.work.Profile.Hooks.Space.Show, `"dbSize":\d+`, `"dbSize":104857600`)
+				s.editOutput(s.work.Profile.Hooks.Quota.Show, `"dbSize":\d+`, `"dbSize":104857600`)
 			},
 			impossible: func(s hazardScene) string { return unless(s.needs(evidence.DataSizes), "the quota is not lowered") },
 		},
@@ -393,12 +393,12 @@ func hazardsByCheck() map[string]hazard {
 		"health": {
 			waits: true,
 			introduce: func(s hazardScene) {
-				s.sim.failCommands(lists.Map(s.work.Profile.Hooks.Gate.Tables, func(t profiles.HealthTable) profiles.Hook {
+				s.sim.failCommands(lists.Map(s.work.Profile.Hooks.HealthCheck.Tables, func(t profiles.HealthTable) profiles.Hook {
 					return profiles.Hook{Argv: t.Argv}
 				})...)
 			},
 			impossible: func(s hazardScene) string {
-				return withoutDisruption(s) + unless(s.work.Profile.Hooks.Gate != nil, "the profile has no health check")
+				return withoutDisruption(s) + unless(s.work.Profile.Hooks.HealthCheck != nil, "the profile has no health check")
 			},
 		},
 		"needed-replica": {

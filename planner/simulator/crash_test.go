@@ -15,7 +15,7 @@ import (
 // withoutHealthChecks removes the database health check and the soak, so that a run can check only pod readiness.
 func withoutHealthChecks(w testTopology) testTopology {
 	w.soak = "0s"
-	w.editProfile = func(p *profiles.Profile) { p.Hooks.Gate = nil }
+	w.editProfile = func(p *profiles.Profile) { p.Hooks.HealthCheck = nil }
 	return w
 }
 

@@ -248,7 +248,8 @@ func (d *fakeDeclared) isolateReplica(id regions.ReplicaID) {
 
 // updateLeader deposes a leader that is down or has no majority, and elects a random voter after a delay.
 func (d *fakeDeclared) updateLeader() {
-	if d.profile.Hooks.Gate == nil && d.profile.Hooks.Handover == nil && d.profile.Members.List == nil && d.profile.Hooks.Serves == nil {
+	if d.profile.Hooks.HealthCheck == nil && d.profile.Hooks.LeadershipTransfer == nil && d.profile.Members.List == nil &&
+		d.profile.Hooks.QuorumRead == nil {
 		return // no command depends on a leader
 	}
 	if !d.isMajorityUp() || !slices.Contains(d.liveVoters(), d.members.byReplica(d.leader)) {

@@ -69,48 +69,50 @@ func withSimulatedCommands(p profiles.Profile) profiles.Profile {
 		if check := p.Upgrade.ImageCheck; check != nil {
 			p.Upgrade.ImageCheck = &profiles.ImageCheck{Run: check.Run}
 		}
-		p.Upgrade.Finalization, p.Settings, p.Shadowing, p.Snapshots = nil, nil, nil, nil
+		p.Upgrade.Finalization, p.Settings, p.EnvFlagConflict, p.Snapshots = nil, nil, nil, nil
 	})
 }
 
 func simulatedHooks(declared profiles.Hooks) profiles.Hooks {
 	out := profiles.Hooks{
 		Init: simulatedHook(declared.Init, verbInit), ClusterID: simulatedValueHook(declared.ClusterID, verbClusterID),
-		Serves: simulatedHook(declared.Serves, verbRead), NoQuorum: simulatedHook(declared.NoQuorum, verbNoQuorum),
-		Who:    simulatedValueHook(declared.Who, verbIdentity, "--host={host}:1"),
-		Backup: declared.Backup, Connects: declared.Connects, Audit: declared.Audit, // the simulator never reads their output
+		QuorumRead: simulatedHook(declared.QuorumRead, verbRead), NoQuorum: simulatedHook(declared.NoQuorum, verbNoQuorum),
+		MemberIdentity: simulatedValueHook(declared.MemberIdentity, verbIdentity, "--host={host}:1"),
+		// the simulator never reads their output
+		Backup: declared.Backup, Connectivity: declared.Connectivity, WriteAudit: declared.WriteAudit,
 	}
 	if out.NoQuorum != nil {
 		out.NoQuorum.AlreadyDone = errNoQuorum
 	}
 	if voting := declared.Voting; voting != nil {
 		out.Voting = &profiles.Voting{
-			Sidecar: voting.Sidecar, Serves: *simulatedHook(&voting.Serves, verbVote),
+			Sidecar: voting.Sidecar, QuorumRead: *simulatedHook(&voting.QuorumRead, verbVote),
 			NoQuorum: *simulatedHook(&voting.NoQuorum, verbNoVote),
 		}
 		out.Voting.NoQuorum.AlreadyDone = errNoQuorum
 	}
 	out.Acknowledgements = simulatedHook(declared.Acknowledgements, verbAcknowledgements)
 	out.Diagnosis = simulatedHook(declared.Diagnosis, verbDiagnose)
-	if declared.Gate != nil {
-		out.Gate = &profiles.HealthCheck{Interval: declared.Gate.Interval, Tables: []profiles.HealthTable{{
+	if declared.HealthCheck != nil {
+		out.HealthCheck = &profiles.HealthCheck{Interval: declared.HealthCheck.Interval, Tables: []profiles.HealthTable{{
 			Name: "members", Argv: []string{simulatedProgram, verbHealth}, Timeout: simulatedTimeout, Format: profiles.FormatJSON,
-			Key: "host", KeyValue: "{host}", True: []string{"healthy"}, Words: map[string]string{"healthy": "is down or catching up"},
+			Key: "host", KeyValue: "{host}", MustBeTrue: []string{"healthy"},
+			Messages: map[string]string{"healthy": "is down or catching up"},
 		}}}
 	}
-	if transfer := declared.Handover; transfer != nil {
-		query := profiles.LeaderQuery{Hook: *simulatedHook(&transfer.Ask.Hook, verbLeader), Member: "id", Leader: "leader"}
-		out.Handover = &profiles.LeadershipTransfer{Ask: query}
+	if transfer := declared.LeadershipTransfer; transfer != nil {
+		query := profiles.LeaderQuery{Hook: *simulatedHook(&transfer.Query.Hook, verbLeader), Member: "id", Leader: "leader"}
+		out.LeadershipTransfer = &profiles.LeadershipTransfer{Query: query}
 		if t := transfer.TakeOver; t != nil {
-			out.Handover.TakeOver = &profiles.TakeOver{
+			out.LeadershipTransfer.TakeOver = &profiles.TakeOver{
 				Check: *simulatedHook(&t.Check, verbCheckTakeOver), Run: *simulatedHook(&t.Run, verbTakeOver), FencesLeader: t.FencesLeader,
 			}
 		}
 		switch {
 		case transfer.IsStepDown():
-			out.Handover.Move = *simulatedHook(&transfer.Move, verbTransfer)
+			out.LeadershipTransfer.Transfer = *simulatedHook(&transfer.Transfer, verbTransfer)
 		case transfer.CanTransfer():
-			out.Handover.Move = *simulatedHook(&transfer.Move, verbTransfer, "{target}")
+			out.LeadershipTransfer.Transfer = *simulatedHook(&transfer.Transfer, verbTransfer, "{target}")
 		}
 	}
 	return out
@@ -118,13 +120,14 @@ func simulatedHooks(declared profiles.Hooks) profiles.Hooks {
 
 func simulatedMembers(declared profiles.Members) profiles.Members {
 	out := profiles.Members{
-		ListedIn: declared.ListedIn, ListedAs: declared.ListedAs, StartupState: declared.StartupState, Replace: declared.Replace,
-		Together: declared.Together, NotYet: errNoQuorum, List: simulatedMemberList(declared),
+		InitialListFlag: declared.InitialListFlag, ListEntry: declared.ListEntry, StartupState: declared.StartupState,
+		Replace:        declared.Replace,
+		RemoveTogether: declared.RemoveTogether, RetryPattern: errNoQuorum, List: simulatedMemberList(declared),
 		PreAdd: simulatedHook(declared.PreAdd, verbRegister, "{pod}.{cluster}"), CaughtUp: simulatedHook(declared.CaughtUp, verbCaughtUp),
-		PostAdd:    simulatedHook(declared.PostAdd, verbPromote, "{pod}.{cluster}"),
-		PreRemove:  simulatedHook(declared.PreRemove, verbRemove, "{target}"),
-		TakeBack:   simulatedHook(declared.TakeBack, verbUndrain, "{target}"),
-		PostRemove: simulatedHook(declared.PostRemove, verbRemove, "{target}"),
+		PostAdd:       simulatedHook(declared.PostAdd, verbPromote, "{pod}.{cluster}"),
+		PreRemove:     simulatedHook(declared.PreRemove, verbRemove, "{target}"),
+		CancelRemoval: simulatedHook(declared.CancelRemoval, verbUndrain, "{target}"),
+		PostRemove:    simulatedHook(declared.PostRemove, verbRemove, "{target}"),
 	}
 	if drain := declared.Drain; drain != nil {
 		out.Drain = &profiles.Drain{
@@ -151,7 +154,7 @@ func simulatedMemberList(declared profiles.Members) *profiles.MemberTable {
 	out := &profiles.MemberTable{
 		Hook: *simulatedHook(&list.Hook, verbList), Format: profiles.FormatJSON, Member: "id", Address: "address",
 		Started: ifDeclared(list.Started, "started"), Live: ifDeclared(list.Live, "live"), Learner: ifDeclared(list.Learner, "learner"),
-		Holds: ifDeclared(list.Holds, "copies"),
+		DataCopies: ifDeclared(list.DataCopies, "copies"),
 	}
 	if declared.HasGenerations() {
 		out.AddressValue = "{pod}.{cluster}." + profiles.PlaceholderGeneration
@@ -163,7 +166,7 @@ func simulatedMemberList(declared profiles.Members) *profiles.MemberTable {
 func unsimulatedKeys(p profiles.Profile) []string {
 	declared := map[string]bool{
 		"hooks.replication": p.Hooks.Replication != nil, "hooks.placement": p.Hooks.Placement != nil, "hooks.voters": p.Hooks.Voters != nil,
-		"hooks.ownStatus": p.Hooks.OwnStatus != nil, "hooks.diskUsage": p.Hooks.Stores != nil, "hooks.quota": p.Hooks.Space != nil,
+		"hooks.ownStatus": p.Hooks.OwnStatus != nil, "hooks.diskUsage": p.Hooks.DiskUsage != nil, "hooks.quota": p.Hooks.Quota != nil,
 		"settings": len(p.Settings) > 0, "snapshots": p.Snapshots != nil,
 		"upgrade.finalization": p.Upgrade.Finalization != nil,
 		"members.address":      p.Members.Address != nil, "members.recovery": p.Members.Recovery != nil,
@@ -211,9 +214,9 @@ func assumedBehaviour(t *regions.Topology, p profiles.Profile) []string {
 		applies bool
 		text    string
 	}{
-		{p.Hooks.Gate == nil, "a ready replica is healthy, because the profile has no health check"},
-		{p.Hooks.Gate != nil, "a restarted replica catches up within seconds"},
-		{p.Hooks.Handover != nil && p.Hooks.Acknowledgements == nil, "there is one leader"},
+		{p.Hooks.HealthCheck == nil, "a ready replica is healthy, because the profile has no health check"},
+		{p.Hooks.HealthCheck != nil, "a restarted replica catches up within seconds"},
+		{p.Hooks.LeadershipTransfer != nil && p.Hooks.Acknowledgements == nil, "there is one leader"},
 		{p.Hooks.Acknowledgements != nil, "a commit needs the leader and one follower"},
 		{p.Members.PreAdd == nil && p.Members.PostAdd == nil, "a new replica joins by itself"},
 		{p.Upgrade.Version != nil || p.Upgrade.Finalization != nil, "the data has the version of the oldest replica's image"},

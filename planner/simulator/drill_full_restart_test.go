@@ -267,7 +267,7 @@ func TestFullRestartChecksForLostWrites(t *testing.T) {
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {
 				f.installWithPVCs(threeMemberEtcd())
 				c := f.prepareFullRestart(threeMemberEtcd(), "drill")
-				store := &testWriteStore{f, c.work.Profile.Hooks.Audit, map[string]bool{}, test.readOnly, 0}
+				store := &testWriteStore{f, c.work.Profile.Hooks.WriteAudit, map[string]bool{}, test.readOnly, 0}
 				auditor := &writeaudit.Auditor{Hooks: store.hooks, Exec: store.execHook, Progress: io.Discard, RetryPreparation: true}
 				c.work.CheckTestWrite = auditor.CheckAcknowledged
 				var result drill.Measurements

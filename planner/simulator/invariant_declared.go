@@ -71,7 +71,7 @@ func (d *fakeDeclared) checkDisruption(p *fakePod) { d.checkNotLeader(p.id, p.la
 
 // checkNotLeader exempts a run if the replica reported just before the decision that it was not the leader.
 func (d *fakeDeclared) checkNotLeader(id regions.ReplicaID, decided time.Time) {
-	if d.leader != id || !d.profile.Hooks.Handover.CanTransfer() || len(d.liveVoters()) < 2 {
+	if d.leader != id || !d.profile.Hooks.LeadershipTransfer.CanTransfer() || len(d.liveVoters()) < 2 {
 		return
 	}
 	if reported, queried := d.leaderReports[id]; !queried || reported.isLeader || reported.at.Before(decided.Add(-2*time.Second)) {

@@ -36,7 +36,7 @@ func TestManualScaleDownInvalidatesPlan(t *testing.T) {
 		installCockroach(f)
 		more := cockroachTopology(imageV1)
 		more.replicas = map[string]int{"east": 4, "west": 3, "north": 3}
-		more.editProfile = func(p *profiles.Profile) { p.Hooks.Gate = nil }
+		more.editProfile = func(p *profiles.Profile) { p.Hooks.HealthCheck = nil }
 		c := f.prepareApply(more, "scale")
 		f.mutateLocked(func() {
 			f.clusters["east"].statefulSets["bank"].updateSpec(func(n *statefulSetSpec) { n.replicas = 2 })
@@ -94,7 +94,7 @@ func TestReplicaStillStartingIsNotSkipped(t *testing.T) {
 		runSimulation(t, opts, func(f *testSimulator) {
 			installCockroach(f)
 			two := cockroachTopology(imageV2)
-			two.editProfile = func(p *profiles.Profile) { p.Hooks.Gate = nil } // the health check would wait for the replica
+			two.editProfile = func(p *profiles.Profile) { p.Hooks.HealthCheck = nil } // the health check would wait for the replica
 			first, late := f.prepareApply(two, "first"), f.prepareApply(two, "late")
 			first.onEvent = func(e rollout.Event) {
 				p := f.clusters["west"].statefulSets["bank"].pods["bank-2"]
@@ -182,7 +182,7 @@ func TestUpdateRepairsReplicaThatFailsBeforeItsStep(t *testing.T) {
 		opts := defaultOptions()
 		opts.ordered, opts.readyBeforeInit = ordered, true
 		runSimulation(t, opts, func(f *testSimulator) {
-			noHooks := func(p *profiles.Profile) { p.Hooks.Init, p.Hooks.Gate, p.Hooks.ClusterID = nil, nil, nil }
+			noHooks := func(p *profiles.Profile) { p.Hooks.Init, p.Hooks.HealthCheck, p.Hooks.ClusterID = nil, nil, nil }
 			one, two := cockroachTopology(imageV1), cockroachTopology(imageV2)
 			one.editProfile, two.editProfile = noHooks, noHooks
 			f.mustApply(one, "install")

@@ -179,7 +179,7 @@ func TestUpdateWaitsForManuallyLoweredPartition(t *testing.T) {
 			installCockroach(f)
 			f.mutateLocked(func() { f.maxDown = 0 })
 			two := cockroachTopology(imageV2)
-			two.soak, two.editProfile = "1s", func(p *profiles.Profile) { p.Hooks.Gate = nil }
+			two.soak, two.editProfile = "1s", func(p *profiles.Profile) { p.Hooks.HealthCheck = nil }
 			c := f.prepareApply(two, "update")
 			c.onEvent = func(e rollout.Event) {
 				if e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-2/soak" {

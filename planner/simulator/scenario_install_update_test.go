@@ -86,7 +86,7 @@ func TestUpdateWithoutHealthCheck(t *testing.T) {
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		installCockroach(f)
 		two := cockroachTopology(imageV2)
-		two.editProfile = func(p *profiles.Profile) { p.Hooks.Gate = nil }
+		two.editProfile = func(p *profiles.Profile) { p.Hooks.HealthCheck = nil }
 		f.mustApply(two, "update")
 		f.assertConverged(two)
 	})
@@ -174,7 +174,7 @@ func TestOrderedReadyPolicyRecoversFromBadImage(t *testing.T) {
 		opts := defaultOptions()
 		opts.ordered, opts.maxUnavailableGateOff, opts.readyBeforeInit = true, gateOff, true
 		runSimulation(t, opts, func(f *testSimulator) {
-			noInit := func(p *profiles.Profile) { p.Hooks.Init, p.Hooks.Gate, p.Hooks.ClusterID = nil, nil, nil }
+			noInit := func(p *profiles.Profile) { p.Hooks.Init, p.Hooks.HealthCheck, p.Hooks.ClusterID = nil, nil, nil }
 			w := func(image string) testTopology { w := cockroachTopology(image); w.editProfile = noInit; return w }
 			f.mustApply(w(imageV1), "install")
 			f.database.initialised = true // the invariants apply from here on

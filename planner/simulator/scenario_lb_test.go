@@ -452,9 +452,9 @@ func TestLoadBalancerRefusals(t *testing.T) {
 	w := withLoadBalancers(etcdWithTLSMode(regions.TLSBuiltin, regions.CertificatesOptional))
 	runOnOverlayNetwork(t, w, func(f *testSimulator) {
 		anonymous := w
-		anonymous.editProfile = func(p *profiles.Profile) { p.Hooks.Who = nil }
+		anonymous.editProfile = func(p *profiles.Profile) { p.Hooks.MemberIdentity = nil }
 		f.assertRefused(f.prepareApply(anonymous, "no-hook"), "load-balancer-unverifiable")
-		anonymous.editProfile = func(p *profiles.Profile) { p.Hooks.Who = p.Hooks.ClusterID } // queries only its own replica
+		anonymous.editProfile = func(p *profiles.Profile) { p.Hooks.MemberIdentity = p.Hooks.ClusterID } // queries only its own replica
 		f.assertRefused(f.prepareApply(anonymous, "local-hook"), "load-balancer-unverifiable")
 		for code, edit := range map[string]func(*regions.Topology){
 			"load-balancer-unverifiable": func(t *regions.Topology) { t.Spec.Network.LoadBalancer.Ports = []int{2380} },
@@ -562,7 +562,7 @@ func TestLoadBalancersWithProfileDirectory(t *testing.T) {
 		w := withLoadBalancers(declaredTopology("add-after-start"))
 		f.useOverlayNetwork()
 		f.assertRefused(f.prepareApply(w, "no-hook"), "load-balancer-unverifiable")
-		w.editProfile = func(p *profiles.Profile) { p.Hooks.Who = &profiles.Hook{Argv: []string{"whoami", "{host}"}} }
+		w.editProfile = func(p *profiles.Profile) { p.Hooks.MemberIdentity = &profiles.Hook{Argv: []string{"whoami", "{host}"}} }
 		f.mustApply(w, "install")
 		f.configureLoadBalancers(func(o *loadBalancerOptions) { o.registerTime = time.Minute })
 		f.mustApply(w.withImage("example.com/db:v2"), "upgrade")

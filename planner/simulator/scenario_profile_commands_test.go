@@ -39,24 +39,24 @@ func (c *preparedRun) executeWithCommands(commands map[string]podExecFunc) error
 // useStepDown replaces etcd's leadership commands with a boolean query and a step-down, and returns their implementations. elect chooses
 // the next leader.
 func (c *preparedRun) useStepDown(elect func(leader regions.ReplicaID) regions.ReplicaID) map[string]podExecFunc {
-	pods, etcd, port := c.enginePorts().Pods, *c.work.Profile.Hooks.Handover, c.work.Profile.SeedPort
-	c.work.Profile.Hooks.Handover = &profiles.LeadershipTransfer{
-		Ask: profiles.LeaderQuery{
+	pods, etcd, port := c.enginePorts().Pods, *c.work.Profile.Hooks.LeadershipTransfer, c.work.Profile.SeedPort
+	c.work.Profile.Hooks.LeadershipTransfer = &profiles.LeadershipTransfer{
+		Query: profiles.LeaderQuery{
 			Hook: profiles.Hook{Argv: []string{"role"}, Timeout: "5s"}, Format: profiles.FormatKeyValue,
 			IsLeader: profiles.RowCondition{"leader": "true"},
 		},
-		Move: profiles.Hook{Argv: []string{"step-down"}, Timeout: "5s"},
+		Transfer: profiles.Hook{Argv: []string{"step-down"}, Timeout: "5s"},
 	}
 	return map[string]podExecFunc{
 		"role": func(ctx context.Context, id regions.ReplicaID, _ []string) (rollout.ExecResult, error) {
-			result, err := pods.Exec(ctx, id, etcd.Ask.Command("", port))
+			result, err := pods.Exec(ctx, id, etcd.Query.Command("", port))
 			c.sim.readLocked(func() { result.Stdout = fmt.Sprint("leader ", c.sim.asEtcd().leaderReports[id].isLeader) })
 			return result, err
 		},
 		"step-down": func(ctx context.Context, id regions.ReplicaID, _ []string) (rollout.ExecResult, error) {
 			var successor uint64
 			c.sim.readLocked(func() { successor = c.sim.asEtcd().memberIDOf(elect(id)) })
-			argv, _ := etcd.Move.CommandFor("", port, fmt.Sprint(successor))
+			argv, _ := etcd.Transfer.CommandFor("", port, fmt.Sprint(successor))
 			return pods.Exec(ctx, id, argv)
 		},
 	}
@@ -106,7 +106,7 @@ func TestLeaderQueryWithoutTransfer(t *testing.T) {
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		two := installEtcd(f, nil, "west/bank-0").withImage(etcdImageV2)
 		c := f.prepareApply(two, "update")
-		c.work.Profile.Hooks.Handover = &profiles.LeadershipTransfer{Ask: c.work.Profile.Hooks.Handover.Ask}
+		c.work.Profile.Hooks.LeadershipTransfer = &profiles.LeadershipTransfer{Query: c.work.Profile.Hooks.LeadershipTransfer.Query}
 		assert.NilError(t, c.executePlan())
 		f.mutateLocked(func() { // without a transfer, this invariant does not apply
 			f.violations = slices.DeleteFunc(f.violations, func(v string) bool { return strings.HasSuffix(v, "while it was the leader") })
@@ -118,10 +118,10 @@ func TestLeaderQueryWithoutTransfer(t *testing.T) {
 
 // addReplicaCheck adds a table that runs on every replica, and fails on one of them.
 func (c *preparedRun) addReplicaCheck(failing regions.ReplicaID) map[string]podExecFunc {
-	check := *c.work.Profile.Hooks.Gate
+	check := *c.work.Profile.Hooks.HealthCheck
 	check.Tables = append(slices.Clone(check.Tables),
 		profiles.HealthTable{Name: "ping", RunOn: profiles.RunOnEveryReplica, Argv: []string{"ping"}, Timeout: "5s"})
-	c.work.Profile.Hooks.Gate = &check
+	c.work.Profile.Hooks.HealthCheck = &check
 	return map[string]podExecFunc{"ping": func(_ context.Context, id regions.ReplicaID, _ []string) (rollout.ExecResult, error) {
 		if id == failing {
 			return rollout.ExecResult{ExitCode: 1}, nil

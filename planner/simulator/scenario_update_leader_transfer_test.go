@@ -219,7 +219,7 @@ func TestUpdateWaitsForLeaderElection(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		two := installEtcd(f, nil, "east/bank-0").withImage(etcdImageV2)
-		two.editProfile = func(p *profiles.Profile) { p.Hooks.Gate = nil } // the health check would wait first
+		two.editProfile = func(p *profiles.Profile) { p.Hooks.HealthCheck = nil } // the health check would wait first
 		c := f.prepareApply(two, "update")
 		reported := false
 		c.onEvent = func(e rollout.Event) {
@@ -248,7 +248,7 @@ func TestUpdateToleratesFailedLeaderQuery(t *testing.T) {
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		w := installEtcd(f, nil, "east/bank-0")
 		two := w.withImage(etcdImageV2)
-		two.editProfile = func(p *profiles.Profile) { p.Hooks.Gate = nil }
+		two.editProfile = func(p *profiles.Profile) { p.Hooks.HealthCheck = nil }
 		f.mutateLocked(func() {
 			f.asEtcd().unresponsive = map[regions.ReplicaID]bool{{Cluster: "west", Pool: "bank"}: true}
 		})

@@ -81,7 +81,7 @@ func (f *Simulator) observeClusters(in planner.Input) planner.Input {
 		in.TopologyID = regions.TopologyID(recordedTopologyText(in.Topology))
 	}
 	in.Profile = f.simulateProfile(in.Profile)
-	f.hasHealthCheck = in.Profile.Hooks.Gate != nil
+	f.hasHealthCheck = in.Profile.Hooks.HealthCheck != nil
 	f.containerName, f.noInitCommand = cmp.Or(in.Topology.Spec.Container, in.Profile.Container), in.Profile.Hooks.Init == nil
 	in.Observed, in.Now = nil, f.now()
 	for _, name := range f.clusterNames() {

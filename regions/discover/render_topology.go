@@ -89,7 +89,7 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 // writeUpdateOrder writes the user's leader region even if it is invalid, so that validation reports it.
 func (b *proposalBuilder) writeUpdateOrder(w *yamlWriter) {
 	order, leader := b.rolloutOrder(), b.choices.LeaderRegion
-	if leader == "" && len(order) > 1 && b.profile.Hooks.Handover.DescribeLimit() == "" {
+	if leader == "" && len(order) > 1 && b.profile.Hooks.LeadershipTransfer.DescribeLimit() == "" {
 		leader = order[len(order)-1]
 	}
 	if leader != "" {

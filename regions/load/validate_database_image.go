@@ -20,7 +20,8 @@ func (c databaseValidator) warnImageOfOtherDatabase() {
 			return
 		}
 		if others := strings.Join(profiles.NamedByImage(image), " or "); others != "" {
-			c.warnf(path, codeImageOfOtherDatabase, "use an image of "+own.Running.Title+". For a new deployment of the other database, "+
+			c.warnf(path, codeImageOfOtherDatabase, "use an image of "+own.CommandLine.Title+
+				". For a new deployment of the other database, "+
 				"generate the topology again, with init's flag --profile "+others,
 				"image %q appears to be for profile %s, but spec.profile is %s", truncateForMessage(image), others, own.Name)
 		}

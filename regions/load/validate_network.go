@@ -59,7 +59,7 @@ func (c networkValidator) validateMode() {
 	}
 	c.validateEnum(path, mode, regions.NetworkModes())
 	// The planner checks a profile from a directory, whose hook may depend on the TLS mode.
-	if facts, isBuiltin := profiles.Of(c.t.Spec.Profile); c.t.UsesLoadBalancers() && isBuiltin && facts.Hooks.Who == nil {
+	if facts, isBuiltin := profiles.Of(c.t.Spec.Profile); c.t.UsesLoadBalancers() && isBuiltin && facts.Hooks.MemberIdentity == nil {
 		c.errorf(path, codeNotForProfile, "use another network mode, or a profile directory with hooks.memberIdentity",
 			"profile %q has no hooks.memberIdentity, so quorate cannot verify that a replica is reachable through its load balancer",
 			facts.Name)

@@ -25,7 +25,7 @@ func (c profileValidator) validate() {
 			"unknown profile %q", truncateForMessage(s.Profile))
 	case !c.t.ProfileFacts().HasBuiltinManifests():
 		c.validateProfileWithoutManifests()
-	case s.Base != "" && c.t.ProfileFacts().Topology.OwnBase:
+	case s.Base != "" && c.t.ProfileFacts().Topology.UserBase:
 		c.validateProfileWithBase()
 	default:
 		c.validateBuiltinProfile()
@@ -142,11 +142,11 @@ func (c profileValidator) validateAdvertisedPattern() {
 	if s.Advertised == "" {
 		return
 	}
-	if s.Base == "" || !c.t.ProfileFacts().Topology.OwnBase && !c.t.UsesProfileDirectory() {
+	if s.Base == "" || !c.t.ProfileFacts().Topology.UserBase && !c.t.UsesProfileDirectory() {
 		c.errorf(path, codeNotForProfile, "remove spec.advertised",
 			"spec.advertised requires your own manifests in spec.base, and profile %s. In all other cases, replicas "+
 				"advertise DNS names in spec.dns.zone",
-			strings.Join(profileNamesWhere(func(f profiles.Profile) bool { return f.Topology.OwnBase }), " or "))
+			strings.Join(profileNamesWhere(func(f profiles.Profile) bool { return f.Topology.UserBase }), " or "))
 		return
 	}
 	if !strings.Contains(s.Advertised, "{pod}") || len(validation.IsDNS1123Subdomain(regions.ExpandAdvertisedPattern(s.Advertised, "pod",
@@ -187,7 +187,7 @@ func (c profileValidator) validateRegionExpansion() {
 	const path = "spec.spread"
 	s := c.t.Spec
 	c.validateEnum(path, s.Spread, regions.RegionExpansionModes())
-	own := s.Base != "" && c.t.ProfileFacts().Topology.OwnBase
+	own := s.Base != "" && c.t.ProfileFacts().Topology.UserBase
 	switch {
 	case !regions.HasRegionExpansion(c.t):
 		if own && c.t.HasDynamicMembership() && !c.t.HasStartupState() {
@@ -198,7 +198,7 @@ func (c profileValidator) validateRegionExpansion() {
 	case !own:
 		c.errorf(path, codeNotForProfile, "remove spec.spread", "spec.spread (multi-region expansion) requires your own manifests "+
 			"in spec.base, and profile %s",
-			strings.Join(profileNamesWhere(func(f profiles.Profile) bool { return f.Topology.OwnBase }),
+			strings.Join(profileNamesWhere(func(f profiles.Profile) bool { return f.Topology.UserBase }),
 				" or "))
 	case s.Advertised != "":
 		c.errorf("spec.advertised", codeNotForProfile, "remove spec.advertised", "spec.advertised cannot be combined with `spread: "+

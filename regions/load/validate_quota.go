@@ -48,17 +48,17 @@ func (c workloadValidator) validateQuotaFitsVolumes(rules profiles.DataQuota) {
 	})
 	written := c.t.Spec.DataQuota
 	quota := regions.QuantityBytes(written)
-	hint := "set storage.size to at least " + regions.FormatQuantity(rules.Copies*quota+regions.QuantityBytes(rules.Beside)) +
+	hint := "set storage.size to at least " + regions.FormatQuantity(rules.Copies*quota+regions.QuantityBytes(rules.Overhead)) +
 		", or lower dataQuota"
 	switch {
 	case size == "": // already reported
 	case quota > regions.QuantityBytes(size):
 		c.errorf(regions.DataQuotaPath, codeQuotaOverVolume, hint, "dataQuota %s exceeds the volume size in cluster %s (%s)", written,
 			truncateForMessage(where), size)
-	case quota > (regions.QuantityBytes(size)-regions.QuantityBytes(rules.Beside))/rules.Copies:
+	case quota > (regions.QuantityBytes(size)-regions.QuantityBytes(rules.Overhead))/rules.Copies:
 		c.warnf(regions.DataQuotaPath, codeQuotaFillsVolume, hint,
 			"dataQuota %s is too large for the %s volumes in cluster %s. At peak, each "+
 				"volume must hold %d copies of the data, plus %s of other files", written, size, truncateForMessage(where), rules.Copies,
-			rules.Beside)
+			rules.Overhead)
 	}
 }

@@ -144,7 +144,7 @@ func (c rolloutValidator) validateApproveRegions(names []string) {
 func (c rolloutValidator) validateLeaderRegions() {
 	const field = "spec.preferredLeaderRegions"
 	preferred, known := c.t.Spec.PreferredLeaderRegions, lists.Map(c.t.Spec.Regions, func(r regions.Region) string { return r.Name })
-	if limit := c.t.ProfileFacts().Hooks.Handover.DescribeLimit(); len(preferred) > 0 && limit != "" {
+	if limit := c.t.ProfileFacts().Hooks.LeadershipTransfer.DescribeLimit(); len(preferred) > 0 && limit != "" {
 		c.errorf(field, codeNotForProfile, "remove preferredLeaderRegions", "profile \"%s\" cannot move the leader: %s",
 			truncateForMessage(c.t.Spec.Profile), limit)
 	}

@@ -15,7 +15,7 @@ func (c statefulSetPerZoneValidator) validate() {
 	if c.t.Spec.Locality.Zone != regions.LocalityStatefulSetPerZone {
 		return
 	}
-	if facts := c.t.ProfileFacts(); c.t.NeedsUserManifests() && (!facts.HasBuiltinManifests() || facts.Topology.OwnBase) {
+	if facts := c.t.ProfileFacts(); c.t.NeedsUserManifests() && (!facts.HasBuiltinManifests() || facts.Topology.UserBase) {
 		whose := "spec.base"
 		if !facts.HasBuiltinManifests() {
 			whose = "profile \"" + c.t.Spec.Profile + "\""

@@ -84,7 +84,7 @@ func (c customBaseTLSValidator) validateTLSFiles() {
 	tls := c.t.Spec.TLS
 	switch {
 	case tls.Files == nil:
-	case tls.Mode != regions.TLSSecret || c.t.Spec.Base == "" || len(c.t.ProfileFacts().Running.TLS.Client) == 0:
+	case tls.Mode != regions.TLSSecret || c.t.Spec.Base == "" || len(c.t.ProfileFacts().CommandLine.TLS.Client) == 0:
 		c.errorf(path, codeNotForProfile, "remove tls.files", "tls.files cannot be used here. It requires `tls.mode: %s`, your own "+
 			"manifests (spec.base), and a database with configurable certificate file names", regions.TLSSecret)
 	case tls.Directory != "":

@@ -159,7 +159,7 @@ func (p Issuer) Own(ctx context.Context, id regions.ReplicaID) planner.UserCerti
 	}
 	chain, err := p.FetchServedChain(ctx, id)
 	out.Shown = string(certificates.Encode(chain))
-	if port := p.Profile.Running.TLS.Callers.Port; port != "" {
+	if port := p.Profile.CommandLine.TLS.PeerAuth.Port; port != "" {
 		peer, peerErr := p.fetchChainFromPort(ctx, id, port)
 		out.Peer = string(certificates.Encode(peer))
 		if err = cmp.Or(err, peerErr); err != nil {

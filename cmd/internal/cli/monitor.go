@@ -138,9 +138,9 @@ func expectedData(w *session.Clusters, access session.MonitorAccess) []monitor.D
 		provided bool
 	}
 	return lists.Map(lists.Filter([]source{
-		{monitor.DataHealth, access.QueryDatabase && hooks.Gate != nil},
-		{monitor.DataDisk, access.QueryKubelets || access.QueryDatabase && hooks.Stores != nil},
-		{monitor.DataQuota, access.QueryDatabase && hooks.Space != nil},
+		{monitor.DataHealth, access.QueryDatabase && hooks.HealthCheck != nil},
+		{monitor.DataDisk, access.QueryKubelets || access.QueryDatabase && hooks.DiskUsage != nil},
+		{monitor.DataQuota, access.QueryDatabase && hooks.Quota != nil},
 		{monitor.DataBackup, access.QueryDatabase && hooks.Backup != nil && len(w.Topology.Spec.Rollout.BackupCommand) == 0},
 		{monitor.DataArchive, access.QueryDatabase && w.Topology.Spec.Archive != nil},
 		{monitor.DataCertificates, w.Topology.MountsCertificates()},

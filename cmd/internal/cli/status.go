@@ -122,7 +122,7 @@ func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, obser
 	}
 	status.DesiredDigest, status.CanRemoveMembers = planner.RollbackDigest(w.Topology, w.Desired), w.Profile.Members.CanRemove()
 	status.Suggestions = a.suggestions
-	status.CanRebuild, status.HasHealthCheck = w.Profile.Snapshots != nil || w.Profile.Archive != nil, w.Profile.Hooks.Gate != nil
+	status.CanRebuild, status.HasHealthCheck = w.Profile.Snapshots != nil || w.Profile.Archive != nil, w.Profile.Hooks.HealthCheck != nil
 	status.AddArchive(in.Archive)
 	status.AddEvidence(in.Reports, in.Evidence)
 	status.AddLeadership(in.Leadership.Status, in.Reports)

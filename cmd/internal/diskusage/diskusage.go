@@ -86,8 +86,8 @@ func BuildReport(t *regions.Topology, hooks profiles.Hooks, observations []Clust
 		for _, pod := range h.State.Pods {
 			all = append(all, pod.ID)
 			host := cmp.Or(hosts[pod.ID], planner.Hostname(t, pod.ID))
-			r.addDiskUsage(h, pod, host, hooks.Stores != nil)
-			if hooks.Space != nil {
+			r.addDiskUsage(h, pod, host, hooks.DiskUsage != nil)
+			if hooks.Quota != nil {
 				own = append(own, r.addQuotaUsage(h, pod.ID, host)...)
 			}
 		}
@@ -95,14 +95,14 @@ func BuildReport(t *regions.Topology, hooks profiles.Hooks, observations []Clust
 			clusterSamples = append(clusterSamples, own[max(0, slices.IndexFunc(own, dboutput.HasQuotaAlarm))])
 		}
 	}
-	all = append(all, r.addUnreachableReplicas(t, unreachable, hooks.Space != nil)...)
+	all = append(all, r.addUnreachableReplicas(t, unreachable, hooks.Quota != nil)...)
 	if len(all) == 0 {
 		return nil
 	}
 	slices.SortStableFunc(r.Disks, compareFullestFirst)
 	slices.SortStableFunc(r.Quotas, compareFullestFirst)
-	if hooks.Space != nil {
-		r.addRemediation(hooks.Space.WayOut, all, clusterSamples)
+	if hooks.Quota != nil {
+		r.addRemediation(hooks.Quota.Advice, all, clusterSamples)
 	}
 	if r.Remediation != nil && len(r.Remediation.Defragment) > 0 {
 		r.Remediation.LivenessSeconds = planner.LivenessWindowSeconds(t, profile, states)

@@ -54,7 +54,7 @@ func reportFromEtcdOutput(t *testing.T, states ...string) *Report {
 	for i := range observations {
 		text, err := os.ReadFile("../../../planner/database/dboutput/testdata/etcd/sizes-v3.7.3-" + states[i%len(states)] + ".json")
 		assert.NilError(t, err)
-		observations[i].Members, err = dboutput.ReadQuotaUsage(*hooks.Space, string(text))
+		observations[i].Members, err = dboutput.ReadQuotaUsage(*hooks.Quota, string(text))
 		assert.NilError(t, err)
 	}
 	return BuildReport(topology, hooks, observations, nil)

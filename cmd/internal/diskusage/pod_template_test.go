@@ -80,5 +80,5 @@ func TestQuotaAdviceWithBase(t *testing.T) {
 		}}
 	}
 	field := BuildReport(topology, profile.Hooks, observations, nil).Remediation.Field
-	assert.Assert(t, field != "spec.dataQuota" && field == profile.Hooks.Space.WayOut.BaseField, field)
+	assert.Assert(t, field != "spec.dataQuota" && field == profile.Hooks.Quota.Advice.BaseField, field)
 }

@@ -71,7 +71,7 @@ func addressProbeInterval(rto time.Duration) time.Duration {
 // DefaultProbes returns a database probe for each region with a surviving replica, or nil if the profile defines no probe. A shorter
 // recovery time objective increases the probe rate.
 func (d Database) DefaultProbes(lost []regions.ReplicaID, rto time.Duration) []Probe {
-	hook := d.Profile.Hooks.Serves
+	hook := d.Profile.Hooks.QuorumRead
 	if hook == nil {
 		return nil
 	}

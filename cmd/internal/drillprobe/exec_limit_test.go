@@ -75,7 +75,7 @@ func TestSlowWritesDoNotAccumulateInReplica(t *testing.T) {
 			d, quick := replica.database(), profiles.Hook{Argv: []string{"quick"}, Timeout: "5s", Value: `(\d+)`}
 			var progress strings.Builder
 			d.Progress = &progress
-			d.Profile.Hooks.Audit = &profiles.WriteLossAudit{
+			d.Profile.Hooks.WriteAudit = &profiles.WriteLossAudit{
 				Write: profiles.Hook{Argv: []string{"slow", "{target}"}, Timeout: c.timeout}, Read: quick, Remove: quick,
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
@@ -99,7 +99,7 @@ func TestRetriedAuditCommandsDoNotAccumulateInReplica(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			replica := &slowReplica{duration: func() time.Duration { return 40 * time.Second }}
 			d := replica.database()
-			d.Profile.Hooks.Audit = &audit
+			d.Profile.Hooks.WriteAudit = &audit
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			locked := make(chan struct{})

@@ -17,7 +17,7 @@ import (
 )
 
 // SupportsWriteAudit reports whether the profile has commands for test writes.
-func (d Database) SupportsWriteAudit() bool { return d.Profile.Hooks.Audit != nil }
+func (d Database) SupportsWriteAudit() bool { return d.Profile.Hooks.WriteAudit != nil }
 
 // NewWriteAuditor returns an auditor that writes through the given replica or, if the profile requires it, through the current leader.
 func (d Database) NewWriteAuditor(replica regions.ReplicaID) *writeaudit.Auditor {
@@ -27,11 +27,11 @@ func (d Database) NewWriteAuditor(replica regions.ReplicaID) *writeaudit.Auditor
 	var failed regions.ReplicaID // the replica in which the previous command failed
 	isLeaderKnown := false
 	return &writeaudit.Auditor{
-		Hooks: d.Profile.Hooks.Audit, Progress: d.Progress,
+		Hooks: d.Profile.Hooks.WriteAudit, Progress: d.Progress,
 		Exec: func(ctx context.Context, hook profiles.Hook, argument string) (output string, err error) {
 			isWrite := argument != ""
 			// A read would also succeed in a previous leader, and could miss writes there.
-			if d.Profile.Hooks.Audit.RunsOnLeader() && (!isLeaderKnown || !isWrite) {
+			if d.Profile.Hooks.WriteAudit.RunsOnLeader() && (!isLeaderKnown || !isWrite) {
 				if replica, err = finder.findLeader(ctx, failed); err != nil {
 					isLeaderKnown = false
 					return "", err
@@ -57,7 +57,7 @@ func (d Database) NewWriteAuditor(replica regions.ReplicaID) *writeaudit.Auditor
 
 // findLeader also queries the replicas that the drill affects, because the leader may be among them before and after the failure.
 func (d Database) findLeader(ctx context.Context, suspect regions.ReplicaID) (regions.ReplicaID, error) {
-	query := d.Profile.Hooks.Handover.Ask
+	query := d.Profile.Hooks.LeadershipTransfer.Query
 	client := dbclient.Client{
 		Port: d.Profile.SeedPort, Timeout: max(probeTimeout, query.DeclaredTimeout()),
 		Exec: func(ctx context.Context, id regions.ReplicaID, argv []string) (dboutput.Output, error) {

@@ -24,10 +24,10 @@ func TestWriteAuditFollowsTheLeader(t *testing.T) {
 		hook := func(argv ...string) profiles.Hook { return profiles.Hook{Argv: argv, Timeout: "5s", Value: `(\d+)`} }
 		d := (&slowReplica{}).database()
 		d.Topology.Spec.Regions[0].Clusters[0].Replicas, d.Progress = 3, io.Discard
-		d.Profile.Hooks.Handover = &profiles.LeadershipTransfer{
-			Ask: profiles.LeaderQuery{Hook: hook("role"), IsLeader: profiles.RowCondition{"leads": "true"}},
+		d.Profile.Hooks.LeadershipTransfer = &profiles.LeadershipTransfer{
+			Query: profiles.LeaderQuery{Hook: hook("role"), IsLeader: profiles.RowCondition{"leads": "true"}},
 		}
-		d.Profile.Hooks.Audit = &profiles.WriteLossAudit{
+		d.Profile.Hooks.WriteAudit = &profiles.WriteLossAudit{
 			RunOn: profiles.RunOnLeader, Write: hook("write", "{target}"), Read: hook("read"), Remove: hook("remove"),
 		}
 		var mu sync.Mutex

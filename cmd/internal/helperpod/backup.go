@@ -219,7 +219,7 @@ func (b Backup) save(ctx context.Context, s Snapshots, replica *corev1.Pod, host
 // waitForSize waits until the replica is reachable, because the snapshot command waits for a connection until its own, much longer
 // timeout. It returns the size of the database, or 0 if the profile cannot query it.
 func (b Backup) waitForSize(ctx context.Context, s Snapshots, host string) (int64, error) {
-	probe, output := cmp.Or(s.Profile.Snapshots.Size, s.Profile.Hooks.Who), ""
+	probe, output := cmp.Or(s.Profile.Snapshots.Size, s.Profile.Hooks.MemberIdentity), ""
 	if probe == nil {
 		return 0, nil
 	}

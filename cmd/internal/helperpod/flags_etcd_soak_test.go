@@ -26,7 +26,7 @@ import (
 func TestEtcdHasExactlyTheProfilesFlags(t *testing.T) {
 	t.Parallel()
 	facts, _ := profiles.Of("etcd")
-	checks, minors := facts.Running.Checks, []string{}
+	checks, minors := facts.CommandLine.Checks, []string{}
 	for _, bin := range etcdDirs(t) {
 		minor := firstGroup(`etcd-(v\d+\.\d+)`, bin)
 		minors = append(minors, minor)
@@ -72,7 +72,7 @@ func etcdFlagCases() []string {
 		cases = append(cases, "--auto-compaction-retention="+value)
 	}
 	facts, _ := profiles.Of("etcd")
-	checks := facts.Running.Checks
+	checks := facts.CommandLine.Checks
 	for _, pair := range checks.AllConflicts()[len(checks.Conflicts):] {
 		value := map[bool]string{true: "=5s", false: "=0"}[slices.Contains(checks.DurationFlags, pair[0])]
 		cases = append(cases, pair[0]+value+" "+pair[1]+value)

@@ -41,7 +41,7 @@ func (s Snapshots) TryTools(ctx context.Context) error {
 }
 
 func (s Snapshots) trialMember() Member {
-	entry := s.Profile.Members.ListEntry("localhost", s.Profile.SeedPort)
+	entry := s.Profile.Members.FormatListEntry("localhost", s.Profile.SeedPort)
 	name, _, _ := strings.Cut(entry, "=")
 	return Member{Name: name, MemberList: entry, Token: "quorate-trial", Bump: trialBump}
 }

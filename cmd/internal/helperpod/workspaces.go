@@ -331,7 +331,7 @@ func (ws *Workspaces) Restore(ctx context.Context, w rollout.Workspace, p rollou
 		return regions.SnapshotInfo{}, err
 	}
 	id := w.Staged.Replica
-	name, _, _ := strings.Cut(ws.Profile.Members.ListEntry(id.Pod()+"."+id.Cluster, ws.Profile.SeedPort), "=")
+	name, _, _ := strings.Cut(ws.Profile.Members.FormatListEntry(id.Pod()+"."+id.Cluster, ws.Profile.SeedPort), "=")
 	return s.Restore(ctx, Member{Name: name, MemberList: p.MemberList, Token: p.Token, Bump: p.Bump})
 }
 

@@ -24,7 +24,7 @@ type replicaLeadership struct {
 
 // queryLeader fails unless exactly one voter is the leader, and the others agree. It returns the leader first.
 func (c *checker) queryLeader(ctx context.Context) ([]replicaLeadership, error) {
-	q := c.profile.Hooks.Handover.Ask
+	q := c.profile.Hooks.LeadershipTransfer.Query
 	var all []replicaLeadership
 	for _, pod := range c.voters() {
 		_, err := c.invoke(ctx, invocation{key: keyLeaderQuery, hook: q.Hook, pod: pod, parse: func(stdout string) error {
@@ -80,9 +80,9 @@ func (c *checker) checkLeadershipTransfer(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	transfer, from, to := c.profile.Hooks.Handover, before[0].pod, before[1].pod
+	transfer, from, to := c.profile.Hooks.LeadershipTransfer, before[0].pod, before[1].pod
 	_, err = c.invoke(ctx, invocation{
-		key: "hooks.leadershipTransfer.transfer", hook: transfer.Move, pod: from, target: before[1].Member,
+		key: "hooks.leadershipTransfer.transfer", hook: transfer.Transfer, pod: from, target: before[1].Member,
 		parse: func(string) error {
 			return c.retry(ctx, c.grace, func() error {
 				after, err := c.queryLeader(ctx)
@@ -138,7 +138,7 @@ func (c *checker) checkWriteAudit(ctx context.Context) (string, error) {
 		return "", err
 	}
 	source := "another replica"
-	if c.profile.Hooks.Audit.RunsOnLeader() {
+	if c.profile.Hooks.WriteAudit.RunsOnLeader() {
 		source = "the leader"
 	}
 	return fmt.Sprintf("%d writes were read back from %s", auditedWrites, source), c.expectWrites(ctx, c.pods()[1])
@@ -152,7 +152,7 @@ func auditedNumbers() (numbers []int) {
 }
 
 func (c *checker) resetAndWrite(ctx context.Context, numbers ...int) error {
-	audit, pod := c.profile.Hooks.Audit, c.pods()[0]
+	audit, pod := c.profile.Hooks.WriteAudit, c.pods()[0]
 	steps := []invocation{{key: "hooks.writeAudit.remove", hook: audit.Remove, pod: pod}}
 	if audit.Prepare != nil {
 		steps = append(steps, invocation{key: "hooks.writeAudit.prepare", hook: *audit.Prepare, pod: pod})
@@ -170,7 +170,7 @@ func (c *checker) resetAndWrite(ctx context.Context, numbers ...int) error {
 }
 
 func (c *checker) expectWrites(ctx context.Context, pod dbclient.Pod) error {
-	audit := c.profile.Hooks.Audit
+	audit := c.profile.Hooks.WriteAudit
 	verify := func(out string) error {
 		stored, err := audit.ParseWrittenNumbers(out)
 		if numbers := slices.Sorted(maps.Keys(stored)); err == nil && !slices.Equal(numbers, auditedNumbers()) {
@@ -185,7 +185,7 @@ func (c *checker) expectWrites(ctx context.Context, pod dbclient.Pod) error {
 
 func (c *checker) checkNoLostWrites(ctx context.Context) (string, error) {
 	err := c.requirePassed("write-audit")
-	if err == nil && c.profile.Hooks.Audit.RunsOnLeader() {
+	if err == nil && c.profile.Hooks.WriteAudit.RunsOnLeader() {
 		return "the leader returns the writes from before the restart", c.expectWrites(ctx, dbclient.Pod{})
 	}
 	for _, pod := range c.voters() {
@@ -213,17 +213,17 @@ func (c *checker) checkVersionPinning(ctx context.Context) (string, error) {
 	out, err := c.invoke(ctx, invocation{key: key + "version", hook: f.Version, pod: pod})
 	version, _ := f.Version.Extract(out.Stdout) // verified by the query's own check
 	expectPinned := func(expected string) invocation {
-		return invocation{key: key + "pinned", hook: f.Held, pod: pod, parse: func(stdout string) error {
-			if pinned, _ := f.Held.Extract(stdout); pinned != expected { // no value means that no version is pinned
+		return invocation{key: key + "pinned", hook: f.Pinned, pod: pod, parse: func(stdout string) error {
+			if pinned, _ := f.Pinned.Extract(stdout); pinned != expected { // no value means that no version is pinned
 				return fmt.Errorf("the pinned version is %q, expected %q", pinned, expected)
 			}
 			return nil
 		}}
 	}
 	for _, step := range []invocation{
-		{key: key + "pin", hook: f.Hold, pod: pod, target: version},
+		{key: key + "pin", hook: f.Pin, pod: pod, target: version},
 		expectPinned(version),
-		{key: key + "unpin", hook: f.Release, pod: pod},
+		{key: key + "unpin", hook: f.Unpin, pod: pod},
 		expectPinned(""),
 	} {
 		if err == nil {

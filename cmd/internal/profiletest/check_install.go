@@ -23,7 +23,7 @@ import (
 // database ID or member list until its timeout. They are therefore checked as soon as the pods are ready, and a failure stops the run.
 func (c *checker) installAndCheckBasics(ctx context.Context) (isRunning bool) {
 	basics := []check{
-		{"health-check", c.profile.Hooks.Gate != nil, true, c.checkHealth},
+		{"health-check", c.profile.Hooks.HealthCheck != nil, true, c.checkHealth},
 		{"database-id", c.profile.Hooks.ClusterID != nil, true, c.checkDatabaseID},
 		{"member-list", c.profile.Members.List != nil, true, c.checkMemberList},
 	}
@@ -90,7 +90,7 @@ type healthEvaluator func(check profiles.HealthCheck, port int, responses []dbou
 // error has the command that caused it.
 func (c *checker) queryHealth(ctx context.Context, pods []dbclient.Pod, evaluate healthEvaluator) error {
 	hosts := lists.Map(c.pods(), func(p dbclient.Pod) string { return p.Host })
-	for i, table := range c.profile.Hooks.Gate.Tables {
+	for i, table := range c.profile.Hooks.HealthCheck.Tables {
 		var executions []*Execution
 		tableKey := fmt.Sprintf("hooks.healthCheck.tables[%d]", i)
 		client := dbclient.Client{Topology: c.topology, Port: c.profile.SeedPort, Sequential: true}
@@ -104,7 +104,8 @@ func (c *checker) queryHealth(ctx context.Context, pods []dbclient.Pod, evaluate
 			return out, err
 		}
 		single := profiles.HealthCheck{Tables: []profiles.HealthTable{table}}
-		responses, _ := client.QueryHealth(ctx, single, c.profile.Hooks.Handover, pods[0].ID.Cluster, pods) // they include the errors
+		// they include the errors
+		responses, _ := client.QueryHealth(ctx, single, c.profile.Hooks.LeadershipTransfer, pods[0].ID.Cluster, pods)
 		problems := evaluate(single, c.profile.SeedPort, responses, hosts, nil)
 		if table.RunsOnEveryReplica() { // that a stopped replica was not queried says nothing about the profile
 			problems = lists.Difference(problems, evaluate(single, c.profile.SeedPort, nil, hosts, nil))

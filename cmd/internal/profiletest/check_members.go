@@ -145,7 +145,7 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 	if err := c.target.SetRunningReplicas(ctx, c.pool, quorumSize-1); err != nil {
 		return "", err
 	}
-	tables := c.profile.Hooks.Gate.Tables
+	tables := c.profile.Hooks.HealthCheck.Tables
 	checksOthers, limit := slices.ContainsFunc(tables, func(t profiles.HealthTable) bool { return !t.RunsOnEveryReplica() }), c.grace
 	if checksOthers {
 		limit *= slowFactor
@@ -177,7 +177,9 @@ func (c *checker) checkMemberDown(ctx context.Context) (string, error) {
 func (c *checker) withOutputOf(ctx context.Context, err error, pod dbclient.Pod, table profiles.HealthTable) error {
 	if table.RunsOnLeader() {
 		search := dbclient.LeaderSearch{
-			Query: c.profile.Hooks.Handover.Ask, Replicas: lists.Map(c.voters(), func(p dbclient.Pod) regions.ReplicaID { return p.ID }),
+			Query: c.profile.Hooks.LeadershipTransfer.Query, Replicas: lists.Map(c.voters(), func(p dbclient.Pod) regions.ReplicaID {
+				return p.ID
+			}),
 			HostOf: func(_ context.Context, id regions.ReplicaID) string { return planner.Hostname(c.topology, id) },
 		}
 		if id, err := (dbclient.Client{Exec: c.exec, Port: c.profile.SeedPort}).FindLeader(ctx, search); err == nil {
@@ -202,7 +204,7 @@ func (c *checker) checkQuorumLoss(ctx context.Context) (string, error) {
 	}
 	h, pod, limit := c.profile.Hooks, c.pods()[0], slowFactor*c.grace
 	err := c.retry(ctx, limit, func() error {
-		_, err := c.invoke(ctx, invocation{key: "hooks.quorumRead", hook: *h.Serves, pod: pod, parse: func(string) error {
+		_, err := c.invoke(ctx, invocation{key: "hooks.quorumRead", hook: *h.QuorumRead, pod: pod, parse: func(string) error {
 			return errReadWithoutQuorum
 		}})
 		if errors.Is(err, errReadWithoutQuorum) {

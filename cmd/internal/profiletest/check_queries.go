@@ -36,16 +36,16 @@ func (c *checker) runQuery(ctx context.Context, q query) (string, error) {
 func (c *checker) queries() []query {
 	h := c.profile.Hooks
 	all := []query{
-		{key: "hooks.quorumRead", capability: "quorum-read", hook: h.Serves},
+		{key: "hooks.quorumRead", capability: "quorum-read", hook: h.QuorumRead},
 		noQuorumQuery("hooks.noQuorum", h.NoQuorum),
-		queryWithValue("hooks.memberIdentity", h.Who),
+		queryWithValue("hooks.memberIdentity", h.MemberIdentity),
 		{key: "hooks.backup", hook: h.Backup, parse: func(out string) error { return errorOf(dboutput.ReadBackupTime(*h.Backup, out)) }},
 	}
 	if c.profile.SeedPort != 0 {
-		all = append(all, query{key: "hooks.connectivity", hook: h.Connects, target: c.pods()[1].Host})
+		all = append(all, query{key: "hooks.connectivity", hook: h.Connectivity, target: c.pods()[1].Host})
 	}
-	if s := c.profile.Shadowing; s != nil {
-		all = append(all, query{key: "envFlagConflict.probe", hook: &s.Answers})
+	if s := c.profile.EnvFlagConflict; s != nil {
+		all = append(all, query{key: "envFlagConflict.probe", hook: &s.Probe})
 	}
 	for i, setting := range c.profile.Settings {
 		all = append(all, query{key: fmt.Sprintf("settings[%d].show", i), hook: &setting.Show, parse: func(stdout string) error {
@@ -77,7 +77,7 @@ func (c *checker) participationQueries() []query {
 		return err
 	}}}
 	if v := c.profile.Hooks.Voting; v != nil {
-		all = append(all, query{key: "hooks.voting.quorumRead", hook: &v.Serves}, noQuorumQuery("hooks.voting.noQuorum", &v.NoQuorum))
+		all = append(all, query{key: "hooks.voting.quorumRead", hook: &v.QuorumRead}, noQuorumQuery("hooks.voting.noQuorum", &v.NoQuorum))
 	}
 	return all
 }
@@ -107,10 +107,10 @@ func (c *checker) statusQueries() (all []query) {
 	if q := h.Placement; q != nil {
 		all = append(all, query{key: "hooks.placement", hook: &q.Hook, parse: parseWith(dboutput.ReadPlacement, q.Hook)})
 	}
-	if q := h.Stores; q != nil {
+	if q := h.DiskUsage; q != nil {
 		all = append(all, query{key: "hooks.diskUsage.show", hook: &q.Show, parse: parseWith(dboutput.ReadDisks, *q)})
 	}
-	if q := h.Space; q != nil {
+	if q := h.Quota; q != nil {
 		all = append(all, query{key: "hooks.quota.show", hook: &q.Show, parse: parseWith(dboutput.ReadQuotaUsage, *q)})
 		if q.InOwnStatus {
 			parse := parseWith(dbclient.ParseOwnQuotaUsage, *q)
@@ -132,7 +132,7 @@ func (c *checker) memberQueries() []query {
 		all = append(all, query{key: "members.recovery.alarms", hook: &m.Recovery.Alarms})
 	}
 	if q := m.Address; q != nil {
-		all = append(all, query{key: "members.address.query", hook: &q.Ask, parse: func(stdout string) error {
+		all = append(all, query{key: "members.address.query", hook: &q.Query, parse: func(stdout string) error {
 			member, upToDate, err := dboutput.CheckMemberAddress(*q, stdout, c.pods()[0].Host, c.profile.SeedPort)
 			if err == nil && member != "" && !upToDate {
 				return errors.New(`the replica's address differs from "value"`)
@@ -149,12 +149,13 @@ func (c *checker) upgradeQueries() []query {
 	if f == nil {
 		return all
 	}
-	all = append(all, queryWithValue("upgrade.finalization.version", &f.Version), query{key: "upgrade.finalization.pinned", hook: &f.Held})
-	if f.ByHand != nil {
-		all = append(all, query{key: "upgrade.finalization.manual.show", hook: &f.ByHand.Show})
+	all = append(all, queryWithValue("upgrade.finalization.version", &f.Version),
+		query{key: "upgrade.finalization.pinned", hook: &f.Pinned})
+	if f.Manual != nil {
+		all = append(all, query{key: "upgrade.finalization.manual.show", hook: &f.Manual.Show})
 	}
-	for i := range f.Obstacles {
-		all = append(all, query{key: fmt.Sprintf("upgrade.finalization.blockers[%d]", i), hook: &f.Obstacles[i].Hook})
+	for i := range f.Blockers {
+		all = append(all, query{key: fmt.Sprintf("upgrade.finalization.blockers[%d]", i), hook: &f.Blockers[i].Hook})
 	}
 	return all
 }

@@ -100,21 +100,21 @@ func (c *checker) runAll(ctx context.Context) []Result {
 	c.blocker = blocker
 	for _, next := range []check{
 		{"member-ownership", members.List != nil, true, c.checkOwnership},
-		{"leader", h.Handover != nil, false, c.checkLeader},
-		{"leadership-transfer", h.Handover.CanTransfer(), false, c.checkLeadershipTransfer},
+		{"leader", h.LeadershipTransfer != nil, false, c.checkLeader},
+		{"leadership-transfer", h.LeadershipTransfer.CanTransfer(), false, c.checkLeadershipTransfer},
 		{"client", c.profile.Client != nil, false, c.checkClient},
-		{"write-audit", h.Audit != nil, false, c.checkWriteAudit},
+		{"write-audit", h.WriteAudit != nil, false, c.checkWriteAudit},
 		{"replication-factor", h.Replication != nil, false, c.checkReplicationFactor},
 		{"version-pinning", c.profile.Upgrade.Finalization != nil, false, c.checkVersionPinning},
 		{"certificates", len(c.profile.Certificates.Issued) > 0, false, c.checkCertificates},
 		{"snapshots", c.profile.Snapshots != nil, false, c.checkSnapshots},
-		{"member-down", h.Gate != nil, true, c.checkMemberDown},
+		{"member-down", h.HealthCheck != nil, true, c.checkMemberDown},
 		{"rolling-restart", true, true, c.checkRollingRestart},
 		{"add-member", members.List != nil, true, c.checkAddMember},
 		{"remove-member", members.CanRemove(), true, c.checkRemoveMember},
 		{"replace-member", members.CanRemove() || members.KeepsMemberOnReplace(), true, c.checkReplaceMember},
-		{"no-lost-writes", h.Audit != nil, false, c.checkNoLostWrites},
-		{"quorum-loss", h.Serves != nil, true, c.checkQuorumLoss},
+		{"no-lost-writes", h.WriteAudit != nil, false, c.checkNoLostWrites},
+		{"quorum-loss", h.QuorumRead != nil, true, c.checkQuorumLoss},
 	} {
 		c.runCheck(ctx, next)
 	}

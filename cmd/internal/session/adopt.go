@@ -103,12 +103,12 @@ func (s *Session) DiagnoseProfileHooks(ctx context.Context, clusters []adopt.Clu
 func tryReadOnlyHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile profiles.Profile, id regions.ReplicaID) string {
 	cluster, _ := t.ClusterByName(id.Cluster)
 	queries := []*profiles.Hook{profile.Hooks.ClusterID}
-	if t.UsesMemberList() && profile.Hooks.Serves != nil { // reading the cluster ID needs no login, but reading data may
-		queries = append(queries, profile.Hooks.Serves)
+	if t.UsesMemberList() && profile.Hooks.QuorumRead != nil { // reading the cluster ID needs no login, but reading data may
+		queries = append(queries, profile.Hooks.QuorumRead)
 	}
 	for _, hook := range queries {
 		ctx, cancel := context.WithTimeout(ctx, profile.Hooks.ClusterID.TimeoutDuration())
-		result, _, err := execDroppingShadowedFlags(ctx, exec, profile.Shadowing, kube.ExecRequest{
+		result, _, err := execDroppingShadowedFlags(ctx, exec, profile.EnvFlagConflict, kube.ExecRequest{
 			Namespace: cluster.Namespace, Pod: id.Pod(), Container: cmp.Or(t.Spec.Container, profile.Container),
 			Argv: hook.Command(planner.Hostname(t, id), profile.SeedPort),
 		})

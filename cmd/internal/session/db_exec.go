@@ -34,15 +34,15 @@ func execDroppingShadowedFlags(ctx context.Context, exec execFunc, s *profiles.E
 // the user.
 func clientArgvWithoutShadowedFlags(ctx context.Context, exec execFunc, p profiles.Profile, host string, req kube.ExecRequest) []string {
 	argv, hook := req.Argv, p.Hooks.ClusterID
-	if p.Shadowing == nil || hook == nil {
+	if p.EnvFlagConflict == nil || hook == nil {
 		return argv
 	}
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
 	req.Argv = hook.Command(host, p.SeedPort)
-	_, dropped, _ := execDroppingShadowedFlags(ctx, exec, p.Shadowing, req) // the client itself reports any error
+	_, dropped, _ := execDroppingShadowedFlags(ctx, exec, p.EnvFlagConflict, req) // the client itself reports any error
 	for _, flag := range dropped {
-		argv, _ = p.Shadowing.RemoveFlag(argv, flag)
+		argv, _ = p.EnvFlagConflict.RemoveFlag(argv, flag)
 	}
 	return argv
 }

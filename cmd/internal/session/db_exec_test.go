@@ -41,7 +41,7 @@ func TestFlagsShadowedByEnvVarsAreDropped(t *testing.T) {
 		"another one": {[]string{"ETCDCTL_ENDPOINTS"}, other + " get a", ""},
 	} {
 		request := kube.ExecRequest{Argv: strings.Fields("etcdctl " + c.given)}
-		result, _, err := execDroppingShadowedFlags(t.Context(), fakeEtcdctl(c.variables...), p.Shadowing, request)
+		result, _, err := execDroppingShadowedFlags(t.Context(), fakeEtcdctl(c.variables...), p.EnvFlagConflict, request)
 		assert.NilError(t, err)
 		assert.Equal(t, result.Stdout, c.ran, name)
 	}

@@ -67,7 +67,7 @@ func (w *Clusters) FindExecTarget(ctx context.Context, cluster string) (ExecTarg
 
 func (w *Clusters) findLeader(ctx context.Context) (regions.ReplicaID, error) {
 	return w.database().FindLeader(ctx, dbclient.LeaderSearch{
-		Query: w.Profile.Hooks.Handover.Ask, HostOf: w.currentAdvertisedHost,
+		Query: w.Profile.Hooks.LeadershipTransfer.Query, HostOf: w.currentAdvertisedHost,
 		Replicas: lists.Map(w.Topology.MemberReplicas(), func(r regions.Replica) regions.ReplicaID { return r.ID }),
 	})
 }

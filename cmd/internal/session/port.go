@@ -134,7 +134,7 @@ func (p PodsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string)
 
 func (p PodsPort) execInPod(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
 	c, scope := p.w.clientAndScope(id.Cluster)
-	result, _, err := execDroppingShadowedFlags(ctx, c.Exec, p.w.Profile.Shadowing, kube.ExecRequest{
+	result, _, err := execDroppingShadowedFlags(ctx, c.Exec, p.w.Profile.EnvFlagConflict, kube.ExecRequest{
 		Namespace: scope.Namespace, Pod: id.Pod(), Container: scope.Container, Argv: argv,
 	})
 	return rollout.ExecResult{Stdout: result.Stdout, Stderr: result.Stderr, ExitCode: result.ExitCode}, err

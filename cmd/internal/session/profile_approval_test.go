@@ -113,7 +113,7 @@ func newGuardedClusters(t *testing.T) *guardedClusters {
 // countCommandsSent tries a command, an HTTP check and the client in a cluster, and returns how many of them reached the API server.
 func (g *guardedClusters) countCommandsSent(t *testing.T, cluster string) (sent int) {
 	t.Helper()
-	id, tables := regions.ReplicaID{Cluster: cluster, Pool: "db"}, g.Profile.Hooks.Gate.Tables
+	id, tables := regions.ReplicaID{Cluster: cluster, Pool: "db"}, g.Profile.Hooks.HealthCheck.Tables
 	for _, send := range []func() error{
 		func() error {
 			_, err := (PodsPort{g.Clusters}).Exec(t.Context(), id, tables[0].Command("", 0))

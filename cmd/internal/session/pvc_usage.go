@@ -67,7 +67,7 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 			var sizes sizeReading
 			switch {
 			case ownUsage != nil:
-				sizes = readDatabaseSizes(ctx, w.database(), profiles.Hooks{Stores: commands.Stores}, state)
+				sizes = readDatabaseSizes(ctx, w.database(), profiles.Hooks{DiskUsage: commands.DiskUsage}, state)
 				sizes.Members = ownUsage[i]
 			case prefetched:
 				sizes = prefetch.wait()
@@ -99,11 +99,11 @@ type sizePrefetch struct {
 // sizeQueryKey identifies the size queries in one cluster.
 func sizeQueryKey(cluster string, commands profiles.Hooks) string {
 	words := []string{cluster}
-	if commands.Stores != nil {
-		words = append(words, commands.Stores.Show.Argv...)
+	if commands.DiskUsage != nil {
+		words = append(words, commands.DiskUsage.Show.Argv...)
 	}
-	if commands.Space != nil {
-		words = append(words, commands.Space.Show.Argv...)
+	if commands.Quota != nil {
+		words = append(words, commands.Quota.Show.Argv...)
 	}
 	return strings.Join(words, "\x00")
 }

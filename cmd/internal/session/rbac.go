@@ -23,7 +23,7 @@ import (
 // PermissionContext returns the offline facts that determine which permissions are needed in a cluster.
 func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 	execs, usesHTTP := commandTransports(d.Profile)
-	client, transfer := d.Profile.Client, d.Profile.Hooks.Handover
+	client, transfer := d.Profile.Client, d.Profile.Hooks.LeadershipTransfer
 	inClusterDNS := d.Topology.InClusterDNSServer() != nil
 	others := slices.DeleteFunc(d.ClusterNames(), func(name string) bool { return name == c.Name })
 	return access.TargetCluster{
@@ -43,7 +43,7 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 		ImportSecret:  d.importSecret(), ConnectionSecrets: d.Topology.ConnectionSecretNames(), PasswordSecrets: d.passwordSecrets(),
 		Execs: execs, UsesHTTP: usesHTTP, NeedsProfileApproval: d.Topology.UsesProfileDirectory(),
 		LoadBalancers: d.Topology.MayHaveLoadBalancers(), ProbesHairpin: d.Topology.UsesLoadBalancers() && !inClusterDNS,
-		ClientUsesHTTP: client != nil && client.RunsOnLeader() && transfer != nil && transfer.Ask.HTTP != nil,
+		ClientUsesHTTP: client != nil && client.RunsOnLeader() && transfer != nil && transfer.Query.HTTP != nil,
 	}
 }
 

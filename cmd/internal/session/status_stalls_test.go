@@ -139,7 +139,7 @@ func TestStatusDoesNotCommit(t *testing.T) {
 			}
 			w.InterceptExec = func(ctx context.Context, id regions.ReplicaID, argv []string, next func() (rollout.ExecResult, error),
 			) (rollout.ExecResult, error) {
-				assert.Check(t, !slices.Equal(argv, w.Profile.Hooks.Serves.Argv), "%d replicas are not ready", unready)
+				assert.Check(t, !slices.Equal(argv, w.Profile.Hooks.QuorumRead.Argv), "%d replicas are not ready", unready)
 				return primary.exec(ctx, id, argv, next)
 			}
 			reports := w.CollectStatusEvidence(t.Context(), observed).Reports

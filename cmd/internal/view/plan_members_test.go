@@ -104,7 +104,7 @@ func assertRemovalHealthEvents(t *testing.T, simulator *simulator.Simulator, in 
 	assert.Assert(t, last.Exposure.Survives[regions.FailureRegion], last.Exposure)
 	for _, h := range snapshots {
 		assert.Assert(t, h.Unsure || h.Exposure.HasQuorum(), "%+v", h)
-		if countLeaving(h) > 0 && !h.Unsure && in.Profile.Members.Together {
+		if countLeaving(h) > 0 && !h.Unsure && in.Profile.Members.RemoveTogether {
 			assert.Assert(t, h.Exposure.Survives[regions.FailureRegion], "%+v", h)
 		}
 	}

@@ -132,7 +132,7 @@ func (c Client) Quorum(ctx context.Context, commands profiles.Hooks, ids []regio
 ) []dboutput.QuorumStatus {
 	ctx, cancel := c.Clock.WithTimeout(ctx, dboutput.QuorumQueryTimeout)
 	defer cancel()
-	results, checks := make([]dboutput.QuorumStatus, len(ids)), []*profiles.Hook{commands.Serves, commands.NoQuorum}
+	results, checks := make([]dboutput.QuorumStatus, len(ids)), []*profiles.Hook{commands.QuorumRead, commands.NoQuorum}
 	c.RunConcurrently(len(ids), dboutput.QuorumQueryConcurrency, func(i int) {
 		var outputs [2]dboutput.Output
 		c.RunConcurrently(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })

@@ -26,8 +26,8 @@ func (c Client) QueryHealth(ctx context.Context, check profiles.HealthCheck, how
 		return err
 	}
 	runLeaderTables := func(pod Pod, into *dboutput.HealthResponse) []error {
-		out, err := c.RunHook(ctx, pod, how.Ask.Hook)
-		report := c.readLeaderReport(how.Ask, pod, out, err)
+		out, err := c.RunHook(ctx, pod, how.Query.Hook)
+		report := c.readLeaderReport(how.Query, pod, out, err)
 		if report.Err != nil {
 			into.LeaderProblem = report.Err.Error()
 			return []error{err}

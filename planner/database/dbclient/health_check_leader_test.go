@@ -83,8 +83,8 @@ func TestLeaderTables(t *testing.T) {
 				hosts = append(hosts, pods[n].Host)
 			}
 		}
-		responses, _ := client.QueryHealth(t.Context(), *h.Gate, h.Handover, "eu", pods)
-		problems := dboutput.EvaluateHealthExcluding(*h.Gate, 0, responses, hosts, down)
+		responses, _ := client.QueryHealth(t.Context(), *h.HealthCheck, h.LeadershipTransfer, "eu", pods)
+		problems := dboutput.EvaluateHealthExcluding(*h.HealthCheck, 0, responses, hosts, down)
 		found := slices.ContainsFunc(problems, func(p string) bool { return strings.Contains(p, c.want) })
 		assert.Check(t, found == (c.want != ""), "%s: %q", name, problems)
 		assert.Check(t, leaderQueries == 3, "%s: %d leader queries", name, leaderQueries)
@@ -99,7 +99,7 @@ func TestFindLeader(t *testing.T) {
 		time.Sleep(delays[id.Cluster]) // like a connection upgrade, it ignores cancellation
 		return dboutput.Output{Stdout: fmt.Sprintf(`{"role":%q}`, strings.TrimPrefix(id.Cluster, "slow-"))}, nil
 	}}
-	query := leaderHooks(t, "partial: true").Handover.Ask
+	query := leaderHooks(t, "partial: true").LeadershipTransfer.Query
 	for _, c := range []struct {
 		clusters, suspect, want string
 		took                    time.Duration

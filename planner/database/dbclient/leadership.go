@@ -20,12 +20,12 @@ import (
 // Leadership runs the profile's leader query in the pods, concurrently.
 func (c Client) Leadership(ctx context.Context, how *profiles.LeadershipTransfer, pods []Pod) leadership.Status {
 	reports := make([]leadership.Report, len(pods))
-	c.RunConcurrently(len(pods), dboutput.QuorumQueryConcurrency, func(i int) { reports[i] = c.queryLeader(ctx, how.Ask, pods[i]) })
+	c.RunConcurrently(len(pods), dboutput.QuorumQueryConcurrency, func(i int) { reports[i] = c.queryLeader(ctx, how.Query, pods[i]) })
 	// A replica that responded before the leader seems to lag by the writes in between. Querying it afterwards gives a lower bound.
 	first := leadership.Assess(c.Topology, how, reports)
 	c.RunConcurrently(len(pods), dboutput.QuorumQueryConcurrency, func(i int) {
 		if first.ExceedsMaxLag(first.Replicas[i]) {
-			reports[i] = c.queryLeader(ctx, how.Ask, pods[i])
+			reports[i] = c.queryLeader(ctx, how.Query, pods[i])
 		}
 	})
 	return leadership.Assess(c.Topology, how, reports)
@@ -61,7 +61,7 @@ func LastMessage(output string) (message string) {
 func (c Client) SelectSuccessor(ctx context.Context, p profiles.Profile, states []regions.ClusterState,
 	groups [][]regions.ReplicaID,
 ) leadership.Selection {
-	if p.Hooks.Handover.TakeOver == nil || len(groups) == 0 {
+	if p.Hooks.LeadershipTransfer.TakeOver == nil || len(groups) == 0 {
 		return c.SelectLeader(ctx, p, states, groups)
 	}
 	choice := c.selectTransferOrTakeOver(ctx, p, states, groups)
@@ -85,7 +85,7 @@ func (c Client) selectTransferOrTakeOver(ctx context.Context, p profiles.Profile
 	if !c.needsTakeOver(ctx, p, states, choice, reports) {
 		return choice
 	}
-	check := p.Hooks.Handover.TakeOver.Check
+	check := p.Hooks.LeadershipTransfer.TakeOver.Check
 	var rejected []leadership.Rejection
 	for _, pod := range lists.FlatMap(states, c.RunningPods) { // a follower without a leader may not be ready
 		if !slices.Contains(slices.Concat(groups...), pod.ID) {
@@ -112,7 +112,7 @@ func (c Client) needsTakeOver(ctx context.Context, p profiles.Profile, states []
 	switch writable, _ := reports.Writable(); {
 	case !choice.HasLeader():
 		return !slices.ContainsFunc(choice.Replicas, func(r leadership.Replica) bool { return r.IsLeader })
-	case choice.Target == choice.Leader, p.Hooks.Diagnosis == nil, !p.Hooks.Handover.TakeOver.FencesLeader:
+	case choice.Target == choice.Leader, p.Hooks.Diagnosis == nil, !p.Hooks.LeadershipTransfer.TakeOver.FencesLeader:
 		return false
 	case writable != nil:
 		return !*writable
@@ -126,7 +126,7 @@ func (c Client) SelectLeader(ctx context.Context, p profiles.Profile, states []r
 	groups [][]regions.ReplicaID,
 ) leadership.Selection {
 	pods := lists.FlatMap(states, c.ReadyPods)
-	status := c.Leadership(ctx, p.Hooks.Handover, pods)
+	status := c.Leadership(ctx, p.Hooks.LeadershipTransfer, pods)
 	return status.Select(groups, func(id regions.ReplicaID) string {
 		if slices.ContainsFunc(regions.PendingMembershipChanges(states...), func(m regions.MembershipChange) bool {
 			return m.Replica == id
@@ -139,13 +139,13 @@ func (c Client) SelectLeader(ctx context.Context, p profiles.Profile, states []r
 
 // checkHealthOf returns the first problem that the health check finds with these replicas, or "". All others may be down.
 func (c Client) checkHealthOf(ctx context.Context, p profiles.Profile, states []regions.ClusterState, pods []Pod) string {
-	if p.Hooks.Gate == nil {
+	if p.Hooks.HealthCheck == nil {
 		return ""
 	}
 	c.Timeout = 0 // the commands may wait for the replicas that are down
-	check, responses := p.Hooks.Gate.AllowingQuotaAlarm(), make([][]dboutput.HealthResponse, len(pods))
+	check, responses := p.Hooks.HealthCheck.AllowingQuotaAlarm(), make([][]dboutput.HealthResponse, len(pods))
 	c.RunConcurrently(len(pods), 0, func(i int) {
-		responses[i], _ = c.QueryHealth(ctx, check, p.Hooks.Handover, pods[i].ID.Cluster, pods[i:i+1])
+		responses[i], _ = c.QueryHealth(ctx, check, p.Hooks.LeadershipTransfer, pods[i].ID.Cluster, pods[i:i+1])
 	})
 	hosts, all := lists.Map(pods, func(pod Pod) string { return pod.Host }), planner.UnavailableHostnames(c.Topology, states)
 	for _, state := range states {

@@ -19,6 +19,6 @@ func TestTakeOverFromRunningLeaderNeedsFencing(t *testing.T) {
 	choice := leadership.Selection{Status: leadership.Status{Leader: regions.ReplicaID{Cluster: "east", Pool: "db"}}}
 	reports := diagnosis.Reports{{Writable: new(false), Cause: &diagnosis.Finding{Code: "volume-stalled"}}}
 	assert.Assert(t, Client{}.needsTakeOver(t.Context(), p, nil, choice, reports))
-	p.Hooks.Handover.TakeOver.FencesLeader = false
+	p.Hooks.LeadershipTransfer.TakeOver.FencesLeader = false
 	assert.Assert(t, !Client{}.needsTakeOver(t.Context(), p, nil, choice, reports))
 }

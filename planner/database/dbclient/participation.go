@@ -47,13 +47,13 @@ func (c Client) Participation(ctx context.Context, p profiles.Profile, states []
 
 func (c Client) queryParticipation(ctx context.Context, h profiles.Hooks, pod Pod) participation.Report {
 	if h.Voting != nil {
-		h.Serves, h.NoQuorum, h.OwnStatus = &h.Voting.Serves, &h.Voting.NoQuorum, nil
+		h.QuorumRead, h.NoQuorum, h.OwnStatus = &h.Voting.QuorumRead, &h.Voting.NoQuorum, nil
 	}
 	status := h.NoQuorum
 	if h.OwnStatus != nil {
 		status = &h.OwnStatus.Status
 	}
-	outputs := c.runReportHooks(ctx, pod, h.Serves, status, h.Acknowledgements)
+	outputs := c.runReportHooks(ctx, pod, h.QuorumRead, status, h.Acknowledgements)
 	quorum := dboutput.ReadQuorum(h, pod.ID, outputs[0], outputs[1])
 	own := regions.ReplicaReport{Serves: quorum.Serves, NoLeader: !quorum.Serves && quorum.Problem == "", Problem: quorum.Problem}
 	if h.OwnStatus != nil { // it still shows a vote while an alarm fails all reads

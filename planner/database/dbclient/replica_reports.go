@@ -193,7 +193,7 @@ func (c Client) runReportHooks(ctx context.Context, pod Pod, hooks ...*profiles.
 
 func (c Client) reportFromOwnStatus(ctx context.Context, p profiles.Profile, pod Pod, all []regions.ClusterState) regions.ReplicaReport {
 	own := p.Hooks.OwnStatus
-	outputs := c.runReportHooks(ctx, pod, &own.Status, &own.Members, p.Hooks.Serves)
+	outputs := c.runReportHooks(ctx, pod, &own.Status, &own.Members, p.Hooks.QuorumRead)
 	report := dboutput.ReadOwnStatus(*own, pod.ID, outputs[0], outputs[2])
 	if c.statusDiagnosis != nil && report.HasLeader && !report.Serves && !report.Learner && hasTimedOut(outputs[2]) {
 		report.HasLeader = false // a member that is blocked on its volume names its last leader for ever
@@ -238,13 +238,13 @@ func (c Client) runQuorumHooks(ctx context.Context, p profiles.Profile, pod Pod)
 		}
 	}
 	if c.Schedule == nil {
-		return c.runReportHooks(ctx, pod, p.Hooks.Serves, p.Hooks.NoQuorum, p.Hooks.ClusterID, memberListHook(p))
+		return c.runReportHooks(ctx, pod, p.Hooks.QuorumRead, p.Hooks.NoQuorum, p.Hooks.ClusterID, memberListHook(p))
 	}
 	noQuorum, skipped := c.runReportHooks(ctx, pod, p.Hooks.NoQuorum)[0], dboutput.Output{Failure: "the replica has no quorum"}
 	if dboutput.ReadQuorum(p.Hooks, pod.ID, skipped, noQuorum).Problem == "" {
 		return []dboutput.Output{skipped, noQuorum, skipped, skipped}
 	}
-	return slices.Insert(c.runReportHooks(ctx, pod, p.Hooks.Serves, p.Hooks.ClusterID, memberListHook(p)), 1, noQuorum)
+	return slices.Insert(c.runReportHooks(ctx, pod, p.Hooks.QuorumRead, p.Hooks.ClusterID, memberListHook(p)), 1, noQuorum)
 }
 
 func memberListHook(p profiles.Profile) *profiles.Hook {

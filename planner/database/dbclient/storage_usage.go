@@ -55,7 +55,7 @@ func (c Client) OwnQuotaUsage(ctx context.Context, states []regions.ClusterState
 
 // PartialQuotaUsage is OwnQuotaUsage, but omits only the replicas that cannot be queried or report no leader.
 func (c Client) PartialQuotaUsage(ctx context.Context, states []regions.ClusterState, hooks profiles.Hooks) [][]dboutput.QuotaUsage {
-	if hooks.Space == nil || !hooks.Space.InOwnStatus || hooks.OwnStatus == nil {
+	if hooks.Quota == nil || !hooks.Quota.InOwnStatus || hooks.OwnStatus == nil {
 		return nil
 	}
 	pods := c.possiblyRunningPods(states)
@@ -81,7 +81,7 @@ func (c Client) queryOwnQuotaUsage(ctx context.Context, pod Pod, hooks profiles.
 	if err != nil {
 		return row, false
 	}
-	row, err = ParseOwnQuotaUsage(*hooks.Space, stdout)
+	row, err = ParseOwnQuotaUsage(*hooks.Quota, stdout)
 	row.Host = pod.Host // the row has the address that the command connected to, such as 127.0.0.1
 	return row, err == nil && dboutput.ReadOwnStatus(*hooks.OwnStatus, pod.ID, dboutput.Output{Stdout: stdout}, dboutput.Output{}).HasLeader
 }

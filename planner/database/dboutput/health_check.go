@@ -32,7 +32,9 @@ type HealthResponse struct {
 func EvaluateHealthForScaleUp(gate profiles.HealthCheck, port int, answers []HealthResponse, hosts, unavailable []string) []string {
 	gate.Tables = slices.Clone(gate.Tables)
 	for i, t := range gate.Tables {
-		gate.Tables[i].Zero = slices.DeleteFunc(slices.Clone(t.Zero), func(column string) bool { return slices.Contains(t.Missed, column) })
+		gate.Tables[i].MustBeZero = slices.DeleteFunc(slices.Clone(t.MustBeZero), func(column string) bool {
+			return slices.Contains(t.CountsMissing, column)
+		})
 	}
 	return EvaluateHealthExcluding(gate, port, answers, hosts, unavailable)
 }
@@ -217,15 +219,15 @@ func evaluateTableRules(t profiles.HealthTable, parsed parsedTable, c expectedHo
 // violatedColumnRules describes the violated rules that span all rows.
 func violatedColumnRules(t profiles.HealthTable, members []memberRow, degraded bool) []string {
 	problems := describeMissingColumns(t, members)
-	for _, column := range t.Zero {
-		if degraded && slices.Contains(t.Missed, column) {
+	for _, column := range t.MustBeZero {
+		if degraded && slices.Contains(t.CountsMissing, column) {
 			continue
 		}
 		if problem := describeNonZeroColumn(column, members); problem != "" {
 			problems = append(problems, problem)
 		}
 	}
-	for _, column := range t.Agree {
+	for _, column := range t.MustAgree {
 		if problem := describeMemberDisagreement(t, column, members); problem != "" {
 			problems = append(problems, problem)
 		}
@@ -236,18 +238,18 @@ func violatedColumnRules(t profiles.HealthTable, members []memberRow, degraded b
 // isLiveRow reports whether all True columns are true. Rows that are neither expected nor live are previous members: their counts are
 // stale, and the live members' counts show any missing data.
 func isLiveRow(t profiles.HealthTable, r tableRow) bool {
-	return !slices.ContainsFunc(t.True, func(column string) bool { return !r.isTrue(column) })
+	return !slices.ContainsFunc(t.MustBeTrue, func(column string) bool { return !r.isTrue(column) })
 }
 
 // violatedRules describes the per-row rules that the member violates.
 func (m memberRow) violatedRules(t profiles.HealthTable, c expectedHosts) []string {
 	var out []string
-	for _, column := range t.True {
+	for _, column := range t.MustBeTrue {
 		if !m.row.isTrue(column) && !m.row.isExemptByQuotaAlarm(t, column) {
 			out = append(out, m.describeViolation(t, column, ""))
 		}
 	}
-	for _, column := range t.Empty {
+	for _, column := range t.MustBeEmpty {
 		if !m.row.isEmpty(column) && !m.row.isExemptByQuotaAlarm(t, column) {
 			out = append(out, m.describeViolation(t, column, ""))
 		}
@@ -264,10 +266,10 @@ func (m memberRow) describeViolation(t profiles.HealthTable, column, expected st
 	if expected != "" {
 		text += ", expected " + expected
 	}
-	if words := t.Words[column]; words != "" {
+	if words := t.Messages[column]; words != "" {
 		text = m.displayName(t) + " " + words
 	}
-	if reason := m.row.columnText(t.Because); t.Because != "" && reason != "" {
+	if reason := m.row.columnText(t.ReasonColumn); t.ReasonColumn != "" && reason != "" {
 		text += " (" + truncateDetail(reason) + ")"
 	}
 	return text
@@ -291,7 +293,7 @@ func describeNonZeroColumn(column string, members []memberRow) string {
 
 // describeMemberDisagreement returns "" if all members report the same non-zero value in a column.
 func describeMemberDisagreement(t profiles.HealthTable, column string, members []memberRow) string {
-	what := t.Words[column]
+	what := t.Messages[column]
 	what = cmp.Or(what, column)
 	var reports []string
 	values := map[string]bool{}

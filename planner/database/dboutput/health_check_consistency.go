@@ -17,7 +17,7 @@ type clusterView struct {
 }
 
 func describeClusterDisagreements(t profiles.HealthTable, views []clusterView) []string {
-	if len(t.Same) == 0 {
+	if len(t.SameEverywhere) == 0 {
 		return nil
 	}
 	keys := map[string]bool{}

@@ -17,7 +17,7 @@ import (
 func TestHealthCheckAllowingQuotaAlarm(t *testing.T) {
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)
-	gate := *p.Hooks.Gate
+	gate := *p.Hooks.HealthCheck
 	gate.Tables = []profiles.HealthTable{gate.Tables[0], gate.Tables[2]}
 	hosts := []string{"store-0.use1.store.internal", "store-0.usw1.store.internal", "store-0.euw1.store.internal"}
 	for version, alarms := range map[string]string{"v3.6.16": "NOSPACE ", "v3.7.3": "NOSPACE NOSPACE NOSPACE "} {

@@ -14,21 +14,21 @@ import (
 // violatedValueRules describes the mustBeOneOf, mustBeAtMost and mustEqual rules that a row violates.
 func (m memberRow) violatedValueRules(t profiles.HealthTable, c expectedHosts) []string {
 	var out []string
-	for _, column := range slices.Sorted(maps.Keys(t.OneOf)) {
+	for _, column := range slices.Sorted(maps.Keys(t.MustBeOneOf)) {
 		matches := func(value string) bool {
 			return value == m.row.columnText(column) || m.row.isBooleanSpelledAs(column, value)
 		}
-		if allowed := t.OneOf[column]; !slices.ContainsFunc(allowed, matches) {
+		if allowed := t.MustBeOneOf[column]; !slices.ContainsFunc(allowed, matches) {
 			out = append(out, m.describeViolation(t, column, "one of "+strings.Join(allowed, ", ")))
 		}
 	}
-	for _, column := range slices.Sorted(maps.Keys(t.AtMost)) {
-		if n, ok := m.row.columnNumber(t, column); !ok || n > t.AtMost[column] {
-			out = append(out, m.describeViolation(t, column, "at most "+strconv.FormatFloat(t.AtMost[column], 'f', -1, 64)))
+	for _, column := range slices.Sorted(maps.Keys(t.MustBeAtMost)) {
+		if n, ok := m.row.columnNumber(t, column); !ok || n > t.MustBeAtMost[column] {
+			out = append(out, m.describeViolation(t, column, "at most "+strconv.FormatFloat(t.MustBeAtMost[column], 'f', -1, 64)))
 		}
 	}
-	for _, column := range slices.Sorted(maps.Keys(t.Equal)) {
-		want := c.allowedCounts(t.Equal[column])
+	for _, column := range slices.Sorted(maps.Keys(t.MustEqual)) {
+		want := c.allowedCounts(t.MustEqual[column])
 		if n, ok := m.row.columnNumber(t, column); !ok || !want.contains(n) {
 			out = append(out, m.describeViolation(t, column, want.String()))
 		}
@@ -79,9 +79,10 @@ func violatedCountRules(t profiles.HealthTable, all []memberRow, c expectedHosts
 // describeMissingColumns reports the required columns whose rules would otherwise pass on output that lacks them.
 func describeMissingColumns(t profiles.HealthTable, members []memberRow) []string {
 	var out []string
-	for _, column := range slices.Concat(t.Zero, t.Empty, t.ExactlyOne.Columns(), slices.Sorted(maps.Keys(t.OneOf)), t.Same) {
+	for _, column := range slices.Concat(t.MustBeZero, t.MustBeEmpty, t.ExactlyOne.Columns(), slices.Sorted(maps.Keys(t.MustBeOneOf)),
+		t.SameEverywhere) {
 		missing := lists.Filter(members, func(m memberRow) bool { return !m.row.hasColumn(column) })
-		if slices.Contains(t.Same, column) && len(missing) < len(members) {
+		if slices.Contains(t.SameEverywhere, column) && len(missing) < len(members) {
 			continue // the comparison covers the other rows
 		}
 		if len(missing) > 0 && t.IsColumnRequired(column) {

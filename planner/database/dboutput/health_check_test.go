@@ -35,7 +35,7 @@ func mustLoadProfile(t testing.TB, name string) profiles.Profile {
 // writeHealthReport writes one problem per line.
 func writeHealthReport(output *strings.Builder, name string, p profiles.Profile, hosts []string, answers ...HealthResponse) {
 	fmt.Fprintf(output, "%s:\n", name)
-	problems := EvaluateHealth(*p.Hooks.Gate, p.SeedPort, answers, hosts)
+	problems := EvaluateHealth(*p.Hooks.HealthCheck, p.SeedPort, answers, hosts)
 	for _, problem := range problems {
 		fmt.Fprintf(output, "    %s\n", problem)
 	}
@@ -61,7 +61,7 @@ func TestHealthCheckIgnoresUnavailableClusters(t *testing.T) {
 		output := nodeStatusHeader + nodeStatusRow("1", "bank-0.use1", "true", "true", test.unavailable, test.under) +
 			nodeStatusRow("2", "bank-0.usw1", test.live, test.live, "0", "0")
 		answers := []HealthResponse{{Cluster: "use1", Outputs: []Output{{Stdout: output}}}}
-		if problems := EvaluateHealthExcluding(*p.Hooks.Gate, p.SeedPort, answers, reachable,
+		if problems := EvaluateHealthExcluding(*p.Hooks.HealthCheck, p.SeedPort, answers, reachable,
 			test.excluded); (len(problems) == 0) != test.healthy {
 			t.Errorf("%s: %v", name, problems)
 		}
@@ -205,7 +205,7 @@ func TestReadLeader(t *testing.T) {
 		{"nothing", "", "", ""},
 		{"a word of error", "Error: context deadline exceeded", "", ""},
 	}
-	ask := mustLoadProfile(t, "etcd").Hooks.Handover.Ask
+	ask := mustLoadProfile(t, "etcd").Hooks.LeadershipTransfer.Query
 	var output strings.Builder
 	for _, test := range tests {
 		self, leader, err := ReadLeader(ask, test.output)
@@ -232,14 +232,15 @@ func FuzzJudge(f *testing.F) {
 		p := profiles[uint(n)%2]
 		const missingHost = "nobody.none.example.com"
 		answer := HealthResponse{Cluster: "a"}
-		for range p.Hooks.Gate.Tables {
+		for range p.Hooks.HealthCheck.Tables {
 			answer.Outputs = append(answer.Outputs, Output{Stdout: output})
 		}
-		got := EvaluateHealth(*p.Hooks.Gate, p.SeedPort, []HealthResponse{answer}, []string{missingHost})
+		got := EvaluateHealth(*p.Hooks.HealthCheck, p.SeedPort, []HealthResponse{answer}, []string{missingHost})
 		if !strings.Contains(output, missingHost) && len(got) == 0 {
 			t.Errorf("the health check passes for %s on %q", missingHost, output)
 		}
-		if again := EvaluateHealth(*p.Hooks.Gate, p.SeedPort, []HealthResponse{answer}, []string{missingHost}); !slices.Equal(got, again) {
+		if again := EvaluateHealth(*p.Hooks.HealthCheck, p.SeedPort, []HealthResponse{answer}, []string{missingHost}); !slices.Equal(got,
+			again) {
 			t.Errorf("judged twice: %q and %q", got, again)
 		}
 	})

@@ -13,10 +13,10 @@ import (
 // ReadMembers parses the database's member list; the caller maps members to replicas. An empty list is an error, because it would suggest
 // that all members were removed.
 func ReadMembers(query profiles.MemberTable, stdout string) (regions.DatabaseMembers, error) {
-	columns := slices.DeleteFunc([]string{query.Address, query.Live, query.State, query.Holds}, func(c string) bool { return c == "" })
+	columns := slices.DeleteFunc([]string{query.Address, query.Live, query.State, query.DataCopies}, func(c string) bool { return c == "" })
 	parsed, err := parseTable(profiles.HealthTable{
 		Name: "members", Format: query.Format, Rows: query.Rows, Key: query.Member,
-		Same: columns, RowOptions: query.RowOptions,
+		SameEverywhere: columns, RowOptions: query.RowOptions,
 	}, stdout)
 	if err != nil {
 		return nil, err
@@ -63,8 +63,8 @@ func parseMemberRow(query profiles.MemberTable, r tableRow) regions.DatabaseMemb
 	}
 	m.Host, _, _ = strings.Cut(m.Host, ":")
 	if query.State != "" {
-		m.Leaving, m.Gone = r.columnText(query.State) == query.Leaving, r.columnText(query.State) == query.Gone
+		m.Leaving, m.Gone = r.columnText(query.State) == query.Removing, r.columnText(query.State) == query.Removed
 	}
-	m.Holds, _ = r.columnInt(query.Holds)
+	m.Holds, _ = r.columnInt(query.DataCopies)
 	return m
 }

@@ -49,5 +49,5 @@ const QuorumQueryConcurrency = 64
 
 // SupportsQuorumQuery reports whether the profile has both quorum hooks.
 func SupportsQuorumQuery(profile profiles.Hooks) bool {
-	return profile.Serves != nil && profile.NoQuorum != nil
+	return profile.QuorumRead != nil && profile.NoQuorum != nil
 }

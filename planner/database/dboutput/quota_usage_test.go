@@ -15,7 +15,7 @@ func etcdQuotaHooks(t *testing.T) profiles.QuotaHooks {
 	t.Helper()
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)
-	return *p.Hooks.Space
+	return *p.Hooks.Quota
 }
 
 // The fixtures are from three members with an 8 MiB quota: new, full, after deleting keys and defragmenting one member, and with one

@@ -58,5 +58,5 @@ func CountVotingMembers(query profiles.VoterCountQuery, stdout string) ([]region
 		return nil, errors.New("quorate listed the database's members, but the output contains no voting members. Check that the pod " +
 			"runs a supported database version")
 	}
-	return []regions.ReplicationRule{{Of: query.Of, Voters: voters}}, nil
+	return []regions.ReplicationRule{{Of: query.Description, Voters: voters}}, nil
 }

@@ -15,7 +15,8 @@ import (
 // ReadReplication parses the replication rules for user and system data, resolves their inherited fields, and returns them in the
 // database's order. It omits a rule that sets neither a voter count nor constraints, because its parent stands for it.
 func ReadReplication(query profiles.Replication, stdout string) ([]regions.ReplicationRule, error) {
-	parsed, err := parseCSVTable(profiles.HealthTable{Name: "replication rules", Key: query.Name, Same: []string{query.Rule}}, stdout)
+	parsed, err := parseCSVTable(profiles.HealthTable{Name: "replication rules", Key: query.Name, SameEverywhere: []string{query.Rule}},
+		stdout)
 	if err != nil {
 		return nil, err
 	}

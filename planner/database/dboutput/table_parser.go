@@ -239,7 +239,9 @@ func (t parsedTable) rowIndexesByKey(by profiles.HealthTable) map[string][]int {
 func (t parsedTable) crossClusterColumns(want profiles.HealthTable) map[string]string {
 	out := map[string]string{}
 	for _, r := range t.rows {
-		columns := lists.Map(want.Same, func(column string) string { return column + " " + truncateToOneLine(r.columnText(column)) })
+		columns := lists.Map(want.SameEverywhere, func(column string) string {
+			return column + " " + truncateToOneLine(r.columnText(column))
+		})
 		out[r.memberKey(want)] = strings.Join(columns, ", ")
 	}
 	return out

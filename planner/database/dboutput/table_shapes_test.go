@@ -27,7 +27,8 @@ func decodeCommands(t *testing.T, text string) profiles.Profile {
 
 func decodeTable(t *testing.T, fields string) profiles.HealthCheck {
 	t.Helper()
-	return *decodeCommands(t, "hooks: {healthCheck: {interval: 1s, tables: [{name: n, argv: [a], timeout: 1s, "+fields+"}]}}").Hooks.Gate
+	return *decodeCommands(t, "hooks: {healthCheck: {interval: 1s, tables: [{name: n, argv: [a], timeout: 1s, "+fields+
+		"}]}}").Hooks.HealthCheck
 }
 
 // readNATSFixture returns output recorded from nats-server 2.15.3, whose servers were named s1.eu, s2.us and s3.ap.
@@ -255,7 +256,8 @@ func TestReadLeadershipByNameOrCondition(t *testing.T) {
 		"renamed state": {byState, "role leader", dboutput.Leadership{}},
 		"unsafe ID":     {"rows: ., member: id, leader: id", `{"id": "--force"}`, dboutput.Leadership{}},
 	} {
-		query := decodeCommands(t, "hooks: {leadershipTransfer: {query: {argv: [a], timeout: 1s, "+test.query+"}}}").Hooks.Handover.Ask
+		query := decodeCommands(t, "hooks: {leadershipTransfer: {query: {argv: [a], timeout: 1s, "+test.query+
+			"}}}").Hooks.LeadershipTransfer.Query
 		got, err := dboutput.ReadLeadership(query, test.stdout, host, 0)
 		assert.Check(t, got == test.want && (err != nil) == (test.want == dboutput.Leadership{}), "%s: %+v, %v", name, got, err)
 	}

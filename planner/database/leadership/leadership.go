@@ -58,7 +58,7 @@ type Status struct {
 
 // Assess compares the reports. A deposed leader may still claim the role, so the leader is the member that most replicas name.
 func Assess(t *regions.Topology, profile *profiles.LeadershipTransfer, reports []Report) Status {
-	s := Status{LeaderMember: mostNamedLeader(reports), LagUnit: profile.Ask.PositionUnit, MaxLag: profile.MaxLag}
+	s := Status{LeaderMember: mostNamedLeader(reports), LagUnit: profile.Query.PositionUnit, MaxLag: profile.MaxLag}
 	var leader Report
 	if claims := lists.Filter(reports, func(r Report) bool { return r.IsLeader && r.Leader == s.LeaderMember }); len(claims) == 1 {
 		leader, s.Leader = claims[0], claims[0].ID

@@ -24,7 +24,7 @@ func (c Collector) participation(ctx context.Context, in planner.Input, _ *plann
 
 // health repeats a failed health check, so that one lost query makes no replica count as sick.
 func (c Collector) health(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
-	if in.Profile.Hooks.Gate == nil {
+	if in.Profile.Hooks.HealthCheck == nil {
 		return outcome{err: errNotInProfile}
 	}
 	health, err := c.attributeHealth(ctx, in)
@@ -67,7 +67,7 @@ func (c Collector) attributeHealth(ctx context.Context, in planner.Input) (healt
 func evaluateReadyPods(in planner.Input, states []regions.ClusterState, responses []dboutput.HealthResponse,
 	ready, excused []dbclient.Pod,
 ) []string {
-	check, hosts, absent := expectedHealth(in.Topology, in.EffectiveProfile().Hooks.Gate.AllowingQuotaAlarm(), states)
+	check, hosts, absent := expectedHealth(in.Topology, in.EffectiveProfile().Hooks.HealthCheck.AllowingQuotaAlarm(), states)
 	required := lists.Map(lists.Difference(ready, excused), func(pod dbclient.Pod) string { return pod.Host })
 	optional := lists.Difference(hosts, required)
 	responses = lists.Filter(responses, func(r dboutput.HealthResponse) bool {

@@ -146,7 +146,7 @@ func (c Collector) reports(ctx context.Context, in planner.Input, _ *planner.Pla
 
 // leadership also selects the target of a switchover.
 func (c Collector) leadership(ctx context.Context, in planner.Input, plan *planner.Plan) outcome {
-	if in.Profile.Hooks.Handover == nil {
+	if in.Profile.Hooks.LeadershipTransfer == nil {
 		return outcome{err: errNotInProfile}
 	}
 	var candidates [][]regions.ReplicaID
@@ -161,7 +161,7 @@ func (c Collector) leadership(ctx context.Context, in planner.Input, plan *plann
 
 // selectTakeOver returns the zero value unless the plan is a switchover that can replace a leader without its help.
 func (c Collector) selectTakeOver(ctx context.Context, in planner.Input, plan *planner.Plan) leadership.Selection {
-	if how := in.Profile.Hooks.Handover; plan != nil && how != nil && how.TakeOver != nil {
+	if how := in.Profile.Hooks.LeadershipTransfer; plan != nil && how != nil && how.TakeOver != nil {
 		if _, is := plan.Request.(planner.Switchover); is {
 			c.leadership(ctx, in, plan).store(&in)
 			return in.Leadership
@@ -300,7 +300,7 @@ func (c Collector) dataVersion(ctx context.Context, in planner.Input, _ *planner
 }
 
 func (c Collector) dataSizes(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
-	how := in.EffectiveProfile().Hooks.Space
+	how := in.EffectiveProfile().Hooks.Quota
 	if how == nil {
 		return outcome{err: errNotInProfile}
 	}
@@ -331,7 +331,7 @@ func (c Collector) hashes(ctx context.Context, in planner.Input, _ *planner.Plan
 }
 
 func (c Collector) diskUsage(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
-	how := in.EffectiveProfile().Hooks.Stores
+	how := in.EffectiveProfile().Hooks.DiskUsage
 	if how == nil {
 		return outcome{err: errNotInProfile}
 	}

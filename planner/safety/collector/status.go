@@ -150,7 +150,7 @@ func (c Collector) withReports(ctx context.Context, in planner.Input, limits Sta
 
 // collectStatusLeadership does not wait again for a replica whose report has failed. It leaves the roles empty if the query is forbidden.
 func (c Collector) collectStatusLeadership(ctx context.Context, in planner.Input) planner.Input {
-	how := in.EffectiveProfile().Hooks.Handover
+	how := in.EffectiveProfile().Hooks.LeadershipTransfer
 	if how == nil {
 		return in
 	}
@@ -203,14 +203,14 @@ type Sizes struct {
 func (c Collector) ClusterSizes(ctx context.Context, hooks profiles.Hooks, state regions.ClusterState) (Sizes, error) {
 	var out Sizes
 	var disksErr, quotasErr error
-	if spec := hooks.Stores; spec != nil {
+	if spec := hooks.DiskUsage; spec != nil {
 		db := c.Database.WithReusableOutput(func(stdout string) bool { _, err := dboutput.ReadDisks(*spec, stdout); return err == nil })
 		disksErr = db.StorageUsage(ctx, state, spec.Show, func(stdout string) (err error) {
 			out.Disks, err = dboutput.ReadDisks(*spec, stdout)
 			return err
 		})
 	}
-	if spec := hooks.Space; spec != nil {
+	if spec := hooks.Quota; spec != nil {
 		quotasErr = c.Database.StorageUsage(ctx, state, spec.Show, func(stdout string) (err error) {
 			out.Quotas, err = dboutput.ReadQuotaUsage(*spec, stdout)
 			return err

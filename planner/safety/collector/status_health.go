@@ -22,7 +22,7 @@ import (
 // under-replicated. It fails if no replica could be queried, or if the check needs every replica and a cluster denies that.
 func (c Collector) checkHealth(ctx context.Context, in planner.Input) (problems []string, err error) {
 	hooks := in.EffectiveProfile().Hooks
-	states, healthCheck := planner.ReachableStates(in.Observed), hooks.Gate
+	states, healthCheck := planner.ReachableStates(in.Observed), hooks.HealthCheck
 	if healthCheck == nil {
 		return nil, errNotInProfile
 	}
@@ -42,10 +42,10 @@ func (c Collector) queryHealth(ctx context.Context, hooks profiles.Hooks, states
 	[]dboutput.HealthResponse, []string, error,
 ) {
 	results, denials := make([][]dboutput.HealthResponse, len(states)), make([]error, len(states))
-	healthCheck, timeouts := hooks.Gate, make([][]string, len(states))
+	healthCheck, timeouts := hooks.HealthCheck, make([][]string, len(states))
 	c.Database.RunConcurrently(len(states), 0, func(i int) {
 		pods := c.Database.ReadyPods(states[i])
-		responses, errs := c.Database.QueryHealth(ctx, *healthCheck, hooks.Handover, states[i].Cluster, pods)
+		responses, errs := c.Database.QueryHealth(ctx, *healthCheck, hooks.LeadershipTransfer, states[i].Cluster, pods)
 		timeouts[i] = markTimeouts(responses, pods)
 		denials[i] = cmp.Or(lists.Filter(errs, func(err error) bool { return c.classify(err).Status == evidence.Forbidden })...)
 		if denials[i] == nil {

@@ -54,7 +54,7 @@ func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	profile, err := kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
-	gate := *planner.Input{Topology: topology, Profile: profile}.EffectiveProfile().Hooks.Gate
+	gate := *planner.Input{Topology: topology, Profile: profile}.EffectiveProfile().Hooks.HealthCheck
 	const url = `"http://db-2.e1.db.example.com:2379"`
 	for name, c := range map[string]struct {
 		kind      regions.MembershipChangeKind
